@@ -70,7 +70,7 @@ def numbers(world: SimWorld, kind: str) -> set[int]:
 
 def glance(world: SimWorld, day: Day) -> None:
     platters = [world.disk_state(name) for name in MEMBERS]
-    size = max(sum(file._start() + len(file.data) for file in each.files.values()) for each in platters)
+    size = max(sum(file.start() + len(file.data) for file in each.files.values()) for each in platters)
     files = max(len(each.files) for each in platters)
     day.most = (max(size, day.most[0]), max(files, day.most[1]))
 

@@ -152,7 +152,7 @@ class Timing:
         values = {f.name: max(getattr(self, f.name) / factor, floor.get(f.name, 0.0)) for f in dataclasses.fields(self)}
         return Timing(**values)
 
-    def _federated(self, masters: int) -> Timing:
+    def federated(self, masters: int) -> Timing:
         """Returns the timing of a cluster in a federation. Renewals of leaders' Leases are most of an idle cluster's
         work, and with one master no standby waits for them. So they are five times rarer, down to Kubernetes' rate."""
         if masters > 1:
@@ -367,7 +367,7 @@ class ClusterSpec:
             ),
             (not self.stores or self.engine == "raft", "stores", "none but with engine raft"),
             (
-                not self.store_options or self.engine == "raft" or self._runs_etcd,
+                not self.store_options or self.engine == "raft" or self.runs_etcd,
                 "store_options",
                 "none but with engine raft, or with etcd and no URLs",
             ),
@@ -411,11 +411,11 @@ class ClusterSpec:
         return tuple(name for name in ADDONS if getattr(self, name))
 
     @property
-    def _runs_etcd(self) -> bool:
+    def runs_etcd(self) -> bool:
         return self.engine == "etcd" and self.etcd is None
 
     @property
-    def _runs_own_code(self) -> bool:
+    def runs_own_code(self) -> bool:
         """Returns whether a component is replaced by Python code of the user's."""
         return any(target != _UPSTREAM for target in self.replace.values())
 

@@ -174,7 +174,7 @@ def apiservers(spec: ClusterSpec, first: int = 0) -> tuple[Address, ...]:
 def placements(spec: ClusterSpec, folders: ClusterPaths | None = None) -> list[Placement]:
     """Every host of the cluster, in the order in which to start them."""
     result = [
-        Placement(name, machine, _etcd_member(spec, name, folders) if spec._runs_etcd else store_spec(spec, name))
+        Placement(name, machine, _etcd_member(spec, name, folders) if spec.runs_etcd else store_spec(spec, name))
         for name, machine in store_machines(spec).items()
     ]
     for i in range(spec.masters):
@@ -210,7 +210,7 @@ def _configured(spec: Spec, **more: Any) -> Spec:
 
 def _programs(spec: ClusterSpec) -> dict[Address, str]:
     """Returns the hosts that run a program of Kubernetes' own, each with the name of that program."""
-    found = dict.fromkeys(store_machines(spec), "etcd") if spec._runs_etcd else {}
+    found = dict.fromkeys(store_machines(spec), "etcd") if spec.runs_etcd else {}
     for component in (each for each in _UPSTREAM_COMPONENTS if each not in spec.without):
         for name in (f"{component}-{i}" for i in range(spec.masters)):
             if (spec.replace.get(name) or spec.replace.get(component)) == _UPSTREAM:
@@ -236,7 +236,7 @@ def _etcd_member(spec: ClusterSpec, name: Address, folders: ClusterPaths | None)
 
 def _etcd_of(spec: ClusterSpec, pki: str) -> Etcd | None:
     """Returns how clients reach the cluster's etcd, or None for another engine. `pki` is its folder of certificates."""
-    if not spec._runs_etcd:
+    if not spec.runs_etcd:
         return spec.etcd
     placed = store_machines(spec).items()
     urls = tuple(f"{machine}=https://{_host_ip(spec.subnet, name)}:{_ETCD_CLIENT_PORT}" for name, machine in placed)
@@ -249,7 +249,7 @@ API_PORT = _API_PORT
 
 def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None) -> list[Placement]:
     """The hosts of a master, except its member of the store."""
-    timing = asdict(spec.timing if spec.federation is None else spec.timing._federated(spec.masters))
+    timing = asdict(spec.timing if spec.federation is None else spec.timing.federated(spec.masters))
     machine = f"master-{i}"
     prefer, etcd = nearest(spec, i), _etcd_of(spec, folders.pki if folders else "")
     server: dict[str, Any] = {
@@ -317,7 +317,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
 def _member_spec(hub: ClusterSpec, member: _Member, subnet: int) -> ClusterSpec:
     """Returns the spec of a new member. It takes from its hub what a federation's clusters have in common."""
     names = ("profile", "runtime", "bus_curve", "strict_images", "dns", "dns_upstream", "pull")
-    shared, timing = {name: getattr(hub, name) for name in names}, hub.timing._federated(member.masters)
+    shared, timing = {name: getattr(hub, name) for name in names}, hub.timing.federated(member.masters)
     return ClusterSpec(member.masters, member.workers, subnet=subnet, timing=timing, **shared)
 
 

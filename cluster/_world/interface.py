@@ -92,7 +92,7 @@ class World(Protocol):
     async def heal(self, rule_id: str | None = None) -> None:
         """Remove one rule, or all."""
 
-    async def _rules_in_force(self) -> Sequence[Rule]: ...
+    async def rules_in_force(self) -> Sequence[Rule]: ...
 
     async def join(self, name: Address, machine: str) -> Host:
         """A host of the scenario's own, on `machine`: with it a scenario sends requests, and partitions apply to it."""

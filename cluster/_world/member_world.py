@@ -63,8 +63,8 @@ class MemberWorld:
     async def heal(self, rule_id: str | None = None) -> None:
         await self.whole.heal(rule_id)
 
-    async def _rules_in_force(self) -> Sequence[Rule]:
-        return [_renamed(rule, self._inward) for rule in await self.whole._rules_in_force()]
+    async def rules_in_force(self) -> Sequence[Rule]:
+        return [_renamed(rule, self._inward) for rule in await self.whole.rules_in_force()]
 
     async def join(self, name: Address, machine: str) -> Host:
         return as_member(await self.whole.join(self._outward(name), self._outward(machine)))

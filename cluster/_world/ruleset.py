@@ -100,7 +100,7 @@ class RuleSet:
 
     # ── one message ──────────────────────────────────────────────────────────────────────────────────────────
 
-    def _on(self, link: Link) -> list[tuple[Rule, LinkState]]:
+    def on(self, link: Link) -> list[tuple[Rule, LinkState]]:
         found = self._links.get(link)
         if found is None:
             # KillAfter counts a host's messages over all its links.
@@ -116,7 +116,7 @@ class RuleSet:
         if not self.rules:
             return PASS
         deliveries, touched, kill = DELIVER, "", ""
-        for rule, state in self._on(link):
+        for rule, state in self.on(link):
             if (rule.expires and rule.expires <= now) or not rule.matches_kind(kind):
                 continue
             if isinstance(rule, KillAfter):
@@ -140,7 +140,7 @@ class RuleSet:
         `count` them; proxies check their streams."""
         if not self.rules:
             return ""
-        for rule, state in self._on(link):
+        for rule, state in self.on(link):
             if isinstance(rule, Partition) and rule.matches_kind(kind) and not 0 < rule.expires <= now:
                 state.hit += count
                 return rule.id

@@ -36,22 +36,22 @@ class Sender:
         self.last_ping = 0.0
         self.last_sent = -inf
         self.on_close: Callable[[], Any] | None = None
-        self._host = host
-        self._kind = kind + ITEM
-        self._id = stream_id
-        self._seq = 0
+        self.host = host
+        self.kind = kind + ITEM
+        self.id = stream_id
+        self.seq = 0
 
     def send(self, body: Any) -> None:
-        self._seq += 1
+        self.seq += 1
         self.last_sent = asyncio.get_running_loop().time()
-        self._host.bus.send(self.to, self._kind, (self._seq, body), corr=self._id)
+        self.host.bus.send(self.to, self.kind, (self.seq, body), corr=self.id)
 
     @staticmethod
     def send_all(senders: Sequence[Sender], body: Any) -> None:
         """Send the same item on each stream, in one message to each host."""
         groups: dict[tuple[Address, str], list[Sender]] = {}
         for sender in senders:
-            groups.setdefault((sender.to, sender._kind), []).append(sender)
+            groups.setdefault((sender.to, sender.kind), []).append(sender)
         for (to, kind), group in groups.items():
             if len(group) == 1:
                 group[0].send(body)
@@ -59,20 +59,20 @@ class Sender:
             now = asyncio.get_running_loop().time()
             places = []
             for sender in group:
-                sender._seq += 1
+                sender.seq += 1
                 sender.last_sent = now
-                places.append((sender._id, sender._seq))
+                places.append((sender.id, sender.seq))
             first = group[0]
-            first._host.bus.send(to, kind.removesuffix(ITEM) + ITEMS, (places, body), corr=first._id)
+            first.host.bus.send(to, kind.removesuffix(ITEM) + ITEMS, (places, body), corr=first.id)
 
     def send_keepalive(self) -> None:
         """Has the number of the last item, so that the reader notices if that one was lost."""
-        self._host.bus.send(self.to, self._kind, (self._seq,), corr=self._id)
+        self.host.bus.send(self.to, self.kind, (self.seq,), corr=self.id)
 
     def end(self, error: StatusError | None) -> None:
-        self._seq += 1
-        body = (self._seq, None, error.to_body() if error else {})
-        self._host.bus.send(self.to, self._kind, body, corr=self._id)
+        self.seq += 1
+        body = (self.seq, None, error.to_body() if error else {})
+        self.host.bus.send(self.to, self.kind, body, corr=self.id)
 
 
 class ItemBundler:
@@ -87,9 +87,9 @@ class ItemBundler:
         loop = asyncio.get_running_loop()
         if not self._items:
             loop.call_soon(self._flush)
-        sender._seq += 1
+        sender.seq += 1
         sender.last_sent = loop.time()
-        self._items.setdefault(sender.to, []).append((sender._id, sender._seq, body))
+        self._items.setdefault(sender.to, []).append((sender.id, sender.seq, body))
 
     def _flush(self) -> None:
         bundles, self._items = self._items, {}

@@ -83,7 +83,7 @@ class Cluster(blocking.Cluster):
         cluster._faults.clear()
         if struck:
             await self.client.with_timeout(TIMEOUT).list("Node")
-        nodes = (await cluster._context._shape()).hosts
+        nodes = (await cluster._context.shape()).hosts
         await self._baseline.restore(TIMEOUT, {name for name in nodes if name.startswith("worker-")})
         if struck:
             await wait_nodes_ready(self.client, list(cluster._context.workers), TIMEOUT)

@@ -42,7 +42,7 @@ async def run(host: Host, config: Config) -> None:
     """Runs for ever. The node is registered only once the runtime answers."""
     rpc = Rpc(host, keepalive=config.timing.watch_keepalive)
     client = Client(rpc, config.apiservers, timeout=config.timing.request_timeout, user=f"system:node:{config.node}")
-    client._event_delay = config.report_delay
+    client.event_delay = config.report_delay
     runtime = _runtime(host, config)
     async with asyncio.TaskGroup() as group:
         context = KubeletContext.of(host, config, client, runtime, group)
@@ -56,7 +56,7 @@ async def run(host: Host, config: Config) -> None:
         PodMetricsReader(context, pods, load).register(rpc)
         informers = InformerSet(client, config.timing)
         if config.packed:
-            informers.cache._share_with(_PACK_SHARER)
+            informers.cache.share_with(_PACK_SHARER)
         node = informers.add("Node", fields=f"metadata.name={config.node}")
         node.on_change(lambda old, new: agent.observe(new))
         node.on_change(lambda old, new: context.disks.observe(new))

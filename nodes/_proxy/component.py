@@ -103,7 +103,7 @@ class Proxy:
         self._scheduled = False
         self._policies = network_policy.PolicySet()
         self._programmer: Programmer | None = None
-        self._lab: Mapping[str, Any] | None = None
+        self.lab: Mapping[str, Any] | None = None
         """A student's balancer for the data path to run (nodes/_proxy/lab_balancer.py)."""
 
     async def health(self, informers: InformerSet, request: Request) -> list[str]:
@@ -122,8 +122,8 @@ class Proxy:
             programmer: Programmer = _JournalProgrammer(self._host, *state)
         else:
             programmer = Programmer(config.container_socket, self._host.machine, *state)
-        self._programmer, programmer._lab = programmer, self._lab
-        programmer._speak_for(cluster_of_host(self._host))
+        self._programmer, programmer.lab = programmer, self.lab
+        programmer.speak_for(cluster_of_host(self._host))
         informers.add("Node", fields=f"metadata.name={config.node}").on_change(self._node_changed)
         policies = informers.add("NetworkPolicy")
         exists = asyncio.Event()

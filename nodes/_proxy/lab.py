@@ -47,7 +47,7 @@ async def run(host: Host, config: Config) -> None:
 def _proxy(seams: Seams, host: Host, config: component.Config, rpc: Rpc) -> component.Proxy:
     seam, proxy = seams.by_part["proxy"], component.Proxy(host, config)
     proxy.table = StudentTable(seam, host, config.node, config.node_ip)
-    proxy._lab = {"proxy": host.name, "boot": host.boot, "code": asdict(seam.code)}
+    proxy.lab = {"proxy": host.name, "boot": host.boot, "code": asdict(seam.code)}
 
     def on_stopped(envelope: Any) -> None:
         if envelope.body[0] == host.boot:

@@ -52,32 +52,32 @@ class SharedWatch:
         """Each proxy that runs, with the event that wakes it."""
         self._host = host
         self._config = config
-        self._followers: dict[_Proxy, None] = {}
-        self._table = ReadyTable()
-        self._table.on_change = self._publish
+        self.followers: dict[_Proxy, None] = {}
+        self.table = ReadyTable()
+        self.table.on_change = self._publish
         # This is called before the pack reads another message, so no later change gets past a new fault.
         host.links.on_change(self._faults_changed)
 
     @property
     def ready(self) -> dict[str, list[str]]:
         """The ready addresses by Service."""
-        return {service: ready for service in self._table.services() if (ready := self._table.ready(service))}
+        return {service: ready for service in self.table.services() if (ready := self.table.ready(service))}
 
     def is_within_reach(self, links: GuestLinks) -> bool:
         """Returns whether there is an apiserver from which no partition separates the proxy."""
         return any(links.reaches(server, ITEM) for server in self._config.apiservers)
 
     async def run(self) -> None:
-        await _watch(_client(self._host, self._config), self._table)
+        await _watch(_client(self._host, self._config), self.table)
 
     def _publish(self, service: str, before: list[str]) -> None:
-        for proxy in self._followers:
+        for proxy in self.followers:
             proxy.changed(service, before)
 
     def _faults_changed(self) -> None:
-        for proxy in [proxy for proxy in self._followers if proxy.is_named_by_a_fault()]:
-            del self._followers[proxy]
-            proxy.follow(self._table.branch())
+        for proxy in [proxy for proxy in self.followers if proxy.is_named_by_a_fault()]:
+            del self.followers[proxy]
+            proxy.follow(self.table.branch())
         for wake in self.proxies.values():
             wake.set()
 
@@ -95,7 +95,7 @@ class _Proxy:
         """The addresses that it last recorded of each Service that has changed since."""
         self._client: Client | None = None
         self._watching: asyncio.Task[None] | None = None
-        self.follow(shared._table.branch(empty=True))
+        self.follow(shared.table.branch(empty=True))
 
     def follow(self, own: ReadyTable) -> None:
         self._table = own
@@ -108,7 +108,7 @@ class _Proxy:
     def is_named_by_a_fault(self) -> bool:
         """Returns whether a fault acts on its links, or makes an apiserver treat it otherwise than its pack."""
         name, pack = self._host.name, self._links.pack
-        return any(self._links._has_fault(server, _MESSAGES) for server in self._config.apiservers) or any(
+        return any(self._links.has_fault(server, _MESSAGES) for server in self._config.apiservers) or any(
             _matches(rule, name, verb, kind) != _matches(rule, pack.host.name, verb, kind)
             for rule in pack.network.rules.rules
             if type(rule) is ApiFault
@@ -128,11 +128,11 @@ class _Proxy:
 
     def close(self) -> None:
         del self._shared.proxies[self._links]
-        self._shared._followers.pop(self, None)
+        self._shared.followers.pop(self, None)
 
     def _choose_watch(self, group: asyncio.TaskGroup) -> bool:
         """Starts or ends its own watch. Returns False while it waits for the shared one, which lags behind."""
-        shared = self._shared._table
+        shared = self._shared.table
         if self._table is shared:
             return True
         is_named = self.is_named_by_a_fault()
@@ -149,7 +149,7 @@ class _Proxy:
             if (before := self._table.ready(service)) is not shared.ready(service):
                 self._recorded.setdefault(service, before)
         self._table = shared
-        self._shared._followers[self] = None
+        self._shared.followers[self] = None
         return True
 
     def _record(self) -> bool:

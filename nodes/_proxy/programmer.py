@@ -34,10 +34,10 @@ class Programmer:
         self._header = {"op": "program", "node": machine, "mode": mode}
         self._table = table
         self._policies = policies
-        self._lab: Mapping[str, Any] | None = None
+        self.lab: Mapping[str, Any] | None = None
         self._deliver: Callable[[dict[str, Any]], None] | None = None
 
-    def _speak_for(self, cluster: str) -> None:
+    def speak_for(self, cluster: str) -> None:
         """Says in each message whose names it has, since one data path serves all members of a federation."""
         if cluster != HUB:
             self._header["cluster"] = cluster
@@ -74,7 +74,7 @@ class Programmer:
             "removed": [astuple(key) for key in keys if key not in rules],
             "objects": [(kind, key, self._policies.objects[kind].get(key)) for kind, key in objects],
         }
-        lab = {"lab": self._lab} if whole and self._lab else {}
+        lab = {"lab": self.lab} if whole and self.lab else {}
         self._deliver({**self._header, "revision": self._table.revision, "whole": whole, **changes, **lab})
 
     async def start_data_path(self) -> None:

@@ -41,16 +41,16 @@ class ContainerFiles:
         home = self.home(spec.key)
         try:
             home.mkdir(parents=True, exist_ok=True)
-            for mount, source in self._sources(spec):
+            for mount, source in self.sources(spec):
                 self._link(spec.key, mount, source)
             work = path_inside(home, spec.working_dir) if spec.working_dir else home
             work.mkdir(parents=True, exist_ok=True)
-            self._keep(spec.key, program)
+            self.keep(spec.key, program)
         except OSError as error:
             raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
         return work
 
-    def _keep(self, key: ContainerKey, program: dict[str, Any]) -> None:
+    def keep(self, key: ContainerKey, program: dict[str, Any]) -> None:
         (self.of(key) / "spec").write_bytes(pack(program))
 
     def read_program(self, key: ContainerKey) -> dict[str, Any]:
@@ -83,7 +83,7 @@ class ContainerFiles:
         except FileNotFoundError:
             return []
 
-    def _sources(self, spec: ContainerSpec) -> Iterator[tuple[Mount, Path]]:
+    def sources(self, spec: ContainerSpec) -> Iterator[tuple[Mount, Path]]:
         """Sets up the volumes, and yields each mount with what it shows; outer mounts come first. Raises OSError."""
         volumes = {volume.name: volume for volume in spec.volumes}
         for volume in spec.volumes:

@@ -151,7 +151,7 @@ class ContainerRuntime(ProcessRuntime):
                 os.path.normpath(f"/{mount.path.lstrip('/')}"),
                 mount.read_only or mount.volume in projected,
             )
-            for mount, source in self._files._sources(spec)
+            for mount, source in self._files.sources(spec)
         ]
 
     async def _pids_of(self, spec: ContainerSpec) -> str:

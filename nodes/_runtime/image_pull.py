@@ -37,7 +37,7 @@ class ImageSource:
                     "InvalidImageName", f'couldn\'t parse image name "{image}": invalid reference format'
                 )
             return None
-        if real := self._real(reference):  # as after `kind load`, it counts as present on every node
+        if real := self.real(reference):  # as after `kind load`, it counts as present on every node
             return real
         why = why_missing(reference) if self.strict else ""
         if self.registry:
@@ -45,22 +45,22 @@ class ImageSource:
             try:
                 if found := registry.find(reference):
                     return found
-                names = {each.repository for each in reference._spellings()}
+                names = {each.repository for each in reference.spellings()}
                 others = [each for each in registry.references() if each.repository in names]
             except (UsageError, OSError) as error:
                 raise pull_failure(image, str(error)) from error
             # An archive may not tell the digest of its image, and a look-alike must not then run in its place.
-            is_pinned = bool(reference.digest) and any(map(self._real, others))
+            is_pinned = bool(reference.digest) and any(map(self.real, others))
             if others and (is_pinned or reference.name not in CATALOGUE):
                 tags = [each.digest or each.tag for each in others]
                 why = f"{reference}: not found (its tags are {', '.join(tags[:20])})"
         if policy == "Never" and (why or self.strict or self.pull):
-            raise _never_pulled(image, self._hint(image))
+            raise _never_pulled(image, self.hint(image))
         if why:
-            raise pull_failure(image, why + self._hint(image))
+            raise pull_failure(image, why + self.hint(image))
         return None
 
-    def _hint(self, image: str, *, only_real: bool = False) -> str:
+    def hint(self, image: str, *, only_real: bool = False) -> str:
         """Returns the end of a message about a missing image, which names those here whose names end as its does."""
         reference = reference_of(image)
         if reference is None or not self.registry:
@@ -69,10 +69,10 @@ class ImageSource:
             alike = [each for each in Registry(self.registry).references() if each.name == reference.name]
         except (UsageError, OSError):
             return ""
-        names = [str(each) for each in alike if each != reference and (not only_real or self._real(each))]
+        names = [str(each) for each in alike if each != reference and (not only_real or self.real(each))]
         return f"; did you mean {' or '.join(names[:5])}, which you have here?" if names else ""
 
-    def _real(self, reference: Reference) -> StoredImage | None:
+    def real(self, reference: Reference) -> StoredImage | None:
         """Returns the registry's image of that name if it is a real one, and whole."""
         try:
             found = Registry(self.registry).find(reference) if self.registry else None
@@ -97,20 +97,20 @@ class NodeImages:
         except (UsageError, OSError):  # a damaged copy is pulled again
             return None
 
-    def _is_outdated(self, image: str) -> bool:
+    def is_outdated(self, image: str) -> bool:
         """Returns whether a real image of that name has been loaded that this node does not use yet."""
         reference = reference_of(image)
-        real, copy = None if reference is None else self._source._real(reference), self.find(image)
+        real, copy = None if reference is None else self._source.real(reference), self.find(image)
         return real is not None and (copy is None or copy.id != real.id)
 
-    def _warning(self, image: str, warning: str) -> str:
+    def warning(self, image: str, warning: str) -> str:
         """Completes the warning, which may be empty, for a container whose image this node does not have."""
-        hint = self._source._hint(image, only_real=not warning)
+        hint = self._source.hint(image, only_real=not warning)
         if hint and not warning:
             return f'image "{image}" was not loaded, so the built-in one runs{hint}'
         return warning + hint
 
-    async def _download(self, image: str, policy: str, secrets: Sequence[bytes]) -> None:
+    async def download(self, image: str, policy: str, secrets: Sequence[bytes]) -> None:
         """Asks the image's remote registry, if `up --pull` and the policy say so. Raises RuntimeFailure."""
         reference = reference_of(image)
         if reference is None or not self._needs_download(reference, policy):
@@ -123,7 +123,7 @@ class NodeImages:
                 try:
                     await asyncio.to_thread(pull, Registry(self._source.registry), reference, secrets=secrets)
                 except UsageError as error:
-                    raise pull_failure(image, f"{error}{self._source._hint(image)}") from error
+                    raise pull_failure(image, f"{error}{self._source.hint(image)}") from error
 
     def _needs_download(self, reference: Reference, policy: str) -> bool:
         source = self._source
@@ -132,7 +132,7 @@ class NodeImages:
         registry = Registry(source.registry)
         try:
             if registry.find(reference) is not None:  # what was loaded or built is never replaced
-                return policy == "Always" and not reference.digest and registry._was_pulled(reference)
+                return policy == "Always" and not reference.digest and registry.was_pulled(reference)
         except (UsageError, OSError):
             return True
         return policy == "Always" or self.find(str(reference)) is None
@@ -141,13 +141,13 @@ class NodeImages:
         """As `ImageSource.resolve`, but the node's copy."""
         copy, found = self.find(image), self._source.resolve(image, policy)
         if found is None and policy == "Never" and is_absent(image):  # else a placeholder would stand in
-            raise _never_pulled(image, self._source._hint(image))
+            raise _never_pulled(image, self._source.hint(image))
         try:
             if found is not None:
                 if copy is not None and copy.id == found.id:
                     return copy
                 if found.config.layers:
-                    self._copies._borrow(Reference.parse(image), found)
+                    self._copies.borrow(Reference.parse(image), found)
                     return found
                 return self._copies.add(Reference.parse(image), found.config, found.files)
             if copy is not None:

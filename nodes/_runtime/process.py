@@ -126,11 +126,11 @@ class ProcessRuntime:
     async def pull(self, image: str, policy: str = "IfNotPresent", secrets: tuple[bytes, ...] = ()) -> Image:
         if not short_name(image):
             raise RuntimeFailure("InvalidImageName", f"couldn't parse image name {image!r}")
-        await self._built._download(image, policy, secrets)
+        await self._built.download(image, policy, secrets)
         built = self._built.find(image)
         stands_in = built is None and is_absent(image)  # it may have been built since
         present = policy != "Always" and (built is not None or image in self._images)
-        present = present and not self._built._is_outdated(image)
+        present = present and not self._built.is_outdated(image)
         if not present or stands_in:
             built = await asyncio.to_thread(self._built.pull, image, policy)
             present = present and built is None
@@ -147,12 +147,12 @@ class ProcessRuntime:
         kept: dict[str, Any] = {"image": spec.image, "ip": spec.ip, "typed": spec.stdin or spec.tty, "tty": spec.tty}
         kept["once"] = spec.stdin and spec.stdin_once
         chosen, request = await self._describe(spec, built, kept)
-        warning = chosen.warning if built else self._built._warning(spec.image, chosen.warning)
+        warning = chosen.warning if built else self._built.warning(spec.image, chosen.warning)
         id = built.id if built else image_id(spec.image)
         kept["id"] = id = PLACEHOLDER_ID + short_name(spec.image) if chosen.builtin == PLACEHOLDER else id
         kept["room"] = HEADROOM if request.get("builtin") else 0
         try:
-            self._files._keep(spec.key, kept)
+            self._files.keep(spec.key, kept)
         except OSError as error:
             raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
         name_server = "" if self._contained else spec.env.get("CAPSTAN_NAMESERVER", "")
@@ -170,7 +170,7 @@ class ProcessRuntime:
                 self._files.remove(spec.key)
                 raise
             is_missing = _is_missing(failure, chosen.argv) and built is None
-            why = f": {self._built._warning(spec.image, why_not_found(spec.image))}" if is_missing else ""
+            why = f": {self._built.warning(spec.image, why_not_found(spec.image))}" if is_missing else ""
             text = _start_error(failure, chosen.argv) + why
             if spec.once and failure.reason != "ESRCH":  # that is the machine's doing, and not the program's
                 return self._could_not_start(spec, id, text)

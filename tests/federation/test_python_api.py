@@ -147,7 +147,7 @@ def cluster_in(directory, name, **fields):
 def hub(tmp_path):
     """The folder of a hub that is down, beside that of its member east."""
     where = cluster_in(tmp_path, "dev", federation=_Federation({"east": _Member(workers=1, pull=True)}))
-    Layout.of(where)._link(Layout.of(cluster_in(tmp_path, "east", workers=3, subnet=78)))
+    Layout.of(where).link(Layout.of(cluster_in(tmp_path, "east", workers=3, subnet=78)))
     return where
 
 

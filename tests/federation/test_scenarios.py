@@ -238,7 +238,7 @@ def test_an_observer_waits_for_kinds_that_the_manager_has_not_defined_yet():
         await world.crash("federation-manager-0")
         observer = Observer(StandingContext(world, spec, 0))
         await observer.start()
-        await eventually(lambda: "Node" not in observer._unlisted(), within=10)
+        await eventually(lambda: "Node" not in observer.unlisted(), within=10)
         await asyncio.sleep(0.5)
         assert not observer.is_current()
         await world.restart("federation-manager-0")

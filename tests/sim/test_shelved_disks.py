@@ -18,8 +18,8 @@ async def story(seed, *, shelves):
         await asyncio.sleep(0)
         disk.append("log", b"not synced" * 200)
         if shelves:
-            state._shelve()
-        most = max(most, len(state.files["log"]._shelves))
+            state.shelve()
+        most = max(most, len(state.files["log"].shelves))
         await syncing
         seen.append(hash(disk.read_at("log", rng.randrange(disk.size("log") + 9), rng.choice((7, 2 * _SHELF)))))
         if rng.random() < 0.1:

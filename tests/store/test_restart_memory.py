@@ -31,7 +31,7 @@ def test_a_compressed_segment_is_in_memory_once_while_it_is_replayed():
         state, replay = DiskState(Random(0)), Replay(1990)
         size = world.run(write(SimDisk(state)))
         state.crash()
-        state._shelve()
+        state.shelve()
         _, peak = peak_of(world.run, WriteAheadLog.open(SimDisk(state), 16 << 20, replay.add))
     assert size < peak < 1.4 * size
     _, entries = replay.finish(SnapshotMeta(1990, 1, Configuration(())))

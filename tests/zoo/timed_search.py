@@ -46,9 +46,9 @@ def fixed_plan(scenario: Scenario, first: int) -> Iterator[Scenario]:
     """Repeats one timeline, which has each fault of the theme `mixed` once, except the ambushes.
 
     The first seed draws its order and its settings, so that the baseline does not depend on one lucky or poor plan."""
-    assert scenario._nemesis is not None
-    fields = {**scenario._nemesis.fields, "without": ["ambush"]}
-    scenario = replace(scenario, _nemesis=replace(scenario._nemesis, fields=fields))
+    assert scenario.nemesis is not None
+    fields = {**scenario.nemesis.fields, "without": ["ambush"]}
+    scenario = replace(scenario, nemesis=replace(scenario.nemesis, fields=fields))
     plan = draw_in_theme(scenario, MIXED, first)
     assert plan is not None
     catalogue, stage, rng = catalogue_of(scenario), stage_of(scenario, plan), Random(f"{first}/fixed")

@@ -62,7 +62,7 @@ def _build_layers(
     from cluster._containers.images.layer_build import LayerBuilder
 
     with staging(registry) as stage:
-        builder = LayerBuilder(registry, first._context, stage, first._given, first._args)
+        builder = LayerBuilder(registry, first.context, stage, first.given, first.args)
         for number, word, rest in instructions:
             with _at(file, number, word):
                 builder.carry_out(word, rest)
@@ -111,10 +111,10 @@ class _Builder:
     def __init__(self, registry: Registry, context: Path, files: Path, args: Mapping[str, str]) -> None:
         self.config = ImageConfig()
         self._registry = registry
-        self._context = context
+        self.context = context
         self._files = files
-        self._given = args
-        self._args = {"PATH": PATH}
+        self.given = args
+        self.args = {"PATH": PATH}
         self._own_cmd = False
         self._why_built_in = ""
         self._count = self._bytes = 0
@@ -160,7 +160,7 @@ class _Builder:
         steps[word](rest)
 
     def _words(self, text: str) -> list[str]:
-        values = {**self._args, **self.config.env}
+        values = {**self.args, **self.config.env}
         left = MAX_TEXT
 
         def value(match: re.Match[str]) -> str:
@@ -208,7 +208,7 @@ class _Builder:
     def _arg(self, text: str) -> None:
         for word in self._words(text):
             name, _, default = word.partition("=")
-            self._args[name] = self._given.get(name, default or self._args.get(name, ""))
+            self.args[name] = self.given.get(name, default or self.args.get(name, ""))
 
     def _env(self, text: str) -> None:
         self.config = replace(self.config, env={**self.config.env, **self._pairs(text)})
@@ -250,20 +250,20 @@ class _Builder:
 
     def _sources(self, pattern: str) -> list[Path]:
         inside = posixpath.normpath(f"/{pattern}").lstrip("/")
-        found = sorted(self._context.glob(inside)) if inside else [self._context]
+        found = sorted(self.context.glob(inside)) if inside else [self.context]
         if all(map(self._is_ignored, found)):
-            raise UsageError(f"{pattern!r} is not in {self._context}, or is ignored")
+            raise UsageError(f"{pattern!r} is not in {self.context}, or is ignored")
         return found
 
     def _is_ignored(self, path: Path) -> bool:
         """The folder of the clusters always is: it has their keys, and the registry."""
-        name = path.relative_to(self._context).as_posix()
+        name = path.relative_to(self.context).as_posix()
         ignored = False
         for line in self._ignored:
             pattern = line.removeprefix("!").strip("/")
             if fnmatchcase(name, pattern) or fnmatchcase(name, pattern.removeprefix("**/")):
                 ignored = not line.startswith("!")
-        return path != self._context and (ignored or path.name == ".capstan")
+        return path != self.context and (ignored or path.name == ".capstan")
 
     def _copy_one(self, source: Path, target: Path) -> None:
         if self._is_ignored(source):
@@ -271,7 +271,7 @@ class _Builder:
         self._count += 1
         self._bytes += source.stat().st_size
         remedy = "leave it out with .dockerignore"
-        if not source.resolve().is_relative_to(self._context):
+        if not source.resolve().is_relative_to(self.context):
             raise UsageError(f"{source} leads out of the folder", remedy=remedy)
         if self._count > MAX_FILES or self._bytes > MAX_BYTES:
             raise UsageError(f"{source} is past {MAX_FILES} files or {MAX_BYTES // 10**6} MB", remedy=remedy)

@@ -84,7 +84,7 @@ class LayerBuilder(_Builder):
     def _from(self, text: str) -> None:
         if self.config.layers:
             self._stages.append((self._name, self.config))
-        self.config, self._args = ImageConfig(), dict(self._declared)
+        self.config, self.args = ImageConfig(), dict(self._declared)
         options, text = split_options(text, ("platform",))
         if any(word != this_platform() for word in self._words(options.get("platform", "")) if word):
             raise UsageError("that is another platform", remedy=f"only {this_platform()}")
@@ -93,7 +93,7 @@ class LayerBuilder(_Builder):
             raise UsageError("not understood", remedy="FROM IMAGE, or FROM IMAGE AS NAME")
         found = self._image(base)
         self.config = replace(found, env={"PATH": PATH, **found.env})
-        self._name, self._args, self._own_cmd, self._shell = more[1].lower() if more else "", {}, False, _SHELL
+        self._name, self.args, self._own_cmd, self._shell = more[1].lower() if more else "", {}, False, _SHELL
 
     def _image(self, name: str) -> ImageConfig:
         """Finds an earlier stage by its name or number, or a real image."""
@@ -111,9 +111,9 @@ class LayerBuilder(_Builder):
     def _arg(self, text: str) -> None:
         for word in self._words(text):
             name, equals, default = word.partition("=")
-            value = self._given.get(name, default if equals else self._args.get(name, self._declared.get(name)))
+            value = self.given.get(name, default if equals else self.args.get(name, self._declared.get(name)))
             if value is not None:
-                self._args[name] = value
+                self.args[name] = value
 
     def _label(self, text: str) -> None:
         super()._label(text)
@@ -173,7 +173,7 @@ class LayerBuilder(_Builder):
             raise UsageError(f"this machine allows no containers: {why}", remedy="`doctor` says what allows them")
         sys.stdout.flush()
         with self._new_layer() as (folder, lower):
-            env = {**self._args, **config.env}
+            env = {**self.args, **config.env}
             if status := run.run_in_layers(lower, folder, argv, env, config.working_dir or "/", config.user):
                 raise UsageError(f"it ended with status {status}")
             _open_to_owner(folder)
@@ -210,14 +210,14 @@ class LayerBuilder(_Builder):
     def _of_context(self, pattern: str) -> Iterator[tuple[str, Entry]]:
         for path in self._sources(pattern):
             real = path.resolve()
-            if not real.is_relative_to(self._context):
+            if not real.is_relative_to(self.context):
                 raise UsageError(f"{path} leads out of the folder", remedy="copy it into the folder")
             if not self._is_ignored(path):
                 yield path.name, Entry(str(real), real.stat(), (str(real),) if real.is_dir() else ())
 
     def _copy_children(self, writer: LayerWriter, folder: Entry, place: str, mode: int | None) -> None:
         source = Path(folder.source)
-        is_context = source.is_relative_to(self._context) and not source.is_relative_to(self._registry.root.resolve())
+        is_context = source.is_relative_to(self.context) and not source.is_relative_to(self._registry.root.resolve())
         for name, entry in children(folder.folders).items():
             if not (is_context and self._is_ignored(source / name)):
                 self._copy_entry(writer, entry, posixpath.join(place, name), mode)

@@ -103,7 +103,7 @@ def load(registry: Registry, source: Path | IO[bytes], tags: Sequence[str] = ())
             loaded: dict[Reference, StoredImage] = {}
             for each, config in zip(images, configs, strict=True):
                 image = stage.commit(each.configuration.digest, config, each.names, each.digests, pulled=False)
-                loaded |= {name._familiar(): image for name in each.names}
+                loaded |= {name.familiar(): image for name in each.names}
     except BadImage as error:
         raise UsageError(str(error), place=place, remedy=error.remedy or _AGAIN, status=1) from None
     except OSError as error:

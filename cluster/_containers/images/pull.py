@@ -34,7 +34,7 @@ def pull(
 
     An image that is there already is searched for damage only with `verify`, since a node may pull it for every pod.
     Of several processes that pull one image, one downloads it and the others wait."""
-    host, path = reference._host_and_path()
+    host, path = reference.host_and_path()
     remote = Remote(host, path, partial(login_for, host, secrets), plain_http=plain_http)
 
     @contextmanager
@@ -42,7 +42,7 @@ def pull(
         if layer.size > MAX_LAYER_BYTES:
             raise too_large(MAX_LAYER_BYTES)
         file = registry.root / "downloads" / layer.digest.partition(":")[2]
-        with registry._locked(f"downloads/{file.name}.lock"):
+        with registry.locked(f"downloads/{file.name}.lock"):
             remote.download(layer, file, lambda have: progress(layer.digest, have, layer.size))
             opened = file.open("rb")
             file.unlink()
@@ -53,7 +53,7 @@ def pull(
         first = remote.manifest(reference.digest or reference.tag)
         manifest = oci.manifest_of(first, lambda chosen: remote.manifest(chosen.digest))
         turn = manifest.config.digest.partition(":")[2]
-        with staging(registry) as stage, registry._locked(f"downloads/{turn}.lock"):
+        with staging(registry) as stage, registry.locked(f"downloads/{turn}.lock"):
             data = remote.configuration(manifest.config)
             configuration = oci.configuration_of(data, manifest.config.digest, len(manifest.layers))
             blobs = [Blob(partial(downloaded, layer)) for layer in manifest.layers]

@@ -35,7 +35,7 @@ class Reference:
         """The last part of the repository."""
         return self.repository.rpartition("/")[2]
 
-    def _host_and_path(self) -> tuple[str, str]:
+    def host_and_path(self) -> tuple[str, str]:
         """Splits the repository as Docker does: `redis` is `library/redis` at docker.io."""
         host, slash, path = self.repository.partition("/")
         if not slash or not ("." in host or ":" in host or host == "localhost"):
@@ -44,18 +44,18 @@ class Reference:
             return _HUB, path if "/" in path else f"library/{path}"
         return host, path
 
-    def _spellings(self) -> list[Reference]:
+    def spellings(self) -> list[Reference]:
         """Returns the names that mean the same image, the shortest first."""
-        host, path = self._host_and_path()
+        host, path = self.host_and_path()
         if host != _HUB:
             return [self]
         paths = [path.removeprefix("library/"), path] if path.count("/") == 1 else [path]
         names = (prefix + each for prefix in ("", f"{_HUB}/", f"index.{_HUB}/") for each in dict.fromkeys(paths))
         spellings = (replace(self, repository=name) for name in names)
-        return [each for each in spellings if each._host_and_path() == (host, path)]
+        return [each for each in spellings if each.host_and_path() == (host, path)]
 
-    def _familiar(self) -> Reference:
-        return self._spellings()[0]
+    def familiar(self) -> Reference:
+        return self.spellings()[0]
 
     def __str__(self) -> str:
         return f"{self.repository}@{self.digest}" if self.digest else f"{self.repository}:{self.tag}"

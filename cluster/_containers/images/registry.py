@@ -133,7 +133,7 @@ class Registry:
                 if not link.exists():
                     link.unlink()
             # A load, pull or build in progress may count on any layer. A damaged image may have any, too.
-            with suppress(BlockingIOError, UsageError), self._locked("layers.lock", fcntl.LOCK_EX | fcntl.LOCK_NB):
+            with suppress(BlockingIOError, UsageError), self.locked("layers.lock", fcntl.LOCK_EX | fcntl.LOCK_NB):
                 images = [image for folder in self.root.glob("ids/*") if (image := _read(folder))]
                 used = {name for image in images for name in image.config.layers}
                 mounted = {name for image in images if image.folder.name in held for name in image.config.layers}
@@ -141,10 +141,10 @@ class Registry:
 
     def drop_downloads(self) -> None:
         """Removes unfinished downloads, unless a pull is running."""
-        with suppress(BlockingIOError), self._locked("layers.lock", fcntl.LOCK_EX | fcntl.LOCK_NB):
+        with suppress(BlockingIOError), self.locked("layers.lock", fcntl.LOCK_EX | fcntl.LOCK_NB):
             remove_tree(self.root / "downloads")
 
-    def _add_real(
+    def add_real(
         self,
         id: str,
         config: ImageConfig,
@@ -167,17 +167,17 @@ class Registry:
                 self._tag(name, aliases[0] if pulled else own, work)
         return image
 
-    def _name(self, reference: Reference, image: StoredImage) -> None:
+    def name(self, reference: Reference, image: StoredImage) -> None:
         """Gives an image of this registry one more name."""
         with self._changing() as work:
             self._tag(reference, f"ids/{image.folder.name}", work)
 
-    def _was_pulled(self, reference: Reference) -> bool:
+    def was_pulled(self, reference: Reference) -> bool:
         """Returns whether a remote registry has given the tag its image, and neither a load nor a build."""
         links = [link for link in self._links(reference) if link.is_symlink()]
         return bool(links) and links[0].readlink().parent.name == "digests"
 
-    def _borrow(self, reference: Reference, image: StoredImage) -> None:
+    def borrow(self, reference: Reference, image: StoredImage) -> None:
         """Links to a real image of another registry, which keeps it for as long as this registry exists."""
         owner = Registry(image.folder.parent.parent)
         with self._changing() as work, owner._changing() as owners_work:
@@ -200,7 +200,7 @@ class Registry:
         return {link.name for holder in holders for link in holder.glob("ids/*") if link.is_symlink()}
 
     def _tag(self, reference: Reference, target: str, work: Path) -> None:
-        link = self._link(reference._familiar())
+        link = self._link(reference.familiar())
         _point(link, f"../{target}", work)
         for other in self._links(reference):
             if other != link:
@@ -211,7 +211,7 @@ class Registry:
 
     def _links(self, reference: Reference) -> list[Path]:
         """Tags are stored by their shortest spelling. Those of earlier releases are as they were typed."""
-        links = map(self._link, dict.fromkeys((reference, *reference._spellings())))
+        links = map(self._link, dict.fromkeys((reference, *reference.spellings())))
         return [link for link in links if len(link.name) <= 255]
 
     def _check_usable(self) -> None:
@@ -232,7 +232,7 @@ class Registry:
     @contextmanager
     def staging_folder(self) -> Iterator[Path]:
         """Yields an empty folder for new layers, and keeps all layers from being pruned meanwhile."""
-        with self._locked("layers.lock", fcntl.LOCK_SH), ExitStack() as stack:
+        with self.locked("layers.lock", fcntl.LOCK_SH), ExitStack() as stack:
             with self._changing():  # else another change could take the folder for a leftover before it is locked
                 make_folder(self.root / "staging")
                 folder = Path(tempfile.mkdtemp(dir=self.root / "staging"))
@@ -241,7 +241,7 @@ class Registry:
             yield folder
 
     @contextmanager
-    def _locked(self, name: str, how: int = fcntl.LOCK_EX) -> Iterator[None]:
+    def locked(self, name: str, how: int = fcntl.LOCK_EX) -> Iterator[None]:
         make_private_folder(self.root)
         self._check_usable()
         (self.root / name).parent.mkdir(exist_ok=True)
@@ -253,7 +253,7 @@ class Registry:
     def _changing(self) -> Iterator[Path]:
         """One writer at a time, with an empty folder to prepare things in. Removes what killed commands have left."""
         work = self.root / "work"
-        with self._locked("lock"):
+        with self.locked("lock"):
             for name in ("ids", "tags"):
                 make_folder(self.root / name)
             if not (self.root / "VERSION").exists():

@@ -97,7 +97,7 @@ class Staging:
         layers = self.paths(config.layers)
         staged = [layer for layer in layers if layer.parent == self.folder]
         seal(staged)
-        return self._registry._add_real(id, replace(config, size=size_of(layers)), staged, names, digests, pulled)
+        return self._registry.add_real(id, replace(config, size=size_of(layers)), staged, names, digests, pulled)
 
 
 @contextmanager

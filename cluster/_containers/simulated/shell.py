@@ -124,25 +124,25 @@ class _Shell:
 
     def __init__(self, run: _Run, variables: dict[str, str]) -> None:
         self._run = run
-        self._variables = variables
+        self.variables = variables
         self._exported = frozenset(variables)
         self._arguments: Sequence[str] = ()
         self._options: frozenset[str] = frozenset()
-        self._sinks: Mapping[int, _Sink] = {STDOUT: STDOUT, STDERR: STDERR}
+        self.sinks: Mapping[int, _Sink] = {STDOUT: STDOUT, STDERR: STDERR}
         self._status = 0
         self._last_output: int | None = None
         """The status of the last `$(...)` in the present command."""
         self._tested = False
         """Whether the present command is a condition, whose failure `set -e` ignores."""
-        self._in_loop = self._in_output = False
+        self.in_loop = self.in_output = False
         self._shells = 0
 
     def _fork(self) -> _Shell:
         child = copy(self)
-        child._variables, child._in_loop = dict(self._variables), False
+        child.variables, child.in_loop = dict(self.variables), False
         return child
 
-    def _to_the_end(self, script: Script) -> int:
+    def to_the_end(self, script: Script) -> int:
         try:
             self._script(script)
         except _ExitError:
@@ -170,7 +170,7 @@ class _Shell:
             case Simple():
                 self._finish(self._simple(command))
             case Group(body, subshell=True):
-                self._finish(self._fork()._to_the_end(body))
+                self._finish(self._fork().to_the_end(body))
             case Group(body):
                 self._script(body)
             case If(condition, then, otherwise):
@@ -184,7 +184,7 @@ class _Shell:
                 self._status = self._status if values else 0
                 for value in values:
                     self._assign(name, value)
-                    if not self._round(body):
+                    if not self.round(body):
                         break
             case While():
                 self._while(command)
@@ -192,36 +192,36 @@ class _Shell:
     def _finish(self, status: int) -> None:
         self._status = status
         if status and "e" in self._options:
-            if self._in_output:  # bash goes on, and dash does not
+            if self.in_output:  # bash goes on, and dash does not
                 raise NotFollowedError("a failure inside `$(...)` under `set -e`")
             if not self._tested:
                 raise _ExitError
 
-    def _round(self, body: Script) -> bool:
+    def round(self, body: Script) -> bool:
         """Runs a loop's body once, and returns whether the loop goes on."""
-        outer, self._in_loop = self._in_loop, True
+        outer, self.in_loop = self.in_loop, True
         try:
             self._script(body)
         except _JumpError as jump:
             self._status = 0
             return str(jump) == "continue"
         finally:
-            self._in_loop = outer
+            self.in_loop = outer
         return True
 
-    def _admits(self, loop: While) -> bool:
-        outer, self._in_loop = self._in_loop, False
+    def admits(self, loop: While) -> bool:
+        outer, self.in_loop = self.in_loop, False
         self._script(loop.condition, tested=True)
-        self._in_loop = outer
+        self.in_loop = outer
         return bool(self._status) == loop.until
 
     def _while(self, loop: While) -> None:
-        status, before = 0, dict(self._variables)
+        status, before = 0, dict(self.variables)
         for rounds in count(1):
-            if not self._admits(loop):
+            if not self.admits(loop):
                 self._status = status
                 return
-            if not self._round(loop.body):
+            if not self.round(loop.body):
                 return
             status = self._status
             if rounds in (1, 3) and self._run.until is None and self._never_ends(loop, before):
@@ -231,30 +231,30 @@ class _Shell:
         """Tries one round in which all that has changed since `before` is unknown. If that round decides nothing by
         those variables and changes no others, every later round is like it."""
         trial, run = self._fork(), self._run
-        changed = {name: value for name, value in self._variables.items() if before.get(name) != value}
+        changed = {name: value for name, value in self.variables.items() if before.get(name) != value}
         for name, value in changed.items():
-            trial._variables[name] = UNKNOWN + "1" if _is_number(value) else _any_text(name)
-        start, seconds, lines = trial._state(), run.seconds, len(run.output)
-        trial._sinks = {number: None if isinstance(sink, list) else sink for number, sink in self._sinks.items()}
+            trial.variables[name] = UNKNOWN + "1" if _is_number(value) else _any_text(name)
+        start, seconds, lines = trial.state(), run.seconds, len(run.output)
+        trial.sinks = {number: None if isinstance(sink, list) else sink for number, sink in self.sinks.items()}
         try:
-            goes_on = trial._admits(loop) and trial._round(loop.body)
+            goes_on = trial.admits(loop) and trial.round(loop.body)
             # A text that is appended to itself grows until the container is killed for its memory.
-            grows = any(_any_text(n) in trial._variables[n] != _any_text(n) for n in changed)
-            return goes_on and not grows and trial._widened(changed) == start
+            grows = any(_any_text(n) in trial.variables[n] != _any_text(n) for n in changed)
+            return goes_on and not grows and trial.widened(changed) == start
         except (NotFollowedError, _ExitError):
             return False
         finally:
             run.seconds = seconds
             del run.output[lines:]
 
-    def _state(self) -> tuple[object, ...]:
-        return dict(self._variables), self._status, self._options, self._exported
+    def state(self) -> tuple[object, ...]:
+        return dict(self.variables), self._status, self._options, self._exported
 
-    def _widened(self, names: Mapping[str, str]) -> tuple[object, ...]:
+    def widened(self, names: Mapping[str, str]) -> tuple[object, ...]:
         for name, value in names.items():
-            is_number = _is_number(value) and _is_number(self._variables[name])
-            self._variables[name] = UNKNOWN + "1" if is_number else _any_text(name)
-        return self._state()
+            is_number = _is_number(value) and _is_number(self.variables[name])
+            self.variables[name] = UNKNOWN + "1" if is_number else _any_text(name)
+        return self.state()
 
     # ── words ────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -265,8 +265,8 @@ class _Shell:
             return str(len(self._arguments[1:]))
         if name.isdigit() and int(name) < len(self._arguments):
             return self._arguments[int(name)]
-        if name in self._variables:
-            return self._variables[name]
+        if name in self.variables:
+            return self.variables[name]
         if _SET_ELSEWHERE.fullmatch(name):
             return f"{UNKNOWN}${name}"
         if "u" in self._options and not may_be_unset:
@@ -276,13 +276,13 @@ class _Shell:
     def _assign(self, name: str, value: str) -> None:
         if _READ_BY_THE_SHELL.fullmatch(name):
             raise NotFollowedError(f"a change of {name}")
-        self._variables[name] = value
+        self.variables[name] = value
 
     def _value(self, part: Part) -> str:
         if isinstance(part.inner, Script):
             child, pieces = self._fork(), list[str]()
-            child._sinks, child._in_output = {**self._sinks, STDOUT: pieces}, True
-            self._last_output = child._to_the_end(part.inner)
+            child.sinks, child.in_output = {**self.sinks, STDOUT: pieces}, True
+            self._last_output = child.to_the_end(part.inner)
             return "".join(pieces).rstrip("\n")
         if part.kind == "arithmetic":
             return commands.arithmetic(self._text(part.inner or ()), self._variable)
@@ -342,7 +342,7 @@ class _Shell:
 
     @contextmanager
     def _redirected(self, redirections: Sequence[Redirection]) -> Iterator[None]:
-        outer, around = self._sinks, self._run.around
+        outer, around = self.sinks, self._run.around
         sinks = dict(outer)
         for each in redirections:
             target = " ".join(known(self._fields([each.target]), "a redirection"))
@@ -355,11 +355,11 @@ class _Shell:
                 sinks[each.descriptor] = None
             else:
                 raise NotFollowedError(f"whether it can write to {folder[:60]}")
-        self._sinks = sinks
+        self.sinks = sinks
         try:
             yield
         finally:
-            self._sinks = outer
+            self.sinks = outer
 
     def _builtin(self, name: str, words: Sequence[str]) -> int:
         match [name, *words]:
@@ -373,7 +373,7 @@ class _Shell:
             case ["exec", _, *_]:
                 self._status = self.program(words)
                 raise _ExitError
-            case ["break" | "continue"] if self._in_loop:
+            case ["break" | "continue"] if self.in_loop:
                 raise _JumpError(name)
             case ["set", option, *_] if all(re.fullmatch(r"[-+][eux]+", word) for word in words):
                 for option in words:
@@ -396,7 +396,7 @@ class _Shell:
         folder, _, name = known([path], "a command")[0].rpartition("/")
         if name not in _PROGRAMS or path not in (name, f"/bin/{name}", f"/usr/bin/{name}"):
             raise NotFollowedError(f"the program `{(path.split() or [''])[0][:60]}`")
-        if not folder and not {"/bin", "/usr/bin"} & set(self._variables.get("PATH", "/bin").split(":")):
+        if not folder and not {"/bin", "/usr/bin"} & set(self.variables.get("PATH", "/bin").split(":")):
             raise NotFollowedError(f"whether `{name}` is in this PATH")
         match [name, *words]:
             case ["true" | "false", *_]:
@@ -428,13 +428,13 @@ class _Shell:
         words = words[1:] if words and words[0] == "--" else words
         if "c" not in letters or not words or words[0].startswith(("-", "+")) or self._shells >= MOST_SHELLS:
             raise NotFollowedError(f"what `{name}` runs here")
-        child = _Shell(self._run, {key: value for key, value in self._variables.items() if key in self._exported})
+        child = _Shell(self._run, {key: value for key, value in self.variables.items() if key in self._exported})
         child._arguments, child._options = words[1:], frozenset(letters)
-        child._sinks, child._shells = self._sinks, self._shells + 1
-        return child._to_the_end(parse(known(words[:1], "a script")[0]))
+        child.sinks, child._shells = self.sinks, self._shells + 1
+        return child.to_the_end(parse(known(words[:1], "a script")[0]))
 
     def _write(self, text: str) -> None:
-        sink, run = self._sinks[STDOUT], self._run
+        sink, run = self.sinks[STDOUT], self._run
         run.written += len(text) * (sink is not None)
         if run.written > LONGEST_OUTPUT:
             raise NotFollowedError(f"a script that writes more than {LONGEST_OUTPUT:,} characters")

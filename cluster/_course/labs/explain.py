@@ -24,16 +24,16 @@ def _replay_options(options: Sequence[str], seed: int, rule: str, order: str = "
 
 
 def five_lines(failure: Failure, folder: str, options: Sequence[str]) -> str:
-    return _five_lines(failure, replay_command(folder, options, failure.seed, failure.rule, failure._order))
+    return _five_lines(failure, replay_command(folder, options, failure.seed, failure.rule, failure.order))
 
 
 def _five_lines(failure: Failure, again: str) -> str:
     rule, source = RULES[failure.rule]
     after = f", after: {failure.after}" if failure.after else ""
     when = f"at {failure.time:.3f} s of {failure.trial}, seed {failure.seed}{after}"
-    if failure._order:
-        when = f"in step {len(failure._steps)} of this order of the search" if failure._steps else "at the start"
-    return "".join(f"{step}\n" for step in failure._steps) + (
+    if failure.order:
+        when = f"in step {len(failure.steps)} of this order of the search" if failure.steps else "at the start"
+    return "".join(f"{step}\n" for step in failure.steps) + (
         f"seen:   {failure.saw or 'no client was harmed in this run, but under other timing one can be'}\n"
         f"when:   {when}\n"
         f"broken: {failure.rule}: {failure.sentence}\n"
@@ -46,28 +46,28 @@ def score_text(grade: Grade, score: Score) -> str:
     """Returns the feedback on one check. The student reads it on another machine, so it names no path of this one."""
     if failure := score.failure:
         return f"{score.reason}\n{_failure_text(grade, None, failure)}"
-    if score._detail:
-        return f"{score.reason}\n{score._detail}"
+    if score.detail:
+        return f"{score.reason}\n{score.detail}"
     return f"{score.reason}: {grade.error}" if grade.error else score.reason
 
 
 def _failure_text(grade: Grade, folder: str | None, failure: Failure) -> str:
     if (check := grade.lab.checks.get(failure.rule)) and check.hidden:
         return _five_lines(failure, "this check is hidden, so `lab check` does not show it")
-    return _five_lines(failure, _again(grade, folder, failure.seed, failure.rule, failure._order))
+    return _five_lines(failure, _again(grade, folder, failure.seed, failure.rule, failure.order))
 
 
 def _again(grade: Grade, folder: str | None, seed: int, rule: str = "", order: str = "") -> str:
     """Returns the command that repeats a seed in a folder of this machine, or for None in the student's own folder."""
     if folder is None:
-        return f"capstan lab check . {shlex.join(_replay_options(grade._options_at_home, seed, rule, order))}"
+        return f"capstan lab check . {shlex.join(_replay_options(grade.options_at_home, seed, rule, order))}"
     return replay_command(folder, grade.options, seed, rule, order)
 
 
 def _remark(grade: Grade) -> str:
     """Returns the notes of a grade and the reasons for all points that it lacks, in one line."""
     if grade.error:
-        return "; ".join(["not graded: " * grade._postponed + grade.error, *grade.notes])
+        return "; ".join(["not graded: " * grade.postponed + grade.error, *grade.notes])
     lost: dict[str, list[Score]] = {}
     for score in grade.scores:
         if not score.passed:
@@ -80,14 +80,14 @@ def _remark(grade: Grade) -> str:
 
 
 def headline(grade: Grade) -> str:
-    if grade._postponed:
+    if grade.postponed:
         return f"{grade.student}: not graded in lab {grade.lab.name}: {grade.error}"
     text = f"{grade.student}: {grade.points} of {grade.most} points in lab {grade.lab.name}"
     return f"{text}: {grade.error}" if grade.error else text
 
 
 def _mark(score: Score) -> str:
-    return "ok" if score.passed else "FAIL" if score.failure or score._detail else "?"
+    return "ok" if score.passed else "FAIL" if score.failure or score.detail else "?"
 
 
 def grade_text(grade: Grade, folder: str | None, explained: int | None = None) -> str:
@@ -101,15 +101,15 @@ def grade_text(grade: Grade, folder: str | None, explained: int | None = None) -
         for s in grade.scores
         if s.failure or not grade.error
     ]
-    failures = [score.failure for score in grade.scores if score.failure and not score.failure._order]
+    failures = [score.failure for score in grade.scores if score.failure and not score.failure.order]
     failures.sort(key=lambda failure: (grade.lab.trials.index(failure.trial), failure.seed, failure.time))
     for failure in failures[:explained]:
         lines += ["", _failure_text(grade, folder, failure)]
-    if grade._search:
-        lines += ["", *outcome_lines(grade._search)]
-        if found := grade._search.found:
+    if grade.search:
+        lines += ["", *outcome_lines(grade.search)]
+        if found := grade.search.found:
             lines.append(_failure_text(grade, folder, found))
-    lines += [f"\n{score.name}:\n{score._detail}" for score in grade.scores if score._detail]
+    lines += [f"\n{score.name}:\n{score.detail}" for score in grade.scores if score.detail]
     lines += ["", *(f"note: {note}" for note in grade.notes), headline(grade)]
     if grade.error_seed is not None:
         lines.append(f"again: {_again(grade, folder, grade.error_seed)}")

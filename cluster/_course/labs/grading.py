@@ -31,7 +31,7 @@ class Score:
     most: int
     reason: str
     failure: Failure | None = None
-    _detail: str = ""
+    detail: str = ""
     """The lines that explain the loss of a program in any language, which has no `failure`."""
 
     @property
@@ -52,12 +52,12 @@ class Grade:
     notes: list[str] = field(default_factory=list)
     options: Sequence[str] = ()
     """With which `lab check` judges the folder in the same way."""
-    _options_at_home: Sequence[str] = ()
+    options_at_home: Sequence[str] = ()
     """These options do the same on the student's machine."""
-    _listed: tuple[str, str] | None = None
+    listed: tuple[str, str] | None = None
     """The student's name and number in the roster, if the class has one."""
-    _search: explore.Outcome | None = None
-    _postponed: bool = False
+    search: explore.Outcome | None = None
+    postponed: bool = False
     """Whether `error` is the grading machine's. The student then has no points yet, which is not 0 points."""
 
     @property
@@ -140,7 +140,7 @@ class Tally:
         if sim.error:
             self.error, self.error_seed = sim.error, sim.seed
 
-    def _search(self, solution: Solution, factor: float) -> explore.Outcome | None:
+    def search(self, solution: Solution, factor: float) -> explore.Outcome | None:
         """Runs the search and counts its failure, unless the solution has no points to lose."""
         if not (factor and self._lab.search) or self.error or not self._held(self._lab.requires):
             return None
@@ -228,9 +228,9 @@ def grade(
         again = list(play(solution, own_seed(student), traced=True))
         if error := own[-1].error or again[-1].error or difference(own, again):
             tally.error, tally.error_seed, own = error, own_seed(student), []
-    outcome = tally._search(solution, search)
+    outcome = tally.search(solution, search)
     scores = [*tally.scores(hidden=solution.hidden), *score_questions(lab, [] if tally.error else own, answers)]
-    return Grade(lab, student, "", scores, tally.error, tally.error_seed, list(dict.fromkeys(notes)), _search=outcome)
+    return Grade(lab, student, "", scores, tally.error, tally.error_seed, list(dict.fromkeys(notes)), search=outcome)
 
 
 def _changed_globals(solution: Solution) -> list[str]:

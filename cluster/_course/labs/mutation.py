@@ -176,7 +176,7 @@ class _Judge:
     def play(self, text: str, process: SolutionProcess, seeds: int) -> Iterator[Loss | None]:
         """Yields None for each seed after which the points may still be whole, and then the loss if there is one."""
         lab, most = self._lab, max(seeds, self._lab.public)
-        cheapest_first = sorted(lab.trials, key=lambda trial: self._unchanged(process, 0, trial)._steps)
+        cheapest_first = sorted(lab.trials, key=lambda trial: self._unchanged(process, 0, trial).steps)
         account, failed = _Account(lab, most), []
         for seed in range(most):
             solution = self._solution(text, process, seed)

@@ -89,7 +89,7 @@ def junit(grades: Sequence[Grade]) -> str:
     for grade in grades:
         suite = ElementTree.SubElement(root, "testsuite", name=grade.student, tests=str(len(grade.scores)))
         properties = ElementTree.SubElement(suite, "properties")
-        for name, value in {**_versions(grade), "points": "" if grade._postponed else str(grade.points)}.items():
+        for name, value in {**_versions(grade), "points": "" if grade.postponed else str(grade.points)}.items():
             ElementTree.SubElement(properties, "property", name=name, value=value)
         for score in grade.scores:
             case = ElementTree.SubElement(suite, "testcase", classname=grade.lab.name, name=score.name)
@@ -105,12 +105,12 @@ def junit(grades: Sequence[Grade]) -> str:
 def table(grades: Sequence[Grade]) -> str:
     text, versions = io.StringIO(), _versions(grades[0])
     writer = csv.writer(text)
-    checks, listed = [s.name for s in grades[0].scores], ["roster_name", "roster_id"] * bool(grades[0]._listed)
+    checks, listed = [s.name for s in grades[0].scores], ["roster_name", "roster_id"] * bool(grades[0].listed)
     writer.writerow(["folder", "student", "points", "of", *checks, "remark", *versions, *listed])
     for grade in grades:
         points = [grade.points, grade.most, *(score.points for score in grade.scores)]
-        shown = ["" if grade._postponed and place != 1 else number for place, number in enumerate(points)]
-        rest = [cell(_remark(grade)), *versions.values(), *map(cell, grade._listed or ())]
+        shown = ["" if grade.postponed and place != 1 else number for place, number in enumerate(points)]
+        rest = [cell(_remark(grade)), *versions.values(), *map(cell, grade.listed or ())]
         writer.writerow([cell(grade.folder), cell(grade.student), *shown, *rest])
     return text.getvalue()
 
@@ -144,4 +144,4 @@ class _EarlierTable:
         before = self._by_folder[folder] if folder and folder in self._by_folder else rows[0] if rows else None
         if before is None:
             return ["not in the earlier table"]
-        return [f"changed from {before} to {grade.points} points"] * (before != grade.points and not grade._postponed)
+        return [f"changed from {before} to {grade.points} points"] * (before != grade.points and not grade.postponed)

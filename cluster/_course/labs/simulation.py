@@ -52,9 +52,9 @@ class Failure:
     trial: str
     time: float
     after: str
-    _order: str = ""
+    order: str = ""
     """The order that leads to it, as `--order` takes it, if the search has found it."""
-    _steps: tuple[str, ...] = ()
+    steps: tuple[str, ...] = ()
     """The steps of that order, as numbered sentences."""
 
 
@@ -85,7 +85,7 @@ class Simulation:
         self._scene = ""
         self._queue: list[tuple[float, int, Callable[..., object], tuple[Any, ...]]] = []
         self._numbers = count(1)
-        self._steps = self._earlier_steps = 0
+        self.steps = self._earlier_steps = 0
 
     # ── the solution ─────────────────────────────────────────────────────────────────────────────────────────
 
@@ -103,14 +103,14 @@ class Simulation:
         return function
 
     def count_step(self, host: str) -> None:
-        self._steps += 1
-        if self._steps - self._earlier_steps > self.max_steps:
+        self.steps += 1
+        if self.steps - self._earlier_steps > self.max_steps:
             problem = f"{self.max_steps:,} calls and messages by {self.now:.3f} s, the last of {host}"
             raise SolutionError(f"{problem}: messages answer each other without end, or a timer is far too short")
 
-    def _reset_steps(self) -> None:
+    def reset_steps(self) -> None:
         """Gives the next of several independent cases in a trial the whole limit of steps."""
-        self._earlier_steps = self._steps
+        self._earlier_steps = self.steps
 
     def require_later(self, host: str, deadline: float, now: float) -> None:
         if deadline <= now:

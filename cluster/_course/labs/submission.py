@@ -32,7 +32,7 @@ class Submission:
     """The Python and YAML files of the folder that holds a solution.
 
     `lab` and `student` are what its student.yaml says; without one, `student` is the name of the hand-in. `error` says
-    why the hand-in cannot be read, and `_unreadable` says that of single files. `_inside` is the solution's folder
+    why the hand-in cannot be read, and `unreadable` says that of single files. `_inside` is the solution's folder
     within the hand-in.
     """
 
@@ -41,29 +41,29 @@ class Submission:
     lab: str
     student: str
     error: str = ""
-    _unreadable: Mapping[str, str] = field(default_factory=dict)
-    _notes: Sequence[str] = ()
+    unreadable: Mapping[str, str] = field(default_factory=dict)
+    notes: Sequence[str] = ()
     _inside: Name = ()
-    _anonymous: bool = False
-    _ours: Sequence[str] = ()
+    anonymous: bool = False
+    ours: Sequence[str] = ()
     """The files that began as our solution of an earlier lab."""
     _seen: Sequence[str] = ()
     """The first names of files in the hand-in, for the remark on one without a solution."""
-    _chosen: Mapping[str, Any] = field(default_factory=dict)
+    chosen: Mapping[str, Any] = field(default_factory=dict)
     """These parameters take the place of those that are drawn from the student's name."""
 
     def options(self, lab: Lab, student: str) -> list[str]:
         """Returns the options of `lab check` for what the folder does not say."""
         other_lab = Path(self.lab).name != lab.name
-        chosen = [word for name, value in self._chosen.items() for word in ("--parameter", f"{name}={value}")]
+        chosen = [word for name, value in self.chosen.items() for word in ("--parameter", f"{name}={value}")]
         return ["--lab", lab.address] * other_lab + ["--student", student] * (student != self.student) + chosen
 
-    def _options_at_home(self, lab: Lab, student: str) -> list[str]:
+    def options_at_home(self, lab: Lab, student: str) -> list[str]:
         """Returns those options for the student's machine, where a teacher's own lab lies in another place."""
         options = self.options(lab, student)
         return options[2:] if options[:1] == ["--lab"] and lab.folder.parent != COURSE else options
 
-    def _lab_address(self) -> str:
+    def lab_address(self) -> str:
         """Returns the lab's name or path. A relative path starts at the solution, so both can be moved together."""
         if not self.lab.startswith(("../", "/")):
             return self.lab
@@ -72,22 +72,22 @@ class Submission:
             raise UsageError(f"the lab is no longer at {one_line(self.lab)}", place=IDENTITY, remedy=remedy)
         return str(path)
 
-    def _problem(self, lab: Lab, parameters: Mapping[str, Any]) -> str:
+    def problem(self, lab: Lab, parameters: Mapping[str, Any]) -> str:
         """Returns why the hand-in, or a file of it that the lab needs, cannot be read, or ""."""
         needed = lab.files("skeleton", parameters)
-        if problem := self.error or next(filter(None, map(self._unreadable.get, needed)), ""):
+        if problem := self.error or next(filter(None, map(self.unreadable.get, needed)), ""):
             return problem
         if needed and not needed.keys() & self.files.keys():
             return one_line(f"there is no {' and no '.join(needed)}; the files are {', '.join(self._seen) or 'none'}")
         return ""
 
-    def _parameters(self, lab: Lab, student: str) -> dict[str, Any]:
+    def parameters(self, lab: Lab, student: str) -> dict[str, Any]:
         """Returns the student's parameters. Without a student.yaml they are those in the solution's constants."""
-        return {**lab.parameters_of(student), **self._known_parameters(lab, student)}
+        return {**lab.parameters_of(student), **self.known_parameters(lab, student)}
 
-    def _known_parameters(self, lab: Lab, student: str) -> dict[str, Any]:
-        unnamed = self._anonymous and student == self.student
-        return {**(in_constants(lab, self.files) if unnamed else {}), **self._chosen}
+    def known_parameters(self, lab: Lab, student: str) -> dict[str, Any]:
+        unnamed = self.anonymous and student == self.student
+        return {**(in_constants(lab, self.files) if unnamed else {}), **self.chosen}
 
 
 def read_submission(folder: Path) -> Submission:
@@ -102,7 +102,7 @@ def _submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
         inside, sources, others = _solution_folder(hand_in, lab)
         _require_small([file.size for file in sources.values()], "/".join(inside) or place.name)
     except UsageError as error:
-        return Submission(place, {}, "", name, str(error), _anonymous=True)
+        return Submission(place, {}, "", name, str(error), anonymous=True)
     notes = [f"{_shown([inside])} was graded, and not {_shown(others)}"] * bool(others)
     for wanted in lab.files("skeleton", lab.parameters_of("")) if lab else ():
         copies = [other for other in sources if _COPY.sub("", other.lower()) == wanted]
@@ -186,17 +186,17 @@ def grade_submission(
     the way, but a check with fewer seeds than the public ones is meant to be quick, and searches that much less."""
     if search is None:
         search = 1 if hidden else min(1, len(seeds) / lab.public)
-    parameters = submission._parameters(lab, student)
-    problem = submission._problem(lab, parameters)
-    notes = [*submission._notes, *(one_line(text) for text in submission._unreadable.values() if text != problem)]
+    parameters = submission.parameters(lab, student)
+    problem = submission.problem(lab, parameters)
+    notes = [*submission.notes, *(one_line(text) for text in submission.unreadable.values() if text != problem)]
     answers = _read_answers(submission.files.get(ANSWERS, ""))
     if problem:
         grade = grading.ungraded(lab, student, problem)
     else:
-        if submission._anonymous and student == submission.student:
-            known = submission._known_parameters(lab, student)
-            submission = replace(submission, _chosen=best_fit(lab, submission.files, parameters, known, wrap))
-            parameters = submission._parameters(lab, student)
+        if submission.anonymous and student == submission.student:
+            known = submission.known_parameters(lab, student)
+            submission = replace(submission, chosen=best_fit(lab, submission.files, parameters, known, wrap))
+            parameters = submission.parameters(lab, student)
         notes += _notes_on_identity(lab, submission, student)
         seconds = grading.cpu_seconds(len(seeds) * lab.effort, search if lab.search else 0)
         with SolutionProcess(seconds, wrap) as process:
@@ -208,7 +208,7 @@ def grade_submission(
                 grade = grading.ungraded(lab, student, f"answers what the lab cannot judge: {error!r}")
     grade.folder = one_line(str(submission.folder), 4096)
     grade.options = submission.options(lab, student)
-    grade._options_at_home = submission._options_at_home(lab, student)
+    grade.options_at_home = submission.options_at_home(lab, student)
     grade.notes += notes
     return grade
 
@@ -226,10 +226,10 @@ def _notes_on_identity(lab: Lab, submission: Submission, student: str) -> list[s
     notes = []
     if submission.lab and Path(submission.lab).name != lab.name:
         notes.append(one_line(f"the folder was started for lab {Path(submission.lab).name}"))
-    if submission._anonymous and submission.files:
-        values = ", ".join(f"{name} {value}" for name, value in submission._chosen.items())
+    if submission.anonymous and submission.files:
+        values = ", ".join(f"{name} {value}" for name, value in submission.chosen.items())
         fitting = f", with the parameters that fit the solution best ({values})" * bool(values)
         notes.append(f"no {IDENTITY} names the student, so it was graded as {student}{fitting}")
-    elif student != submission.student and not submission._anonymous:
+    elif student != submission.student and not submission.anonymous:
         notes.append(f"the folder was started for {submission.student}, but has to fit the parameters of {student}")
     return notes

@@ -28,12 +28,12 @@ class Trace:
         self.failed_at: dict[str, int] = {}
         """By rule, the number of lines up to its failure."""
         self.boots: Counter[str] = Counter()
-        self._unpacks = False
+        self.unpacks = False
         """Whether the log holds a student's plain values, which are then shown in place of their bytes."""
 
     def call(self, now: float, host: str, method: str, args: Sequence[Any], result: Any, printed: str) -> None:
-        answer = "" if result is None else f" -> {_brief(result, self._unpacks)}"
-        self._line(now, host, f"{method}({', '.join(_brief(arg, self._unpacks) for arg in args)}){answer}")
+        answer = "" if result is None else f" -> {_brief(result, self.unpacks)}"
+        self._line(now, host, f"{method}({', '.join(_brief(arg, self.unpacks) for arg in args)}){answer}")
         self.calls.append(self.lines[-1])
         for line in printed.splitlines():
             self._line(now, host, f"prints: {line}")

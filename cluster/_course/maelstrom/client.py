@@ -62,14 +62,14 @@ class Client:
 
     async def _ask(self, request: Body) -> Body:
         self._requests.append(request)
-        self._post._awaited[self.name] = len(self._requests)
+        self._post.awaited[self.name] = len(self._requests)
         self._answer = asyncio.get_running_loop().create_future()
         self._post.send(self._host, self.node, {**request, "msg_id": len(self._requests)})
         try:
             async with asyncio.timeout(self._timeout):
                 return await self._answer
         except TimeoutError:
-            self._post._awaited.pop(self.name, None)
+            self._post.awaited.pop(self.name, None)
             return error_body(TIMEOUT, f"no answer within {self._timeout:g} s")
 
     def _receive(self, envelope: Envelope) -> None:

@@ -81,7 +81,7 @@ def grade_challenge(
                 raise _PostponedError(f"--wrap cannot start a program here: {'; '.join(failure)}")
             if build and (failure := _build(build, solution, wrap, runs)):
                 scores = [Score(name, 0, check.points, "it was not built") for name, check in lab.checks.items()]
-                return Grade(lab, student, "", [replace(scores[0], _detail="\n".join(failure)), *scores[1:]])
+                return Grade(lab, student, "", [replace(scores[0], detail="\n".join(failure)), *scores[1:]])
             words = list(command) or _find_command(solution)
             program = _Program(challenge, solution, runs, [*wrap, *_resolve(words, solution, "--run")], words, build)
             seeds = hidden_seeds(lab, key, student)
@@ -90,7 +90,7 @@ def grade_challenge(
         return ungraded(lab, student, str(error).replace(str(folder), "."))
     except _PostponedError as error:
         scores = [Score(name, 0, check.points, "unknown") for name, check in lab.checks.items()]
-        return Grade(lab, student, "", scores, one_line(str(error)), _postponed=True)
+        return Grade(lab, student, "", scores, one_line(str(error)), postponed=True)
     return Grade(lab, student, "", sorted(scores, key=lambda score: list(lab.checks).index(score.name)))
 
 
@@ -184,7 +184,7 @@ class _Program:
     def scores(self, lab: Lab, part: int, seeds: Sequence[int]) -> list[Score]:
         """Returns the scores of one part. A check has to hold in every seed, and a bar counts only if the part does."""
         settings = settings_of(self.argv, self.challenge.parts[part])
-        settings = replace(settings, node_timeout=NODE_SECONDS, _wall_limit=RUN_SECONDS)
+        settings = replace(settings, node_timeout=NODE_SECONDS, wall_limit=RUN_SECONDS)
         correct, bars = _check_name(settings), bars_of(settings)
         lost: dict[str, tuple[str, str]] = {}
         for seed in seeds:
@@ -202,7 +202,7 @@ class _Program:
         for name in (correct, *bars):
             most = lab.checks[name].points
             reason, detail = lost.get(name, (f"holds in {len(seeds)} of {len(seeds)} seeds", ""))
-            scores.append(Score(name, most * (name not in lost), most, reason, _detail=detail))
+            scores.append(Score(name, most * (name not in lost), most, reason, detail=detail))
         return scores
 
     def _play(self, settings: Settings) -> tuple[NodeRun, Verdict]:
@@ -212,13 +212,13 @@ class _Program:
             remove_tree(folder)
             folder.mkdir()
             played, verdict = judge(settings, folder, twice=False)
-            if played._too_slow:
+            if played.too_slow:
                 raise _PostponedError(verdict.reason)
             delay = max((result.finding.figures.get(DELAYED, 0.0) for result in verdict.results), default=0.0)
-            if not delay and (not played._behind or verdict.outcome != "unknown" or played._blamed):
+            if not delay and (not played.behind or verdict.outcome != "unknown" or played.blamed):
                 return played, verdict
         raise _PostponedError(
-            f"the machine fell behind real time in {ATTEMPTS} runs, at last by {played._behind or delay:.2f} s with "
+            f"the machine fell behind real time in {ATTEMPTS} runs, at last by {played.behind or delay:.2f} s with "
             f"{played.messages:,} messages between servers; grade it again with CPU to spare"
         )
 

@@ -44,7 +44,7 @@ def judge(settings: Settings, folder: Path, replay: str = "", *, twice: bool = T
         # Nodes that need no messages withstand a partition: only a fault that was aimed by hand has to hit.
         aimed = replace(run, strikes=tuple(strike for strike in run.strikes if strike.place != DRAWN))
         verdict = verdict_of(aimed, tuple(map(CheckResult, findings)))
-    if played._behind:
+    if played.behind:
         verdict = replace(verdict, caveats=(*verdict.caveats, _lateness(played)))
     run_directory.write(run, verdict, folder)
     return played, verdict
@@ -53,8 +53,8 @@ def judge(settings: Settings, folder: Path, replay: str = "", *, twice: bool = T
 def _lateness(played: NodeRun) -> str:
     seconds = played.run.meta.seconds
     return (
-        f"the machine fell {played._behind:.1f} s behind real time: {seconds:.1f} s of the run, with "
-        f"{played.messages:,} messages between servers, took {seconds + played._behind:.1f} s; figures and checks that "
+        f"the machine fell {played.behind:.1f} s behind real time: {seconds:.1f} s of the run, with "
+        f"{played.messages:,} messages between servers, took {seconds + played.behind:.1f} s; figures and checks that "
         "depend on time are withheld; use a machine with CPU to spare, a lower --rate, or nodes that take turns"
     )
 
@@ -62,16 +62,16 @@ def _lateness(played: NodeRun) -> str:
 def _findings(settings: Settings, played: NodeRun) -> list[Finding]:
     run, workload = played.run, WORKLOADS[settings.workload](settings)
     if settings.rate:
-        findings = _without_time(workload, run) if played._behind else workload.check(run)
+        findings = _without_time(workload, run) if played.behind else workload.check(run)
         findings = [*(add_causes(run, finding) for finding in findings), _answers(settings, played)]
     else:
         summary = f"{counted(len(settings.nodes), 'node')} answered init and kept to the protocol"
         findings = [Finding("runs", "ok", f"{summary}; --rate 0 sends no request to check", len(settings.nodes))]
     figures = {name: value for finding in findings for name, value in finding.figures.items()}
-    timed = list(check_bars(settings, run.operations, figures, played._delays))
+    timed = list(check_bars(settings, run.operations, figures, played.delays))
     if settings.availability is not None:
         timed.insert(0, run_check(run, "availability", atLeast=settings.availability))
-    return [*findings, *(Finding(finding.check, "unknown", _LATE) if played._behind else finding for finding in timed)]
+    return [*findings, *(Finding(finding.check, "unknown", _LATE) if played.behind else finding for finding in timed)]
 
 
 def _without_time(workload: Workload, run: Run) -> list[Finding]:
@@ -106,26 +106,26 @@ def _answers(settings: Settings, played: NodeRun) -> Finding:
         if o.kind not in served:
             why = f"no {o.kind} succeeded; the first, at {o.site}: {o.error}"
             return Finding(
-                "answers", "unknown", _LATE if played._behind else "; ".join(filter(None, (why, played._stray)))
+                "answers", "unknown", _LATE if played.behind else "; ".join(filter(None, (why, played.stray)))
             )
     counts, each = Counter(o.outcome for o in history), played.messages / len(history)
     parts = [
         f"{counts['ok']} of {len(history)} requests succeeded, {counts['fail']} failed, "
         f"{counts['unknown']} are in doubt",
-        "" if played._behind else f"{each:.1f} messages between servers for each",
+        "" if played.behind else f"{each:.1f} messages between servers for each",
         _missed_rate(settings, played),
-        played._stray if counts["unknown"] else "",
+        played.stray if counts["unknown"] else "",
     ]
-    figures = {} if played._behind else {MESSAGES: each}
+    figures = {} if played.behind else {MESSAGES: each}
     return Finding("answers", "ok", "; ".join(filter(None, parts)), len(history), figures=figures)
 
 
 def _missed_rate(settings: Settings, played: NodeRun) -> str:
     due = settings.rate * settings.time_limit
-    if played._requests >= min(_MISSED_RATE * due, due - 4 * math.sqrt(due)):
+    if played.requests >= min(_MISSED_RATE * due, due - 4 * math.sqrt(due)):
         return ""
     return (
-        f"the rate was missed: the clients sent {played._requests:,} of the {due:,.0f} requests that --rate asks for, "
+        f"the rate was missed: the clients sent {played.requests:,} of the {due:,.0f} requests that --rate asks for, "
         "since each waits for its answer before it sends the next (--concurrency adds clients)"
     )
 

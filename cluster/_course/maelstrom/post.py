@@ -30,9 +30,9 @@ class Post:
         self.requests: dict[str, list[Body]] = {}
         """By client; a request's msg_id is its place, from 1."""
         self.messages = self.between_servers = 0
-        self._awaited: dict[str, int] = {}
+        self.awaited: dict[str, int] = {}
         """The msg_id of the request of each client that has had no answer yet."""
-        self._stray = ""
+        self.stray = ""
         """A sentence on the first answer to a client that named none of its requests."""
         self.digest = hashlib.blake2b(digest_size=16)
         self._servers = dict.fromkeys((*nodes, *SERVICES))
@@ -70,9 +70,9 @@ class Post:
         asked, number = self.requests[dest], body.get("in_reply_to")
         # As in Maelstrom, a client ignores all but the answer that it waits for.
         if type(number) is not int or not 0 < number <= len(asked):
-            if not self._stray and str(body.get("type")).endswith(("_ok", "error")):
+            if not self.stray and str(body.get("type")).endswith(("_ok", "error")):
                 remedy = '"in_reply_to" is the msg_id of the request'
-                self._stray = f"{node} sent {canonical(body):.200}, which answers no request of {dest}; {remedy}"
-        elif number == self._awaited.get(dest):
+                self.stray = f"{node} sent {canonical(body):.200}, which answers no request of {dest}; {remedy}"
+        elif number == self.awaited.get(dest):
             check_answer(asked[number - 1], body, self._fields)
-            del self._awaited[dest]
+            del self.awaited[dest]

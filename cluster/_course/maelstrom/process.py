@@ -52,7 +52,7 @@ class NodeProcess:
         self._inspected = time.monotonic()
         self._waited: dict[Path, int] = {}
 
-    def _cpu_wait(self) -> float:
+    def cpu_wait(self) -> float:
         """Returns the most seconds that one of its threads has waited for a CPU since the last call."""
         before, self._waited = self._waited, {}
         for pid in self.group.pids():

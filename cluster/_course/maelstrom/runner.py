@@ -39,10 +39,10 @@ _TOLERATED_SECONDS, _TOLERATED_SHARE = 0.25, 0.01
 class NodeRun:
     """A run, with what its history does not hold.
 
-    `messages` counts those among nodes and services, and `_requests` the steps of the clients before healing. `stderr`
-    has the last lines of the node that ended the run. `_behind` is the number of seconds by which the machine fell
-    behind real time, or 0 if it kept pace. `_too_slow` says that the run was given up at its `_wall_limit`. `_stray`
-    describes the first answer that named no request, and `_blamed` names the node that ended the run. `_delays`
+    `messages` counts those among nodes and services, and `requests` the steps of the clients before healing. `stderr`
+    has the last lines of the node that ended the run. `behind` is the number of seconds by which the machine fell
+    behind real time, or 0 if it kept pace. `too_slow` says that the run was given up at its `wall_limit`. `stray`
+    describes the first answer that named no request, and `blamed` names the node that ended the run. `delays`
     has the longest wait for the machine in each half second of a run in real time, sorted."""
 
     run: Run
@@ -50,12 +50,12 @@ class NodeRun:
     initialized: bool
     messages: int
     stderr: tuple[str, ...]
-    _requests: int = 0
-    _behind: float = 0.0
-    _too_slow: bool = False
-    _stray: str = ""
-    _blamed: str = ""
-    _delays: tuple[float, ...] = ()
+    requests: int = 0
+    behind: float = 0.0
+    too_slow: bool = False
+    stray: str = ""
+    blamed: str = ""
+    delays: tuple[float, ...] = ()
 
 
 def play(settings: Settings, folder: Path, replay: str = "") -> NodeRun:
@@ -80,8 +80,8 @@ def play(settings: Settings, folder: Path, replay: str = "") -> NodeRun:
         except NodeError as error:
             failure = error
         except _OvertimeError:
-            log.problem, too_slow = f"the run was given up after {settings._wall_limit:g} s of the machine's time", True
-        behind = world._behind()
+            log.problem, too_slow = f"the run was given up after {settings.wall_limit:g} s of the machine's time", True
+        behind = world.behind()
         if behind <= max(_TOLERATED_SECONDS, _TOLERATED_SHARE * world.time()):
             behind = 0.0
         if failure and behind and not isinstance(failure, _MalformedError):
@@ -107,8 +107,8 @@ def play(settings: Settings, folder: Path, replay: str = "") -> NodeRun:
             problem=log.problem,
         )
         run = Run(meta, "", log.recorder.history(), tuple(strikes), tuple(log.timeline_events), records)
-    delays = tuple(sorted(world._delays.values()))
-    facts = (post.between_servers, tuple(stderr), requests, behind, too_slow, post._stray, blamed, delays)
+    delays = tuple(sorted(world.delays.values()))
+    facts = (post.between_servers, tuple(stderr), requests, behind, too_slow, post.stray, blamed, delays)
     return NodeRun(run, world.in_turns, world.has_initialized, *facts)
 
 
@@ -156,7 +156,7 @@ async def _settle(workload: Workload, clients: list[Client], log: RunLog) -> Non
     for client in clients:
         client.mode = FINAL
     if reads_back:
-        await asyncio.gather(*(reads_back._read_back(client, writes_for(client.name, history)) for client in clients))
+        await asyncio.gather(*(reads_back.read_back(client, writes_for(client.name, history)) for client in clients))
     # These come last: a node's last final read says whether all of its data was read.
     if isinstance(workload, EventualWorkload):
         await asyncio.gather(*(_read_finally(workload, client) for client in clients))

@@ -11,7 +11,7 @@ class Settings:
     """The options of `lab run`, with times in seconds.
 
     A `concurrency` of 0 gives each node one client. A bar (`max_msgs_per_op`, `max_median_latency`, `max_latency`) of 0
-    is not judged. A run that takes more than `_wall_limit` seconds of the machine's time is given up."""
+    is not judged. A run that takes more than `wall_limit` seconds of the machine's time is given up."""
 
     argv: tuple[str, ...]
     workload: str
@@ -38,4 +38,4 @@ class Settings:
     max_msgs_per_op: float = 0.0
     max_median_latency: float = 0.0
     max_latency: float = 0.0
-    _wall_limit: float = math.inf
+    wall_limit: float = math.inf

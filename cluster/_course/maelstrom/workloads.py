@@ -62,7 +62,7 @@ class Keys:
         self.used[key] += 1
         return key, self.used[key]
 
-    def _use_once(self) -> tuple[int, int]:
+    def use_once(self) -> tuple[int, int]:
         """Returns a key that is never used again, and its only number."""
         self.used.append(1)
         return len(self.used) - 1, 1
@@ -118,7 +118,7 @@ class _ReadBack(Workload):
     def _nodes_to_ask(self, client: Client) -> Sequence[str]:
         return [client.node]
 
-    async def _read_back(self, client: Client, writes: Mapping[Any, list[Write]]) -> None:
+    async def read_back(self, client: Client, writes: Mapping[Any, list[Write]]) -> None:
         """Reads a few keys at a time, and stops at the first that do not show their writes."""
         home, keys, size = client.node, list(writes), self.settings.max_txn_length
         for node in self._nodes_to_ask(client):
@@ -289,7 +289,7 @@ class RwRegister(ListAppend):
 
     async def step(self, client: Client) -> None:
         if self.settings.arrival and client.rng.random() < _LONE_WRITES:
-            await self._transact(client, [[self.write, *self.keys._use_once()]])
+            await self._transact(client, [[self.write, *self.keys.use_once()]])
         else:
             await super().step(client)
 

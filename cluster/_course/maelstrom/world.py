@@ -43,9 +43,9 @@ class NodeWorld(SimWorld):
         self._origin = math.inf
         """The reading of the machine's clock that stands for time 0. It is infinite while no pace is kept."""
         self._left_out = 0.0
-        self._delays: dict[int, float] = {}
+        self.delays: dict[int, float] = {}
         """The longest that this process or a node was kept waiting by the machine, in each `_WINDOW` of the run."""
-        self._deadline = time.monotonic() + settings._wall_limit
+        self._deadline = time.monotonic() + settings.wall_limit
 
     async def boot(self, post: Post, setup: Sequence[Body]) -> None:
         """Start services and nodes; the first line of a node decides which time they run on."""
@@ -65,15 +65,15 @@ class NodeWorld(SimWorld):
             self.loop.call_soon(self._keep_pace)
         await self.wait_ready()
         self._left_out = 0.0  # programs that start side by side are slow, and nothing has been measured yet
-        self._delays.clear()
+        self.delays.clear()
 
     def _note_delay(self, now: float) -> None:
         window, late = int(now / _WINDOW), time.monotonic() - self._origin - now
-        if window not in self._delays:
-            self._delays[window] = max((process._cpu_wait() for process in self._processes()), default=0.0)
-        self._delays[window] = max(self._delays[window], late)
+        if window not in self.delays:
+            self.delays[window] = max((process.cpu_wait() for process in self._processes()), default=0.0)
+        self.delays[window] = max(self.delays[window], late)
 
-    def _behind(self) -> float:
+    def behind(self) -> float:
         """Returns the seconds that the nodes' clocks have run ahead of the run's, and gives up catching up on them."""
         late = max(0.0, time.monotonic() - self._origin - self.time() - MAX_BEHIND)
         self._origin, self._left_out = self._origin + late, self._left_out + late
@@ -107,12 +107,12 @@ class NodeWorld(SimWorld):
         for node in self._nodes.values():
             if node.process.lines:
                 node.due.set()
-        if self.loop._ready:
+        if self.loop.ready:
             self.loop.call_soon(self._keep_pace)
             return
-        now, timers = self.time(), self.loop._heap
+        now, timers = self.time(), self.loop.heap
         self._note_delay(now)
-        self._behind()
+        self.behind()
         due = min(timers[0][0], now + MAX_BEHIND) if timers else now + MAX_BEHIND
         exchange(self._processes(), self._origin + due - time.monotonic())
         self.loop.call_at(max(now, min(due, time.monotonic() - self._origin)), self._keep_pace)

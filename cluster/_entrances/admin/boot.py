@@ -89,7 +89,7 @@ class Booted:
 
 def plan(where: Path, given: Mapping[str, Any]) -> Boot:
     """Completes the given options of `up` with those that the cluster had, or the defaults. Raises UsageError."""
-    Layout.of(where)._refuse_member("does not start alone", "federation up")
+    Layout.of(where).refuse_member("does not start alone", "federation up")
     if is_hub(where):
         text = f"{where.name!r} is the hub of a federation"
         raise UsageError(text, remedy=f"start it with {suggest(where, 'federation up')}, or take another name")
@@ -100,7 +100,7 @@ def is_hub(where: Path) -> bool:
     try:
         return (where / SPEC).exists() and load_spec(where).federation is not None
     except UsageError:  # the file is damaged
-        return bool(Layout.of(where)._members())
+        return bool(Layout.of(where).members())
 
 
 def _plan(where: Path, given: Mapping[str, Any]) -> Boot:
@@ -174,7 +174,7 @@ async def _install_addons(session: Session) -> None:
 
 def stop(where: Path, *, wipe: bool = False) -> None:
     """Ends every process of a cluster; `wipe` deletes its files too. Raises UsageError if there is nothing to do."""
-    Layout.of(where)._refuse_member("does not stop alone", "federation down")
+    Layout.of(where).refuse_member("does not stop alone", "federation down")
     if not is_running(Layout.of(where)):
         if not _is_cluster(where):
             raise UsageError(f"there is no cluster {where.name!r} here", remedy="nothing to stop", status=1)
@@ -263,7 +263,7 @@ def _launch(spec: ClusterSpec, where: Path, log_level: str) -> ProcWorld:
     new = not where.exists()
     config = replace(proc_config(spec), log_level=log_level, retention=True, journal_bytes=JOURNAL_FILE_BYTES)
     try:
-        return launch(where, config, cores=_cores(replaced=spec._runs_own_code))
+        return launch(where, config, cores=_cores(replaced=spec.runs_own_code))
     except (UsageError, OSError):
         if new:
             remove_tree(where)

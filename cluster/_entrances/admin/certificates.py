@@ -45,7 +45,7 @@ def certificate_requests(spec: ClusterSpec) -> dict[str, CertificateRequest]:
     for i, machine in enumerate(masters(spec)):
         hosts = (machine_ip(spec.subnet, machine), machine, *inside)
         found[f"apiserver-{i}"] = CertificateRequest(Subject("kube-apiserver"), hosts)
-    if spec._runs_etcd:
+    if spec.runs_etcd:
         found["etcd-client"] = CertificateRequest(Subject("etcd-client"), ("etcd",))
         for member in members(spec):
             found[member] = CertificateRequest(Subject("etcd"), (_host_ip(spec.subnet, member), "etcd"))
@@ -76,8 +76,8 @@ def write_kubeconfig(where: Path, spec: ClusterSpec, store: CertificateStore) ->
     }
     text = kubeconfig(name, servers, store.read_pair(CA).cert, store.read_pair(ADMIN))
     replace_file(where / KUBECONFIG, text.encode(), 0o600, sync=False)
-    if (layout := Layout.of(where))._member and name in load_members(layout._world.root):
-        write_federation_kubeconfig(layout._world.root)
+    if (layout := Layout.of(where)).member and name in load_members(layout.world.root):
+        write_federation_kubeconfig(layout.world.root)
 
 
 def write_federation_kubeconfig(hub: Path, hub_spec: ClusterSpec | None = None) -> None:
@@ -85,7 +85,7 @@ def write_federation_kubeconfig(hub: Path, hub_spec: ClusterSpec | None = None) 
     from cluster._kubernetes.pki.certificate_store import CA
     from cluster._kubernetes.pki.kubeconfig import _of_clusters
 
-    clusters, folders = {}, {HUB: Layout.of(hub), **Layout.of(hub)._members()}
+    clusters, folders = {}, {HUB: Layout.of(hub), **Layout.of(hub).members()}
     for name, spec in {HUB: hub_spec or load_spec(hub), **load_members(hub)}.items():
         store = CertificateStore(folders[name].root / PKI)
         server = f"https://{machine_ip(spec.subnet, BALANCER)}:{API_PORT}"

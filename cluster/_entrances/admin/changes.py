@@ -19,7 +19,7 @@ CATCH_UP = 60.0
 
 
 async def admin_of(context: RunContext, verb: str) -> AdminClient:
-    await context._shape()  # another command may have changed the members
+    await context.shape()  # another command may have changed the members
     return await _membership.admin_of(context, f"store member {verb}")
 
 
@@ -86,7 +86,7 @@ async def add_worker(context: RunContext, machine: str = "") -> tuple[str, list[
     """Starts a worker, by default with the lowest free number. Returns its name and those of its hosts."""
     if context.spec.federation is not None:
         raise UsageError("a hub has no workers", place="node add", remedy="add one to a member: --name MEMBER")
-    have = set((await context._shape()).hosts)
+    have = set((await context.shape()).hosts)
     machine = machine or next(f"worker-{i}" for i in range(len(have) + 1) if f"worker-{i}" not in have)
     if machine in have:
         raise UsageError(f"there is a machine {machine!r} already", place="node add", status=1)
@@ -97,6 +97,6 @@ async def add_worker(context: RunContext, machine: str = "") -> tuple[str, list[
 
 
 async def remove_worker(context: RunContext, machine: str) -> None:
-    if machine not in (await context._shape()).hosts or not machine.startswith("worker-"):
+    if machine not in (await context.shape()).hosts or not machine.startswith("worker-"):
         raise UsageError(f"there is no worker {machine!r}", place="node remove")
     await _membership.remove_worker(context, machine)

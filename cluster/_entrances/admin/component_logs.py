@@ -59,17 +59,15 @@ class ComponentLog:
         """UsageError that says where it looked if there are none."""
         if "/" in component:
             raise UsageError(f"{component!r} is not a component's name", remedy="such as store-0", status=1)
-        name = in_world(layout._member, component) if layout._member else component
-        file = layout._world.journal(name, 0) if journal else layout._world.log(name)
+        name = in_world(layout.member, component) if layout.member else component
+        file = layout.world.journal(name, 0) if journal else layout.world.log(name)
         self._folder, self._component = file.parent, file.stem
         self._journal = journal
         self._read: dict[tuple[int, bytes], tuple[int, _TextLines | _JournalLines]] = {}
         """By inode and first bytes, because a full file is renamed: how far it was read, and by what."""
         if not self.paths():
             what = "journal" if journal else "log"
-            names = {
-                seen_from(layout._member, name) if layout._member and journal else name for name, _ in self._files()
-            }
+            names = {seen_from(layout.member, name) if layout.member and journal else name for name, _ in self._files()}
             known = listed(sorted(names))
             remedy = f"one of: {known}" if known else "start the cluster with `up`"
             raise UsageError(f"there is no {what} of {component!r}", place=str(self._folder), remedy=remedy, status=1)

@@ -27,20 +27,20 @@ from cluster._world.rpc import Rpc
 class SimulatedContext(StandingContext):
     """Leaves the plain names of hosts to a scenario that is run in the same world."""
 
-    _standing_members: Mapping[str, RunContext] = MappingProxyType({})
+    standing_members: Mapping[str, RunContext] = MappingProxyType({})
     """The contexts through which the members of this hub are used, and their workers changed."""
 
     async def connect(self, name: Address, machine: str) -> Rpc:
         # The hub's context joins in a member too, for conditions and actions there.
         return await super().connect(f"{name}-{int(isinstance(self.world, MemberWorld))}", machine)
 
-    async def _shape(self) -> ClusterShape:
+    async def shape(self) -> ClusterShape:
         if self.spec.federation is not None:
-            specs = {name: member.spec for name, member in self._standing_members.items()}
+            specs = {name: member.spec for name, member in self.standing_members.items()}
             _set_members(self, {name: RunEnvironment(spec=spec, subnet=spec.subnet) for name, spec in specs.items()})
-        return await super()._shape()
+        return await super().shape()
 
-    async def _save(self) -> None:
+    async def save(self) -> None:
         self.spec = _with_workers(self.spec, set(self.workers))
 
 
@@ -69,28 +69,28 @@ class LiveContext(StandingContext):
 
     def _adopt(self, spec: ClusterSpec) -> None:
         if spec.stores != self._saved.stores:
-            self._store = None  # none of the members that it knows may be left
+            self.connected_store = None  # none of the members that it knows may be left
         self.spec = self._saved = self.session.spec = spec
         self.workers = dict.fromkeys(workers(spec))
         self.workers_ever |= self.workers
         if spec.federation is not None:
             _set_members(self, member_environments(self.session.folder, self.session.world))
 
-    async def _shape(self) -> ClusterShape:
-        shape_of_hosts = await super()._shape()
+    async def shape(self) -> ClusterShape:
+        shape_of_hosts = await super().shape()
         self.reload()
         # `node add` of an earlier release did not write the file.
         self.workers_ever |= dict.fromkeys(name for name in shape_of_hosts.hosts if name.startswith("worker-"))
         return shape_of_hosts
 
-    async def _save(self) -> None:
+    async def save(self) -> None:
         """Writes the changes for `up` and for other commands, and passes new members on to the supervisor."""
         before = self._saved
-        self._change(self._merged)
+        self.change(self._merged)
         if self.spec.stores != before.stores:
             await self._configure()
 
-    def _change(self, change: Callable[[ClusterSpec], ClusterSpec]) -> None:
+    def change(self, change: Callable[[ClusterSpec], ClusterSpec]) -> None:
         """Changes the cluster's file, which no other command writes meanwhile."""
         where, before = self.session.folder, self._saved
         lock = os.open(where, os.O_RDONLY)
@@ -103,7 +103,7 @@ class LiveContext(StandingContext):
         finally:
             os.close(lock)
 
-    async def _boot_anew(self, placed: Placement) -> None:
+    async def boot_anew(self, placed: Placement) -> None:
         await self.world.restart(placed.name)  # `_configure` has renewed what it starts with
         await wait_started(self.session, [placed.name])
 
@@ -127,7 +127,7 @@ class LiveContext(StandingContext):
 
 
 def _set_members(hub: RunContext, members: dict[str, RunEnvironment]) -> None:
-    hub.environment = replace(hub.environment, spec=hub.spec, _members=members)
+    hub.environment = replace(hub.environment, spec=hub.spec, members=members)
 
 
 def _with_workers(spec: ClusterSpec, machines: set[str]) -> ClusterSpec:

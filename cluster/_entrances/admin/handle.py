@@ -156,7 +156,7 @@ class AsyncCluster:
     @classmethod
     async def _simulated_as(cls, world: SimWorld, spec: ClusterSpec) -> Self:
         cluster = cls(SimulatedContext(world, spec, world.seed))
-        for placed in map(cluster._context._for_this_run, placements(cluster.spec)):
+        for placed in map(cluster._context.for_this_run, placements(cluster.spec)):
             await world.start(placed.name, placed.machine, placed.spec)
         client = await cluster._prepare_client()
         await wait_nodes_ready(client, workers(cluster.spec), TIMEOUT)
@@ -200,7 +200,7 @@ class AsyncCluster:
 
     def _was_stopped(self) -> bool:
         """Returns whether the processes that it has connected to have ended, and with them all their faults."""
-        return isinstance(self._context, LiveContext) and self._session.world._has_lost_supervisor()
+        return isinstance(self._context, LiveContext) and self._session.world.has_lost_supervisor()
 
     async def _disconnect(self) -> None:
         if not self._closed:
@@ -253,18 +253,18 @@ class AsyncCluster:
 
     async def status(self) -> Status:
         context = self._live
-        await context._shape()
+        await context.shape()
         leader = leader_of(await self._injector.observer.member_statuses(), self.spec)
         if isinstance(context, LiveContext):
             rules = await context.session.world.call("rules")
         else:
-            rules = [to_data(rule) for rule in await context.world._rules_in_force()]
+            rules = [to_data(rule) for rule in await context.world.rules_in_force()]
         hosts = await context.world.host_statuses()
         return Status(hosts, context.members, tuple(context.workers), leader, tuple(rules))
 
     async def find(self, target: str) -> tuple[str, ...]:
         """Returns the hosts, machines or pods that a target such as `leader:store` means now."""
-        await self._live._shape()
+        await self._live.shape()
         return await self._injector.find(target)
 
     async def diagnose(self) -> Sequence[Finding]:
@@ -468,7 +468,7 @@ class AsyncCluster:
         """Writes the store and the cluster's options to a new file. Returns what `store backup -o json` prints."""
         from cluster._entrances.admin.backup import take
 
-        await self._live._shape()
+        await self._live.shape()
         return await take(self._session, Path(file))
 
     async def run(

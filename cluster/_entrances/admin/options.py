@@ -65,8 +65,8 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
         if name in given and flags[name] != before[name]:
             remedy = "`down --wipe` first, or another --name"
             raise UsageError(f"cluster {where.name!r} has {before[name]}", place=option, remedy=remedy)
-    if old.engine == "etcd" and "etcd" in given and bool(flags["etcd"]) == old._runs_etcd:
-        has = "runs its own etcd" if old._runs_etcd else "has its objects in an etcd outside of it"
+    if old.engine == "etcd" and "etcd" in given and bool(flags["etcd"]) == old.runs_etcd:
+        has = "runs its own etcd" if old.runs_etcd else "has its objects in an etcd outside of it"
         remedy = "`down --wipe` first, or another --name"
         raise UsageError(f"cluster {where.name!r} {has}", place="--etcd", remedy=remedy)
     now = {name: value if name in given else before[name] for name, value in flags.items()}

@@ -82,7 +82,7 @@ def check_replacements(spec: ClusterSpec) -> None:
         if target == _UPSTREAM and component not in _UPSTREAM_COMPONENTS:
             remedy = "--store etcd" if component == "store" else " or ".join(_UPSTREAM_COMPONENTS)
             raise UsageError(f"Kubernetes' own program cannot replace {name}", place="--replace", remedy=remedy)
-        if component == "store" and spec._runs_etcd:
+        if component == "store" and spec.runs_etcd:
             raise UsageError("the members of etcd cannot be replaced", place="--replace", remedy="--store raft")
         if not any(name in (host.name, host.component) for host in hosts):
             remedy = f"one of {', '.join(dict.fromkeys(host.component for host in hosts))}, or one host of these"

@@ -24,7 +24,7 @@ def with_own_images(scenario: Scenario) -> Scenario:
 
     The simulator reads no image, so the verdict has to say where it took one of these for the built-in one."""
     names = {reference.name for reference in Registry(Path.cwd() / STATE / REGISTRY).references()}
-    return replace(scenario, _own_images=tuple(sorted(names & CATALOGUE.keys())))
+    return replace(scenario, own_images=tuple(sorted(names & CATALOGUE.keys())))
 
 
 def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:

@@ -117,8 +117,8 @@ async def carry_out(runner: Runner, drive: Drive = Runner.run) -> Run:
 
 def spec_to_run_on(where: Path) -> ClusterSpec:
     """Returns the spec of the cluster in `where`. Raises UsageError if there is none, or if it is a member."""
-    if (layout := Layout.of(where))._member:
-        raise _not_in_member(layout._member, f"--on {layout._world.root.name}")
+    if (layout := Layout.of(where)).member:
+        raise _not_in_member(layout.member, f"--on {layout.world.root.name}")
     return load_spec(where)
 
 
@@ -133,7 +133,7 @@ def _with_members(hub: RunEnvironment, members: Mapping[str, RunEnvironment]) ->
         return hub
     specs = {name: each.spec for name, each in members.items() if each.spec is not None}
     sized = {name: replace(federation.members[name], workers=spec.workers) for name, spec in specs.items()}
-    return replace(hub, spec=replace(hub.spec, federation=replace(federation, members=sized)), _members=members)
+    return replace(hub, spec=replace(hub.spec, federation=replace(federation, members=sized)), members=members)
 
 
 async def on_cluster(
@@ -192,7 +192,7 @@ async def on_own_processes(
         try:
             await world.call("leash", end="down")
             folders = replace(boot.scenario_folders(where, world, spec), registry=str(images))
-            there = replace(environment, folders=folders, _members=await _prepare_members(world, spec, images))
+            there = replace(environment, folders=folders, members=await _prepare_members(world, spec, images))
             return await carry_out(Runner(world, scenario, seed, there, on_progress), drive)
         finally:
             with contextlib.suppress(UsageError):
@@ -226,21 +226,21 @@ def world_for(scenario: Scenario, wanted: str, option: str) -> str:
         raise UsageError(f"unknown world {wanted!r}", place=option, remedy=f"one of {', '.join(WORLDS)}")
     worlds = possible_worlds(scenario) or scenario.worlds
     http = any(workload.type == "http" for workload in scenario.workloads)
-    if scenario._nemesis is not None and "sim" in worlds:
+    if scenario.nemesis is not None and "sim" in worlds:
         return wanted or "sim"
     return wanted or ("proc" if http and "proc" in worlds else worlds[0])
 
 
 def drawn(scenario: Scenario, seed: int | None, world: str, *, running: bool = False) -> Scenario:
     """Returns the scenario with the faults and settings that its `nemesis`, if it has one, draws for the seed."""
-    if scenario._nemesis is None:
+    if scenario.nemesis is None:
         return scenario
     from cluster._experiments.hunt.realizing import for_seed, validate
 
     if running:
         text = "a nemesis draws the cluster's settings too, so it needs a cluster of the run's own"
         remedy = "run it in a new cluster, or adapt the plan that `scenario show FILE --seed N --world proc` prints"
-        raise UsageError(text, place=scenario._nemesis.places[""], remedy=remedy)
+        raise UsageError(text, place=scenario.nemesis.places[""], remedy=remedy)
     validate(scenario, world)
     return for_seed(scenario, scenario.seed if seed is None else seed, world)
 
@@ -289,19 +289,19 @@ async def in_cluster(
     """Runs a scenario in the cluster of a context, in either world."""
     from cluster._entrances.admin.context import LiveContext
 
-    if context._cluster != HUB:
-        raise _not_in_member(context._cluster, "in the hub")
+    if context.cluster != HUB:
+        raise _not_in_member(context.cluster, "in the hub")
     loaded, file = _load(scenario)
     loaded = drawn(loaded, seed, context.environment.name, running=True)
-    await context._shape()
-    standing = _with_members(replace(context.environment, spec=context.spec), context.environment._members)
+    await context.shape()
+    standing = _with_members(replace(context.environment, spec=context.spec), context.environment.members)
     check_supported(loaded, context.environment.name, standing.spec)
     where = context.session.folder if isinstance(context, LiveContext) else None
     seed, environment = _prepare(loaded, file, context.environment.name, seed, place, where, repeatable=False)
     if where is not None:
         done = await on_cluster(where, loaded, seed, environment, ignore_progress)
     else:
-        there = replace(environment, spec=standing.spec, _members=standing._members)
+        there = replace(environment, spec=standing.spec, members=standing.members)
         done = await carry_out(Runner(context.world, loaded, seed, there))
     return _result(done, loaded, place)
 

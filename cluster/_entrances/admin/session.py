@@ -50,8 +50,8 @@ def unique(name: str) -> str:
 
 def suggest(where: Path, words: str) -> str:
     """Returns a command for the cluster in `where`, as a message shows it. It can be pasted in any folder."""
-    if words in ("up", "down") and (layout := Layout.of(where))._member:
-        where, words = layout._world.root, f"federation {words}"
+    if words in ("up", "down") and (layout := Layout.of(where)).member:
+        where, words = layout.world.root, f"federation {words}"
     return f"`{_cluster_command(where, *shlex.split(words))}`"
 
 
@@ -105,7 +105,7 @@ def _hubs_in(state: Path) -> list[str]:
 
 def load_members(hub: Path) -> dict[str, ClusterSpec]:
     """Returns the spec of each cluster that runs in a hub's world, also of one that has left the hub."""
-    folders = Layout.of(hub)._members()
+    folders = Layout.of(hub).members()
     federation = load_spec(hub).federation if folders and (hub / SPEC).exists() else None
     names = [name for name in (federation.members if federation else ()) if name in folders]
     return {name: load_spec(folders[name].root) for name in names if (folders[name].root / SPEC).exists()}
@@ -180,7 +180,7 @@ class Session:
         return self._client
 
     @property
-    def _etcd(self) -> Etcd | None:
+    def etcd(self) -> Etcd | None:
         return _etcd_of(self.spec, str(self.folder / "pki"))
 
     async def store(self) -> Store:
@@ -188,7 +188,7 @@ class Session:
         if self._store is None:
             from store.engines import engine
 
-            self._store = engine(self.spec.engine, self._etcd).client(await self.rpc(), members(self.spec), None)
+            self._store = engine(self.spec.engine, self.etcd).client(await self.rpc(), members(self.spec), None)
         return self._store
 
     async def _servers(self) -> list[str]:

@@ -43,7 +43,7 @@ def _number(name: str, text: str, *, whole: bool) -> float:
 
 def check_options(spec: ClusterSpec) -> None:
     """UsageError if a member would not start with these options."""
-    if spec._runs_etcd:
+    if spec.runs_etcd:
         check_etcd_options(spec.store_options, spec.timing, PLACE)
     elif spec.store_options:
         try:

@@ -32,7 +32,7 @@ class _SharedTimeline(Timeline):
         while fault.result.rules and fault in self._active_faults and time - self._log.now() > 2 * _LOOK_EVERY:
             await asyncio.sleep(_LOOK_EVERY)
             with suppress(UsageError, OSError):  # undoing reports a cluster that does not answer
-                in_force = {rule.id for rule in await self.context.world._rules_in_force()}
+                in_force = {rule.id for rule in await self.context.world.rules_in_force()}
                 left = time - self._log.now()
                 if in_force.isdisjoint(fault.result.rules) and left > _LOOK_EVERY and fault in self._active_faults:
                     self._log.add_timeline_event(f"{fault.result.name} was healed {left:.1f} s before its end")
@@ -66,7 +66,7 @@ async def strike(standing: RunContext, scenario: Scenario, seed: int) -> RunLog:
     context.scenario = replace(scenario, seconds=0.0) if is_shared and not entry.steps and not entry.every else scenario
     context.seed, context.log = seed, RunLog(lambda: world.time() - began)
     context.deadline = began + semantics.minimum_duration(scenario.timeline) + waits + MARGIN
-    context._member_contexts = {}
+    context.member_contexts = {}
     observer = Observer(context)
     timeline = (_SharedTimeline if is_shared else Timeline)(context, observer)
     try:
@@ -76,7 +76,11 @@ async def strike(standing: RunContext, scenario: Scenario, seed: int) -> RunLog:
     finally:
         await timeline.undo_all()
         await observer.stop()
-        standing.spec, standing.workers, standing._store = context.spec, context.workers, context._store
+        standing.spec, standing.workers, standing.connected_store = (
+            context.spec,
+            context.workers,
+            context.connected_store,
+        )
     # A running cluster's journal is long, or switched off: the states of processes before the action stand in for it.
     counted = {n: r if r.rules else replace(r, evidence="done") for n, r in timeline.results.items()}
     context.log.faults = confirm_faults(context.log.faults, counted, await world.fault_counts(), ())

@@ -53,18 +53,18 @@ async def wait_for(injector: Injector, text: str, within: float) -> None:
     finally:
         context.log.on_operation.remove(observer.notify)
         await observer.stop()
-        for cluster in context._clusters():
+        for cluster in context.clusters():
             cluster.log.events.clear()
 
 
 async def _seen(conditions: ConditionEvaluator, condition: Condition) -> str:
     value = None
-    if conditions._is_behind(condition):
+    if conditions.is_behind(condition):
         return "no apiserver has shown the current objects"
-    if printed := conditions._unseen(condition) or conditions._details(condition)[0]:
+    if printed := conditions.unseen(condition) or conditions.details(condition)[0]:
         return printed
     with suppress(StatusError, UsageError):
-        value = await conditions._value(condition)
+        value = await conditions.value(condition)
     if value is None:
         seen = "its subject does not exist, or does not answer"
     elif isinstance(value, bool):
@@ -73,7 +73,7 @@ async def _seen(conditions: ConditionEvaluator, condition: Condition) -> str:
         seen = f"it is {value:g}" if isinstance(value, float) else f"it is {value}"
     if condition.subject not in ABOUT_PODS:
         return seen
-    pods = [pod for part in conditions._parts(condition) for pod in part.observer.objects("Pod")]
+    pods = [pod for part in conditions.parts(condition) for pod in part.observer.objects("Pod")]
     pods.sort(key=lambda pod: (pod_status(pod) == "Running", namespace_of(pod) != "default"))
     shown = [f"{name_of(p)} {pod_status(p)} on {p['spec'].get('nodeName') or 'no node'}" for p in pods[:MAX_NAMED]]
     more = f" and {len(pods) - MAX_NAMED} more" if len(pods) > MAX_NAMED else ""

@@ -254,7 +254,7 @@ def print_report(report: CapReport) -> None:
         for problem in report.consistency_failures():
             print(f"a consistent store would have failed: {problem}")
         return
-    if report._external:
+    if report.external:
         print(f"\nonly links to etcd were cut: its members went on together; {report.message}")
         return
     if not available:
@@ -355,7 +355,7 @@ async def _on_running(cluster: str, seconds: float, output: str) -> int:
             hosts = {h["name"]: h["machine"] for h in (await session.world.status())["hosts"].values()}
             machines = {m: hosts[m] for m in names}
         keepalive = spec.timing.watch_keepalive
-        setup = CapSetup(names, machines, seconds, keepalive=keepalive, engine=spec.engine, etcd=session._etcd)
+        setup = CapSetup(names, machines, seconds, keepalive=keepalive, engine=spec.engine, etcd=session.etcd)
         report = await run_cap(session.world, setup)
     if output == "json":
         print(out.to_json(report.data()))

@@ -102,7 +102,7 @@ class HostCommand:
         async with _opened(cluster) as live:
             hosts = await live._session.world.call("hosts")
             found = [await self._resolve(live._injector.resolver, t, hosts) for t in targets if t not in of_pods]
-            failures, shape = list[str](), await live._context._shape()
+            failures, shape = list[str](), await live._context.shape()
             if of_pods:
                 await self._act_on_pods(live, of_pods, containers)
             many = [name for names, _ in found for name in names]
@@ -281,10 +281,10 @@ async def _inject(
     began = time.monotonic()
     result = await live._inject({action: {**fields, **kinds}, **({"for": seconds} if seconds else {})}, action)
     took, ends = time.monotonic() - began, f" for {seconds:g} s" if seconds else ""
-    for rule_id, rule in result._installed.items():
+    for rule_id, rule in result.installed.items():
         arrow = "|" if isinstance(rule, Partition) and rule.both else ""
         only = f" [{', '.join(rule.kinds)}]" if rule.kinds else ""
-        sides = {side: live._injector.resolver._shortened(getattr(rule, side)) for side in ("src", "dst")}
+        sides = {side: live._injector.resolver.shortened(getattr(rule, side)) for side in ("src", "dst")}
         links = _links({**to_data(rule), **sides}, arrow)
         print(f"{rule_id}: {what} {links}{only}{ends}, in force after {took * 1000:.0f} ms")
 

@@ -68,7 +68,7 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
     if flags["on"] and not flags["on"].startswith("dask:"):
         raise UsageError("a hunt runs in the simulator, and not on a cluster", place="--on", remedy="dask://HOST:PORT")
     scenario, more = _load(file, flags)
-    if scenario._nemesis is None:
+    if scenario.nemesis is None:
         remedy = "add `nemesis: all` to it, or repeat its fixed timeline with `run --seeds N`"
         raise UsageError("it has no `nemesis` that could draw faults", place=file, remedy=remedy)
     if flags["listing"]:

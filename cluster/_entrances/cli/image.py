@@ -95,7 +95,7 @@ def _pull_command(image: str, plain_http: bool) -> None:
 
     pulled = pull(registry, reference, plain_http=plain_http, verify=True, progress=progress)
     registry.prune()
-    _report("pulled", reference._familiar(), pulled)
+    _report("pulled", reference.familiar(), pulled)
 
 
 @image_command.command("build")
@@ -123,7 +123,7 @@ def tag_command(source: str, target: str) -> None:
     image = registry.find(reference)
     if image is None:
         raise _not_built(reference)
-    registry._name(new_name(target), image)
+    registry.name(new_name(target), image)
     registry.prune()
 
 
@@ -143,8 +143,8 @@ def inspect_command(image: str) -> None:
 def rm_command(images: tuple[str, ...]) -> None:
     """Remove images that are not built in. Nodes that have used one keep it."""
     registry, references = local_registry(), [Reference.parse(image) for image in images]
-    known = {reference._familiar() for reference in registry.references()}
-    if missing := sorted(reference for reference in references if reference._familiar() not in known):
+    known = {reference.familiar() for reference in registry.references()}
+    if missing := sorted(reference for reference in references if reference.familiar() not in known):
         raise _not_built(missing[0])
     for reference in references:
         registry.untag(reference)

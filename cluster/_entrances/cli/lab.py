@@ -79,10 +79,10 @@ def start_command(
     """Make a folder with the text, the skeleton and the questions of a lab."""
     lab, own = checked_lab(name), _earlier_work(earlier) if earlier else None
     folder = folder or Path(f"lab-{lab.name}")
-    student = student or (own.student if own and not own._anonymous else getpass.getuser())
-    carried, ours_before = (own.files, own._ours) if own else ({}, ())
+    student = student or (own.student if own and not own.anonymous else getpass.getuser())
+    carried, ours_before = (own.files, own.ours) if own else ({}, ())
     files = handout.start(lab, student, folder, earlier=carried, ours=ours, _ours_before=ours_before)
-    if own and not own._anonymous and own.student != student:
+    if own and not own.anonymous and own.student != student:
         click.echo(f"{earlier} was started for {own.student}. Change its constants to the values in the new README.md.")
     taken = {*ours, *carried}
     for file in sorted(lab.builds_on.keys() - taken):
@@ -94,7 +94,7 @@ def start_command(
 
 def _earlier_work(folder: Path) -> Submission:
     submission = read_submission(folder)
-    python = [problem for file, problem in submission._unreadable.items() if file.endswith(".py")]
+    python = [problem for file, problem in submission.unreadable.items() if file.endswith(".py")]
     if problem := submission.error or next(iter(python), ""):
         raise UsageError(problem, place="--from")
     if not any(file.endswith(".py") for file in submission.files):
@@ -150,17 +150,17 @@ def check_command(
     identity = results.classroom_identity(os.environ) if classroom50 else {}
     hand_in = exports.one_hand_in(folder)
     submission = _submission_of(hand_in, checked_lab(name) if name else None)
-    problem = submission.error or submission._unreadable.get(IDENTITY, "")
+    problem = submission.error or submission.unreadable.get(IDENTITY, "")
     if problem and (alone or not name):
         raise UsageError(problem)
     if not (name or submission.lab):
         remedy = f"name a folder that `{program()} lab start` made, or give --lab"
         raise UsageError(f"no {IDENTITY} names a lab", place=str(folder), remedy=remedy)
     lab, student = (
-        checked_lab(name or submission._lab_address()),
+        checked_lab(name or submission.lab_address()),
         student or identity.get("owner") or submission.student,
     )
-    submission = replace(submission if name else _submission_of(hand_in, lab), _chosen=_parameters(lab, chosen))
+    submission = replace(submission if name else _submission_of(hand_in, lab), chosen=_parameters(lab, chosen))
     if alone:
         return _replay(lab, submission, student, seed or 0, rule, show, order)
     if search and not lab.search:
@@ -186,8 +186,8 @@ def _replay(lab: Lab, submission: Submission, student: str, seed: int, rule: str
     from cluster._course.labs.page import render_trial
 
     folder, options = submission.folder, submission.options(lab, student)
-    parameters = submission._parameters(lab, student)
-    if problem := submission._problem(lab, parameters):
+    parameters = submission.parameters(lab, student)
+    if problem := submission.problem(lab, parameters):
         raise UsageError(problem)
     steps: list[str] = []
     with SolutionProcess(grading.cpu_seconds(lab.effort)) as process:

@@ -113,7 +113,7 @@ def grade_command(
         replace_file(table, results.table(grades).encode())
     if junit:
         replace_file(junit, results.junit(grades).encode())
-    if gradescope and grades[0]._postponed:
+    if gradescope and grades[0].postponed:
         gradescope.unlink(missing_ok=True)  # the file has to have a score, and an earlier one must not stand for it
         click.echo(f"{gradescope} is not written, since there is no grade", err=True)
     elif gradescope:
@@ -149,7 +149,7 @@ def _hand_ins(paths: Sequence[Path], *, alone: bool, roster: Roster | None) -> l
 def _students_in(only: HandIn, roster: Roster | None) -> list[HandIn]:
     """Returns the entries of the only hand-in if it is really a class's folder or zip, and else that hand-in."""
     parts = exports.parts_of(only)
-    named = {each.student for each in (_submission_of(part, None) for part in parts) if not each._anonymous}
+    named = {each.student for each in (_submission_of(part, None) for part in parts) if not each.anonymous}
     listed = [part for part in parts if roster and roster.named(part.name)]
     return parts if len(named) > 1 or len(listed) > 1 else [only]
 

@@ -244,7 +244,7 @@ def _wrapper(command: str) -> list[str]:
 def _to_data(played: NodeRun, verdict: Verdict, folder: Path, part: int) -> dict[str, Any]:
     meta = played.run.meta
     facts = {"seed": meta.seed, "folder": str(folder), "digest": meta.digest, "replay": meta.replay}
-    more = {"stderr": played.stderr, "behind": round(played._behind, 3), **({"part": part} if part else {})}
+    more = {"stderr": played.stderr, "behind": round(played.behind, 3), **({"part": part} if part else {})}
     return {**to_data(verdict), "run": {**facts, **more}}
 
 
@@ -276,7 +276,7 @@ def _print_files(files: Sequence[Path]) -> None:
 
 def _print(title: str, played: NodeRun, verdict: Verdict, folder: Path) -> None:
     meta, strikes = played.run.meta, played.run.strikes
-    seconds, clock = meta.seconds + played._behind, "virtual" if played.in_turns else "real"
+    seconds, clock = meta.seconds + played.behind, "virtual" if played.in_turns else "real"
     print(f"{title}, seed {meta.seed}: {seconds:.1f} s of {clock} time")
     for strike in strikes[:MAX_FAULT_LINES]:
         print(f"{strike.since:6.1f} s  {strike.name}: {strike.error or strike.effect}")

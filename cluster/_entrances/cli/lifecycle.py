@@ -96,7 +96,7 @@ async def down_command(cluster: str, wipe: bool) -> int:
 
 def _stop(cluster: str, wipe: bool) -> None:
     where = folder(cluster)
-    outside, members = False, ", ".join(Layout.of(where)._members())
+    outside, members = False, ", ".join(Layout.of(where).members())
     with suppress(UsageError):  # a damaged folder can be wiped too
         outside = wipe and load_spec(where).etcd is not None
     boot.stop(where, wipe=wipe)

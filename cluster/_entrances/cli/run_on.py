@@ -44,15 +44,15 @@ def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dn
     KUBECONFIG is the cluster's, and the exit status the command's. In a federation MACHINE may be a member's, such as
     east.worker-0; then KUBECONFIG and kube-dns are that member's."""
     spec, layout = load_spec(folder(cluster)), Layout.of(folder(cluster))
-    viewer, hub = layout._member or HUB, layout._world
+    viewer, hub = layout.member or HUB, layout.world
     given, machine = machine, in_world(viewer, machine)
     if cluster_of(machine) != viewer:
-        layout = hub._members().get(cluster_of(machine), hub)
+        layout = hub.members().get(cluster_of(machine), hub)
         spec = load_spec(layout.root)
     if cluster_dns and spec.federation is not None and cluster_of(machine) == HUB:
         raise UsageError("a hub has no kube-dns", place="--cluster-dns", remedy="name a machine of a member")
     if cluster_dns and not spec.dns:
-        up = "federation up --dns" if spec.federation or layout._member else "up --dns"
+        up = "federation up --dns" if spec.federation or layout.member else "up --dns"
         remedy = f"{suggest(hub.root, 'down')}, then {suggest(hub.root, up)}"
         raise UsageError("this cluster has no kube-dns", place="--cluster-dns", remedy=remedy, status=1)
     nameserver, resolver = (dns_ip(spec.subnet), RESOLVER) if cluster_dns else ("", {})

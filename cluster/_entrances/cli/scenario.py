@@ -83,7 +83,7 @@ def show_command(
     if seed is not None:
         from cluster._entrances.admin import runs
 
-        if scenario._nemesis is None:
+        if scenario.nemesis is None:
             raise UsageError(f"{name} has no `nemesis`, so it draws nothing", place="--seed", remedy="leave it out")
         scenario = runs.drawn(scenario, seed, runs.world_for(scenario, world, "--world"))
     if output == "json":
@@ -105,7 +105,7 @@ def check_command(paths: tuple[str, ...]) -> int:
     for path in paths:
         try:
             scenario = with_own_images(files.load(path, CHECKS))
-            if scenario._nemesis is not None:
+            if scenario.nemesis is not None:
                 from cluster._experiments.hunt.realizing import validate
 
                 validate(scenario, "sim" if "sim" in scenario.worlds else "proc")
@@ -118,7 +118,7 @@ def check_command(paths: tuple[str, ...]) -> int:
             print(error, file=sys.stderr)
         else:
             entries, checks = _count(len(scenario.timeline), "entry", "entries"), _count(len(scenario.checks), "check")
-            print(f"{path}: {scenario.title}: {entries}, {checks}{' and a nemesis' if scenario._nemesis else ''}")
+            print(f"{path}: {scenario.title}: {entries}, {checks}{' and a nemesis' if scenario.nemesis else ''}")
             for place, note in (*((path, note) for note in files._conversion_notes(scenario)), *notes(scenario)):
                 print(printable(f"{place}: note: {note}"))
     return 2 if wrong else 0

@@ -158,15 +158,15 @@ def _cluster_of_end(session: Session, word: str) -> str:
     pod may have dots too."""
     kind, _, rest = word.partition("/")
     name = rest.rpartition("/")[0] if kind in KINDS else word
-    return split(name)[0] or Layout.of(session.folder)._member or HUB
+    return split(name)[0] or Layout.of(session.folder).member or HUB
 
 
 @asynccontextmanager
 async def _session_of(session: Session, cluster: str, place: str) -> AsyncIterator[Session]:
     """Yields a session of the cluster that has the objects. Raises UsageError unless it is one that can have pods."""
     layout = Layout.of(session.folder)
-    members = layout._world._members()
-    if cluster == (layout._member or HUB) and session.spec.federation is None:
+    members = layout.world.members()
+    if cluster == (layout.member or HUB) and session.spec.federation is None:
         yield session
     elif cluster in members:
         async with Session(cluster) as other:

@@ -47,7 +47,7 @@ class Clients:
                     rpc = await context.connect(f"ui-{machine}", machine)
                     for row in ROWS:
                         asked = (near,) if row == LOCAL_READ and spec.engine != "etcd" else context.members
-                        store = engine(spec.engine, context._etcd).client(rpc, asked, near, TIMEOUT)
+                        store = engine(spec.engine, context.etcd).client(rpc, asked, near, TIMEOUT)
                         group.create_task(self._ask(store, machine, row))
                 await asyncio.sleep(PAUSE)
 

@@ -100,11 +100,11 @@ class Connection:
         members = {}
         for name, member in spec.federation.members.items():
             if name in self._picture.beliefs.clusters:
-                own = self.context._in(name).spec
+                own = self.context.in_cluster(name).spec
                 members[name] = _MemberShape(replace(member, masters=own.masters, workers=own.workers))
         return replace(shape, members=members, failover=spec.federation.failover)
 
-    def _in(self, cluster: str) -> _Observed:
+    def in_cluster(self, cluster: str) -> _Observed:
         """Returns the watches and requests of a member, or without a name those of the cluster itself."""
         if cluster in ("", HUB):
             return _Observed(self.watches, self._requests)
@@ -120,11 +120,11 @@ class Connection:
                 task.cancel()
         for name, picture in list(self._picture.parts.items()):
             if name not in self._members:
-                context, take = self.context._in(name), partial(self._picture.member_object, name)
+                context, take = self.context.in_cluster(name), partial(self._picture.member_object, name)
                 client = context.api_client((await context.client()).rpc)
                 watches = Watches(client, picture, context.spec.timing, self.world.time, (), take)
                 requests = Requests(watches.cache, picture, layout.network, partial(self._sources, picture, context))
-                dating = partial(self._date_election, picture, layout._members().get(name, layout))
+                dating = partial(self._date_election, picture, layout.members().get(name, layout))
                 task = group.create_task(_run_all(watches.run, requests.run, dating))
                 self._members[name] = _Observed(watches, requests, task)
 
@@ -159,16 +159,16 @@ class Connection:
     async def _catch_up(self) -> int:
         """Learns the state in which the cluster is. Returns the number of the supervisor's last event."""
         events, seen = await self.world.events()
-        self.strikes._note(events)
-        self._picture._catching_up = True
+        self.strikes.note(events)
+        self._picture.catching_up = True
         try:
             await self.refresh()
         finally:
-            self._picture._catching_up = False
+            self._picture.catching_up = False
         values = self._picture.world_states()
         self._note_power([each for each in events if values.get(each["data"].get("machine")) == {"down"}])
         await self._ask_members()
-        self._show_round()
+        self.show_round()
         return seen
 
     def _note_power(self, events: Sequence[Mapping[str, Any]]) -> None:
@@ -189,9 +189,9 @@ class Connection:
         for name, member in picture.members().items():
             with suppress(UsageError, OSError):  # an etcd outside of the cluster has no log here
                 if member["role"] == "leader" and (time := await asyncio.to_thread(elected_at, name, member["term"])):
-                    picture._date_election(name, member["term"], time)
+                    picture.date_election(name, member["term"], time)
 
-    def _show_round(self) -> None:
+    def show_round(self) -> None:
         self._picture.put("round", _moves.standing(self.session.folder))
 
     async def refresh(self) -> list[Fault]:
@@ -203,13 +203,13 @@ class Connection:
         picture.concealed = self.in_gym
         picture.engine = self.context.spec.engine
         picture.put("cluster", {"name": self.session.name, "engine": picture.engine, "gym": picture.concealed})
-        picture.set_members(self.context._member_names if self.context.spec.federation else None)
+        picture.set_members(self.context.member_names if self.context.spec.federation else None)
         picture.faults(now, faults)
         for name in picture.world_machines().keys() - hosts:
             picture.remove_host(name)
         for name, host in hosts.items():
             lab = host.get("lab", {})
-            picture._votes[name] = lab.get("votes", 1)
+            picture.votes[name] = lab.get("votes", 1)
             program = host.get("program") or lab.get("code", "")
             picture.host(now, name, host["machine"], STATES.get(host["state"], "down"), program)
         labs = {name: host["lab"]["code"] for name, host in hosts.items() if "lab" in host}
@@ -230,7 +230,7 @@ class Connection:
         while True:
             events, seen = await self.world.events(seen, 1.0)
             if events:
-                self.strikes._note(events)
+                self.strikes.note(events)
                 self._note_power(events)
                 self.context.reload()
             if events or self._counting or self.in_gym != self._picture.concealed:
@@ -253,7 +253,7 @@ class Connection:
             self._tail.follow(self._journals)
             self._picture.records(self.world.time(), self._tail.read())
             self._picture.count_traffic(self.world.time() - began)
-            self._show_round()
+            self.show_round()
 
     async def _expire(self) -> None:
         while True:
@@ -261,8 +261,8 @@ class Connection:
             await self.strikes.expire()
 
     async def _ask_members(self) -> None:
-        known = [context for context in self.context._clusters() if context._cluster in (HUB, *self._picture.parts)]
-        await asyncio.gather(*(self._ask_store(context, self._picture.of(context._cluster)) for context in known))
+        known = [context for context in self.context.clusters() if context.cluster in (HUB, *self._picture.parts)]
+        await asyncio.gather(*(self._ask_store(context, self._picture.of(context.cluster)) for context in known))
 
     async def _ask_store(self, context: RunContext, picture: Picture) -> None:
         store, found = await context.store(), self._leader_found[picture]
@@ -274,9 +274,9 @@ class Connection:
                     fields = (await store.status(name, timeout=STATUS_TIMEOUT))._asdict()
                     del fields["name"]
             self._picture.records(self.world.time(), self._tail.read())  # what is older than the answer comes first
-            picture._catching_up = not found.is_set()  # on a busy machine it may not answer at first
+            picture.catching_up = not found.is_set()  # on a busy machine it may not answer at first
             picture.member(self.world.time(), name, **fields)
-            picture._catching_up = False
+            picture.catching_up = False
             if fields["role"] == "leader":
                 found.set()
 

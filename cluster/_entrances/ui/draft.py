@@ -50,7 +50,7 @@ class Draft:
     clicks: list[Click] = field(default_factory=list)
     checks: Sequence[str] = ("linearizable", "lost-writes", "converged")
 
-    def _begin(self, shape: ClusterShape) -> None:
+    def begin(self, shape: ClusterShape) -> None:
         """Sets the cluster that the scenario starts from. A single member has no other to converge with."""
         self.shape = shape
         self.checks = tuple(check for check in self.checks if check != "converged" or shape.masters > 1)

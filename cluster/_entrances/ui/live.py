@@ -64,7 +64,7 @@ class Live:
         while True:
             try:
                 if not self.layout.is_up():
-                    words = ("federation", "up") if self.layout._members() else ("up",)
+                    words = ("federation", "up") if self.layout.members() else ("up",)
                     remedy = f"start it with `{clicks.command_line(self.name, *words)}`"
                     raise UsageError(f"Cluster {self.name} is not up", remedy=remedy)
                 async with Session(self.name, observer=True) as session:
@@ -85,7 +85,7 @@ class Live:
 
     def _blind(self, why: str) -> None:
         now, picture = time.time(), self.picture
-        picture._lose_sight(now, healed=OWN)
+        picture.lose_sight(now, healed=OWN)
         picture.put("problem", why)
         self._publish(now)
 
@@ -111,7 +111,7 @@ class Live:
     async def click(self, entry: Mapping[str, Any], file: str = "") -> dict[str, str]:
         """Carry it out, and add it to the draft. `file`: as for `command_of`."""
         connection, picture = self.connection, self.picture
-        step = clicks.read_click(entry, await connection.context._shape())
+        step = clicks.read_click(entry, await connection.context.shape())
         if step.action == "heal":
             return await self.heal()
         before = None if self.draft.clicks else self._shape_with_objects()
@@ -129,7 +129,7 @@ class Live:
         mends = step.action in ("resume", "poweron", "restart") and (bool(result.hits) or not result.rules)
         if not mends and (not result.hits or any(row[2] for row in result.hits)):
             if before and not self.draft.clicks:
-                self.draft._begin(before)
+                self.draft.begin(before)
             self.draft.clicks.append(click)
         if result.undo is None:
             picture.event(click.time, "step", result.name, origin="this page")
@@ -143,7 +143,7 @@ class Live:
         shape = self.connection.shape()
 
         def made_in(cluster: str, *more: str) -> tuple[dict[str, Any], ...]:
-            cache = self.connection._in(cluster).watches.cache
+            cache = self.connection.in_cluster(cluster).watches.cache
             return tuple(objects.manifests(obj for kind in (*objects.KEPT, *more) for obj in cache.list(kind)))
 
         if shape.members is None:
@@ -152,7 +152,7 @@ class Live:
         return replace(shape, objects=made_in(HUB, *_POLICIES), members=members)
 
     def _pod_hit_by(self, step: Step) -> objects.Object | None:
-        cache, args = self.connection._in(step.cluster).watches.cache, step.args
+        cache, args = self.connection.in_cluster(step.cluster).watches.cache, step.args
         if step.action == "delete" and args["kind"].lower() == "pod":
             return cache.get("Pod", args.get("namespace", "default"), args.get("name", ""))
         if (targets := args.get("targets")) and (term := targets[0].included[0]).role == "pod":
@@ -177,7 +177,7 @@ class Live:
         return {"text": "healed what this page broke" if connection.in_gym else text, "command": command}
 
     def _object(self, id: str, member: str) -> dict[str, Any]:
-        cache = self.connection._in(member).watches.cache
+        cache = self.connection.in_cluster(member).watches.cache
         if f"object/{id}" in self.picture.of(member).values and (obj := cache.get(*id.split("/", 2))):
             return obj
         raise UsageError("it does not exist (any more)", place=id)

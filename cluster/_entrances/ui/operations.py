@@ -90,15 +90,15 @@ class Operations:
         name = name or self._first
         if name not in self._clusters and name not in self._names():
             raise UsageError(f"there is no cluster {name!r} here", remedy=f"one of {', '.join(self._names())}")
-        if self._member(name):
-            name = Layout.of(folder(name))._world.root.name
+        if self.member(name):
+            name = Layout.of(folder(name)).world.root.name
         if name not in self._clusters:
             self._clusters[name] = Live(name, self._notify)
         return self._clusters[name]
 
-    def _member(self, name: str) -> str:
+    def member(self, name: str) -> str:
         """Returns the name of a cluster if it is a member of a federation, and otherwise ""."""
-        return Layout.of(folder(name or self._first))._member
+        return Layout.of(folder(name or self._first)).member
 
     def state(self, live: Live) -> State:
         """All that a page is sent without asking."""
@@ -150,7 +150,7 @@ class Operations:
         self.live(body.cluster).connection.clients.switch(body.on)
 
     async def _switch_requests(self, body: Body) -> None:
-        self.live(body.cluster).connection._in(body.member).requests.switch(body.id, body.on)
+        self.live(body.cluster).connection.in_cluster(body.member).requests.switch(body.id, body.on)
 
     async def _gym_words(self, body: Body) -> dict[str, Any]:
         return {"causes": {name: asdict(cause) for name, cause in gym_catalogue().causes.items()}, "parts": PARTS}
@@ -173,7 +173,7 @@ class Operations:
             case _:
                 remedy = f"check, answer, hint, give-up, or repair with one of {', '.join(PARTS)}"
                 raise UsageError("not a move of the gym", place=body.id[:80], remedy=remedy)
-        connection._show_round()
+        connection.show_round()
         return {"lines": move.lines, "good": move.good}
 
     async def _set_checks(self, body: Body) -> None:

@@ -40,7 +40,7 @@ class Picture:
         self.ledger = Ledger()
         self.machine_of: dict[str, str] = {}
         self.clients: Mapping[str, str] = {}
-        self._votes: dict[str, int] = {}
+        self.votes: dict[str, int] = {}
         """The votes of each member. The tie breaker of a lab's Raft has two."""
         self._changes: dict[str, Any] = {}
         self._members: dict[str, dict[str, Any]] = {}
@@ -52,11 +52,11 @@ class Picture:
         self._messages: Counter[tuple[str, str, str]] = Counter()
         self._events = Counter[bool]()
         self._elected = ("", 0)
-        self._outdated = True
+        self.outdated = True
         self._application = Application(self._show_object)
         self._commits: deque[tuple[float, int]] = deque([(0.0, 0)])
         """When the highest commit index was first seen to be what, from the latest that is _LAG_SECONDS old."""
-        self._catching_up = False
+        self.catching_up = False
         """True while a new connection learns the state, in which what it finds did not happen just now."""
 
     def put(self, key: str, value: Any) -> None:
@@ -67,8 +67,8 @@ class Picture:
                 del self.values[key]
 
     def take_changes(self) -> dict[str, Any]:
-        if self._outdated:
-            self._outdated = False
+        if self.outdated:
+            self.outdated = False
             self._derive()
         changes, self._changes = self._changes, {}
         return changes
@@ -77,20 +77,20 @@ class Picture:
         """Adds an event. `past` is "at" for one that is learnt later, and "before" if its time is only a bound."""
         if self.concealed and type in FOLLOWS_FROM_FAULTS:
             return
-        past = past or ("before" if self._catching_up and type in ("strike", "election") else "")
+        past = past or ("before" if self.catching_up and type in ("strike", "election") else "")
         from_api = type in ("normal", "warning")
         self._events[from_api] += 1
         slot = 2 * (self._events[from_api] % KEPT_EVENTS) + from_api
         event = {"time": now, "type": type, "text": text[:MAX_TEXT], "about": about, "origin": origin}
         self.put(f"event/{slot}", {"number": self._events.total(), **event, **({"past": past} if past else {})})
 
-    def _date_election(self, member: str, term: int, time: float) -> None:
+    def date_election(self, member: str, term: int, time: float) -> None:
         """Gives the election that a new connection has found the time at which it took place."""
         for key, event in list(self.values.items()):
             if key.startswith("event/") and event.get("past") == "before" and event["text"] == _leads(member, term):
                 self.put(key, event | {"time": time, "past": "at"})
 
-    def _lose_sight(self, now: float, healed: str) -> None:
+    def lose_sight(self, now: float, healed: str) -> None:
         """Forgets all but the events. The faults with the origin `healed` have ended, and the others may go on."""
         self.faults(now, [fault for fault in self._faults if fault.origin != healed])
         self._faults, self._application, self._commits = (), Application(self._show_object), deque([(0.0, 0)])
@@ -110,14 +110,14 @@ class Picture:
                 self.member(now, name, role="follower")
         self.machine_of[name] = machine
         self.put(f"host/{name}", {"machine": machine, "state": state, **({"program": program} if program else {})})
-        self._outdated = True
+        self.outdated = True
 
     def remove_host(self, name: str) -> None:
         self.machine_of.pop(name, None)
         self._members.pop(name, None)
         self.put(f"host/{name}", None)
         self.put(f"member/{name}", None)
-        self._outdated = True
+        self.outdated = True
 
     def member(self, now: float, name: str, **fields: Any) -> None:
         member = self._members.setdefault(name, {"role": "silent", "term": 0, "leader": "", "last": 0, "commit": 0})
@@ -132,7 +132,7 @@ class Picture:
             self.event(now, "election", _leads(name, member["term"]), machine)
         elif led and member["role"] not in ("leader", "silent"):
             self.event(now, "election", f"{name} no longer leads", machine)
-        self._outdated = True
+        self.outdated = True
 
     def members(self) -> dict[str, dict[str, Any]]:
         found = {}
@@ -142,8 +142,8 @@ class Picture:
             commit, (_, settled), (_, newest) = member["commit"], self._commits[0], self._commits[-1]
             lags = self.engine != "eventual" and commit < settled and newest - commit >= _LAG_ENTRIES
             found[name] = {**member, "role": role, "machine": host["machine"], "lags": lags}
-            if self._votes.get(name, 1) != 1:
-                found[name]["votes"] = self._votes[name]
+            if self.votes.get(name, 1) != 1:
+                found[name]["votes"] = self.votes[name]
             if self.engine == "etcd":  # its status does not say where its log ends
                 found[name]["last"] = None
         return found
@@ -168,7 +168,7 @@ class Picture:
         rates = {key: [round(count / seconds) for count in counts] for key, counts in links.items()}
         self.put("traffic", {"total": round(total / seconds), "links": rates})
         self._messages.clear()
-        self._outdated = True
+        self.outdated = True
 
     def api_object(self, now: float, kind: str, obj: objects.Object, *, gone: bool = False) -> None:
         if kind in objects.DRAWN or kind == "Endpoints":
@@ -190,9 +190,9 @@ class Picture:
 
     def _show_object(self, id: str, summary: Mapping[str, Any] | None) -> None:
         self.put(f"object/{id}", summary)
-        self._outdated = True
+        self.outdated = True
 
-    def _answered(self, id: str, answers: Sequence[Answer] | None) -> None:
+    def answered(self, id: str, answers: Sequence[Answer] | None) -> None:
         self._application.answered(id, answers)
 
     def faults(self, now: float, faults: Sequence[Fault]) -> None:
@@ -205,7 +205,7 @@ class Picture:
                 self.event(now, "heal", f"over: {fault.text}", fault.hit)
         for fault in faults:
             if fault.id not in before and (fault.id, fault.since) not in self._announced:
-                earlier = fault.since and (self._catching_up or fault.since < now - 1)
+                earlier = fault.since and (self.catching_up or fault.since < now - 1)
                 self.event(fault.since or now, "strike", fault.text, "", fault.origin, "at" if earlier else "")
             shown = {"text": fault.text, "hit": fault.hit, "until": fault.until, "origin": fault.origin}
             self.put(f"fault/{fault.id}", shown)
@@ -214,7 +214,7 @@ class Picture:
                 self.put("lastCut", {"sides": self.values["sides"], "since": self.ledger.since, "until": now})
             self.ledger.restart(now)
         self._faults, self._announced = faults, {(fault.id, fault.since) for fault in faults}
-        self._outdated = True
+        self.outdated = True
 
     def _derive(self) -> None:
         members = self.members()

@@ -115,7 +115,7 @@ class Requests:
                 raise UsageError("simulated pods answer no requests", place=id, remedy=remedy)
         (self._chosen.add if on else self._chosen.discard)(id)
         (self._any.set if self._chosen else self._any.clear)()
-        self._picture._answered(id, [] if on else None)
+        self._picture.answered(id, [] if on else None)
 
     async def run(self) -> None:
         while await self._any.wait():
@@ -131,4 +131,4 @@ class Requests:
         sources = list(self._sources().items())[:MOST_MACHINES]
         answers = await asyncio.gather(*(ask(to, machine, ip, self._data_path) for machine, ip in sources))
         if id in self._chosen:
-            self._picture._answered(id, answers)
+            self._picture.answered(id, answers)

@@ -101,7 +101,7 @@ class Server:
             return page
         changed = self._pages[page] = asyncio.Event()
         self._plan_rest()
-        sending = asyncio.create_task(self._send(page, live, changed, self._operations._member(hello.cluster)))
+        sending = asyncio.create_task(self._send(page, live, changed, self._operations.member(hello.cluster)))
         try:
             async for _ in page:
                 pass

@@ -53,7 +53,7 @@ class Strikes:
         self._numbers = count(1)
         self._began: dict[str, float] = {}
 
-    def _note(self, events: Sequence[Mapping[str, Any]]) -> None:
+    def note(self, events: Sequence[Mapping[str, Any]]) -> None:
         """Takes from the supervisor's events when the faults of other commands began."""
         for event in events:
             data = event["data"]

@@ -54,7 +54,7 @@ class WorldPicture(Picture):
         self.parts = {name: self.parts.get(name) or Picture(self.engine) for name in wanted}
         for name, part in self.parts.items():
             part.put("cluster", {"name": name, "engine": part.engine})
-        self._outdated = True
+        self.outdated = True
 
     def of(self, cluster: str) -> Picture:
         return self if cluster in ("", HUB) else self.parts[cluster]
@@ -107,7 +107,7 @@ class WorldPicture(Picture):
             elif event in JOURNAL_EVENTS:
                 own = part.machine_of.get(plain, "") if part else ""
                 self.beliefs.record(record[5].get("machine") or in_world(cluster_of(host), own), event, record[5])
-                self._outdated = True
+                self.outdated = True
             Picture.records(part or self, now, ((*record[:2], plain, *record[3:]),))
 
     def count_traffic(self, seconds: float) -> None:
@@ -129,7 +129,7 @@ class WorldPicture(Picture):
                 self.event(now, "belief", f"For the hub, {name} is {readiness_word(ready)}", f"cluster/{name}")
         elif kind in (names.BINDING, names.WORK):
             self.beliefs.of_hub(now, kind, obj, gone=gone)
-        self._outdated |= kind in (names.CLUSTER, names.BINDING, names.WORK)
+        self.outdated |= kind in (names.CLUSTER, names.BINDING, names.WORK)
 
     def member_object(self, cluster: str, now: float, kind: str, obj: Object, *, gone: bool = False) -> None:
         if cluster in self.parts:
@@ -142,14 +142,14 @@ class WorldPicture(Picture):
             inward = partial(seen_from, name)
             part.faults(now, [replace(f, rules=tuple(_renamed(rule, inward) for rule in f.rules)) for f in faults])
 
-    def _lose_sight(self, now: float, healed: str) -> None:
+    def lose_sight(self, now: float, healed: str) -> None:
         self.set_members(None)
         self.beliefs = Beliefs()
-        super()._lose_sight(now, healed)
+        super().lose_sight(now, healed)
 
     def take_changes(self) -> dict[str, Any]:
         for name, part in self.parts.items():
-            self._outdated |= part._outdated
+            self.outdated |= part.outdated
             for key, value in part.take_changes().items():
                 self.put(f"in/{name}/{key}", value)
         return super().take_changes()

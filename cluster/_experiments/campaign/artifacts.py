@@ -59,7 +59,7 @@ def write_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> list[s
     except OSError as error:
         raise UsageError(str(error.strerror), place=str(file), remedy="another --out") from None
     replay = files._run_command(str(file), "sim", failing.seed, failing.schedule)
-    scenario = replace(files.parse(failing.scenario.text, str(file), place), _own_images=before._own_images)
+    scenario = replace(files.parse(failing.scenario.text, str(file), place), own_images=before.own_images)
     smallest = _progress(size(before), size(scenario), shrunk)
     if shrunk.reason.startswith(_A_BUG):  # its run would raise here too, so there is none to record
         return [smallest, shrunk.reason, f"file: {file}", f"again: {replay}"]

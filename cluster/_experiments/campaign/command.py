@@ -125,8 +125,8 @@ def _folder(options: CampaignOptions) -> str:
 
 
 def _job(scenario: Scenario, options: CampaignOptions) -> Job:
-    folder, own = _folder(options), scenario._own_images
-    return scenario_job.job(scenario.text, options.file, folder, options.schedule, _own_images=own)
+    folder, own = _folder(options), scenario.own_images
+    return scenario_job.job(scenario.text, options.file, folder, options.schedule, own_images=own)
 
 
 @contextmanager
@@ -161,7 +161,7 @@ def _shrink(
         say("nothing to shrink: no seed is violated")
         return None, Path()
     say(f"shrinking seed {chosen.seed}: {chosen.kind}")
-    first = None if scenario._nemesis else scenario_job.simulate_and_judge(scenario, chosen.seed, options.schedule)[0]
+    first = None if scenario.nemesis else scenario_job.simulate_and_judge(scenario, chosen.seed, options.schedule)[0]
     shrinker = Shrinker(executor, chosen, options.file, _folder(options))
     shrinker.on_progress = lambda runs, best: printer.shrinking(runs, artifacts.size(best.scenario))
     scenario = for_seed(scenario, chosen.seed)

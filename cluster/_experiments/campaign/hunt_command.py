@@ -101,7 +101,7 @@ def _shrink_all(
         printer.say(f"\nshrinking {number} of {len(hunt.findings)}: {finding.kind}, seed {finding.first.seed}")
         drawn = for_seed(scenario, finding.first.seed)
         shrinker = Shrinker(executor, finding.first, order.file, command._folder(order))
-        shrinker.seconds, shrinker._batch = options.shrink_seconds, hunt.statistics.workers
+        shrinker.seconds, shrinker.batch = options.shrink_seconds, hunt.statistics.workers
         shrinker.on_progress = lambda runs, best: printer.shrinking(runs, artifacts.size(best.scenario))
         result = shrinker.shrink(FailingCase(drawn, drawn.seed, order.schedule), None)
         place = base / f"{number}-{'-'.join(re.findall('[a-z0-9]+', finding.kind.lower()))[:48]}"

@@ -85,7 +85,7 @@ def _step(strike: InjectedFault, original: Step | None, began: float) -> Step | 
         at=round(strike.since - began, 6),
         lasting=round(lasting, 6),
         cluster=original.cluster,
-        _may_miss=strike.may_miss,
+        may_miss=strike.may_miss,
     )
 
 

@@ -63,7 +63,7 @@ _Steps = tuple[Step, ...]
 def _of_drawn(steps: _Steps, change: Callable[[_Steps], Iterable[_Steps]]) -> Iterator[_Steps]:
     """Yields the timeline with each change of a group of drawn entries. These have times, unlike a plan's frame."""
     for at, step in enumerate(steps):
-        is_drawn = step._may_miss and all(each.at is not None for each in step.steps)
+        is_drawn = step.may_miss and all(each.at is not None for each in step.steps)
         for inner in change(step.steps) if is_drawn else _of_drawn(step.steps, change):
             yield (*steps[:at], *([replace(step, steps=inner)] if inner else []), *steps[at + 1 :])
 

@@ -28,21 +28,21 @@ from cluster._world.journal import Record
 TARGET = "cluster._experiments.campaign.scenario_job:prepare"
 
 
-def job(text: str, place: str, folder: str, schedule: str = "", *, _own_images: Sequence[str] = ()) -> Job:
+def job(text: str, place: str, folder: str, schedule: str = "", *, own_images: Sequence[str] = ()) -> Job:
     """A scenario's text, the name of its file, and the folder where its manifests are, on every machine that runs
     it."""
-    arguments = {"text": text, "place": place, "folder": folder, "schedule": schedule, "own": list(_own_images)}
+    arguments = {"text": text, "place": place, "folder": folder, "schedule": schedule, "own": list(own_images)}
     return Job(TARGET, arguments)
 
 
 def prepare(arguments: Mapping[str, Any]) -> SeedFunction:
     scenario = files.parse(arguments["text"], arguments["place"], Path(arguments["folder"]))
-    scenario = replace(scenario, _own_images=tuple(arguments.get("own", ())))
+    scenario = replace(scenario, own_images=tuple(arguments.get("own", ())))
     schedule = arguments["schedule"]
 
     def runs(seed: int, records: bool) -> tuple[Result, Sequence[Record]]:
         try:
-            plan = plan_of(scenario, seed) if scenario._nemesis else None
+            plan = plan_of(scenario, seed) if scenario.nemesis else None
             played = realize(scenario, plan) if plan else scenario
         except UsageError as error:  # the file clashes with this seed's plan, which must not end the others
             return unknown(seed, str(error)), ()

@@ -61,7 +61,7 @@ class Shrinker:
         self.limit = RUNS
         self.seconds = math.inf
         """The search ends after so long, without waiting for the runs that are under way."""
-        self._batch = SEEDS
+        self.batch = SEEDS
         """So many runs are begun at once. Those that outlast the search keep their workers from the next one."""
         self.interrupted = False
         self._deadline = math.inf
@@ -149,8 +149,8 @@ class Shrinker:
         return None
 
     def _first_of(self, candidate: FailingCase, text: str, attempts: Sequence[tuple[int, str]]) -> FailingCase | None:
-        for start in range(0, len(attempts), self._batch):
-            batch = attempts[start : start + self._batch]
+        for start in range(0, len(attempts), self.batch):
+            batch = attempts[start : start + self.batch]
             for (seed, schedule), result in zip(batch, self._try(text, batch), strict=True):
                 if result is not None and self._same(result):
                     self._reason = result.reason

@@ -165,7 +165,7 @@ def initial_placements(context: RunContext) -> list[Placement]:
         elif placement.component == "apiserver":
             config = {**placement.spec.config, "trace": True}
             placement = Placement(placement.name, placement.machine, Spec(placement.spec.target, config))
-        found.append(context._for_this_run(placement))
+        found.append(context.for_this_run(placement))
     return found
 
 
@@ -185,15 +185,15 @@ async def delete_workload_data(context: RunContext) -> None:
     if context.has_apiservers:
         await (await context.client()).delete_collection(KIND, NAMESPACE, labels=f"{LABEL}=objects")
     for name in dict.fromkeys(each.cluster for each in context.scenario.workloads):
-        if name in context._member_names:
-            await delete_workload_data(context._in(name))
+        if name in context.member_names:
+            await delete_workload_data(context.in_cluster(name))
 
 
 async def wait_ready(context: RunContext, observer: Observer) -> None:
     """Wait until the store has a leader and every node is Ready. TimeoutError says what is missing."""
     loop = asyncio.get_running_loop()
     end = loop.time() + READY_TIMEOUT
-    elects = context.spec.engine == "raft" or context.spec._runs_etcd
+    elects = context.spec.engine == "raft" or context.spec.runs_etcd
     while elects and not leader_of(await observer.member_statuses(), context.spec):
         if loop.time() >= end:
             raise TimeoutError(f"the store has no leader after {READY_TIMEOUT:g} s")
@@ -211,18 +211,18 @@ async def wait_ready(context: RunContext, observer: Observer) -> None:
 async def _wait_members(context: RunContext, observer: Observer) -> None:
     from cluster._experiments.execution import federation as _federation
 
-    for name in context._member_names:
+    for name in context.member_names:
         try:
-            await wait_ready(context._in(name), observer._in(name))
+            await wait_ready(context.in_cluster(name), observer.in_cluster(name))
         except TimeoutError as error:
             raise TimeoutError(f"{name}: {error}") from None
-    await _federation.wait_ready(await context.client(), context._member_names)
+    await _federation.wait_ready(await context.client(), context.member_names)
     loop = asyncio.get_running_loop()
     end = loop.time() + READY_TIMEOUT
-    for cluster in context._clusters():  # the manager defines their kinds one after the other
-        while missing := observer._in(cluster._cluster)._unlisted():
+    for cluster in context.clusters():  # the manager defines their kinds one after the other
+        while missing := observer.in_cluster(cluster.cluster).unlisted():
             if loop.time() >= end:
-                raise TimeoutError(f"{cluster._cluster} does not serve {missing[0]} after {READY_TIMEOUT:g} s")
+                raise TimeoutError(f"{cluster.cluster} does not serve {missing[0]} after {READY_TIMEOUT:g} s")
             await observer.wait_change(0.05)
 
 
@@ -254,7 +254,9 @@ async def start_addons(context: RunContext, observer: Observer) -> None:
     """Install those that run as pods, unless the cluster was up before, and wait for the pods."""
     spec, environment = context.spec, context.environment
     if spec.federation is not None:  # a hub runs no pods
-        await gather_all(*(start_addons(context._in(name), observer._in(name)) for name in context._member_names))
+        await gather_all(
+            *(start_addons(context.in_cluster(name), observer.in_cluster(name)) for name in context.member_names)
+        )
         return
     wanted = spec.addons if environment.spec is None else context.scenario.shape.addons
     for name in (name for name in POD_ADDONS if name in wanted):
@@ -288,8 +290,8 @@ def _not_ready(context: RunContext, observer: Observer) -> list[str]:
 
 async def apply_objects(context: RunContext) -> None:
     """Create the scenario's objects, in their order. StatusError if the apiserver refuses one."""
-    for name in context._member_names:
-        await apply_objects(context._in(name))
+    for name in context.member_names:
+        await apply_objects(context.in_cluster(name))
     if context.scenario.shape.objects:
         for write in await write_all(await context.client(), context.scenario.shape.objects, context.scenario.place):
             context.wrote(write.kind.key, write.after)
@@ -300,7 +302,7 @@ async def restore_cluster(context: RunContext) -> None:
     paused or down before the run stay so. If one host fails, the others are still restored."""
     world = context.world
     await world.heal()
-    for cluster in context._clusters():
+    for cluster in context.clusters():
         for machine in cluster.skewed_machines:
             await cluster.world.skew(machine)
     for name, status in (await world.host_statuses()).items():

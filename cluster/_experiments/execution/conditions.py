@@ -78,74 +78,74 @@ class ConditionEvaluator:
     def __init__(self, observer: Observer, resolver: TargetResolver) -> None:
         self.observer = observer
         self.resolver = resolver
-        self._before: dict[tuple[str, str], str] = {}
+        self.before: dict[tuple[str, str], str] = {}
         """("role" or "lease", name) to the host that had it when the latest fault was injected."""
         self._values: dict[str, ConditionValue] = {}
         """The value that each condition had when it was last evaluated, by its text."""
-        self._unready: dict[str, list[str]] = {}
+        self.unready: dict[str, list[str]] = {}
         """The pods that each condition `pods ... are Ready` last found missing, by its text."""
-        self._printed: dict[str, str] = {}
+        self.printed: dict[str, str] = {}
         """The latest answers of the pods to each condition with `prints`, by its text."""
         self._ended_before: dict[int, int] = {}
         """The number of operations that had ended when the wait for a condition began, by the condition's id."""
         self._members: dict[str, ConditionEvaluator] = {}
-        self._dark = False
+        self.dark = False
         """Whether this member could not be seen when a condition on its objects was last evaluated."""
 
-    def _parts(self, condition: Condition) -> list[ConditionEvaluator]:
+    def parts(self, condition: Condition) -> list[ConditionEvaluator]:
         """Returns the evaluators of the clusters in which a condition is judged."""
         if condition.cluster in ("", HUB):
             return [self]
-        names = self.observer.context._member_names if condition.cluster == MEMBERS else (condition.cluster,)
+        names = self.observer.context.member_names if condition.cluster == MEMBERS else (condition.cluster,)
         for name in names:
             if name not in self._members:
-                observer = self.observer._in(name)
+                observer = self.observer.in_cluster(name)
                 self._members[name] = ConditionEvaluator(observer, TargetResolver(observer))
         return [self._members[name] for name in names]
 
-    async def _value(self, condition: Condition) -> ConditionValue:
+    async def value(self, condition: Condition) -> ConditionValue:
         """Returns what is compared or negated. Over all members it is a sum, or what holds in each."""
-        parts = self._parts(condition)
-        values = [await part._own_value(condition) for part in parts]
+        parts = self.parts(condition)
+        values = [await part.own_value(condition) for part in parts]
         if condition.cluster != MEMBERS:
             return values[0]
         if not _compares(condition):
             return _federation_conditions.in_all(values, condition.negated)
-        counts = [value for part, value in zip(parts, values, strict=True) if not part._lacks(condition)]
+        counts = [value for part, value in zip(parts, values, strict=True) if not part.lacks(condition)]
         return None if not counts or None in counts else sum(float(count or 0) for count in counts)
 
-    async def _own_value(self, condition: Condition) -> ConditionValue:
+    async def own_value(self, condition: Condition) -> ConditionValue:
         context = self.observer.context
-        if context._hub is not context and condition.subject in (*CACHED_KINDS, "object"):
+        if context.hub is not context and condition.subject in (*CACHED_KINDS, "object"):
             hosts = await context.world.host_statuses()
-            self._dark = _federation_conditions.is_dark(hosts)
-            if self._dark:
+            self.dark = _federation_conditions.is_dark(hosts)
+            if self.dark:
                 return _federation_conditions.in_the_dark(condition, hosts)
         if condition.subject in CACHED_KINDS and not self.observer.is_current():
             return None
         return await SUBJECT[condition.subject](self, condition)
 
-    def _lacks(self, condition: Condition) -> bool:
+    def lacks(self, condition: Condition) -> bool:
         """Returns whether this member is seen not to have the workload whose pods a condition counts."""
-        if condition.subject not in (*WORKLOADS, "job") or self._dark or not self.observer.is_current():
+        if condition.subject not in (*WORKLOADS, "job") or self.dark or not self.observer.is_current():
             return False
         return self.observer.object(CACHED_KINDS[condition.subject], condition.name) is None
 
-    def _unseen(self, condition: Condition) -> str:
+    def unseen(self, condition: Condition) -> str:
         """Returns a sentence about the members that hide what a condition asks for, or ""."""
-        dark = [part.observer.context._cluster for part in self._parts(condition) if part._dark]
+        dark = [part.observer.context.cluster for part in self.parts(condition) if part.dark]
         hidden = dark and condition.subject in (*CACHED_KINDS, "object") and self._values.get(condition.text) is None
         return f"no apiserver of {' or '.join(dark)} runs" if hidden else ""
 
-    def _details(self, condition: Condition) -> tuple[str, list[str]]:
+    def details(self, condition: Condition) -> tuple[str, list[str]]:
         """Returns what the pods last printed for a condition, and the pods that it found missing."""
-        parts = self._parts(condition)
-        printed = "; ".join(filter(None, (part._printed.get(condition.text) for part in parts)))
-        return printed, [pod for part in parts for pod in part._unready.get(condition.text, ())]
+        parts = self.parts(condition)
+        printed = "; ".join(filter(None, (part.printed.get(condition.text) for part in parts)))
+        return printed, [pod for part in parts for pod in part.unready.get(condition.text, ())]
 
     async def holds(self, condition: Condition) -> bool | None:
         """Whether the condition holds now; None if that is unknown."""
-        value = await self._value(condition)
+        value = await self.value(condition)
         self._values[condition.text] = value
         if value is None:
             return None
@@ -156,26 +156,26 @@ class ConditionEvaluator:
     async def wait(self, condition: Condition, within: float) -> bool | None:
         """True as soon as the condition holds. After `within` seconds False, or None if it is unknown."""
         loop = asyncio.get_running_loop()
-        self._ended_before[id(condition)] = len(self.observer.context.log._answered)
+        self._ended_before[id(condition)] = len(self.observer.context.log.answered)
         end, verified = loop.time() + within, condition.subject not in CACHED_KINDS
         while True:
             held = await self.holds(condition)
             left = end - loop.time()
             if not verified and (held or left <= 0):
                 verified = True
-                if any([await part.observer.catch_up() for part in self._parts(condition) if not part._dark]):
+                if any([await part.observer.catch_up() for part in self.parts(condition) if not part.dark]):
                     end = max(end, loop.time() + PROBE_TIMEOUT)
                     continue
             if held or left <= 0:
                 return held
-            if condition._query:
+            if condition.query:
                 await asyncio.sleep(min(_QUERY_INTERVAL, left))
                 continue
-            notified = condition.subject in WATCHED_SUBJECTS and not self._is_behind(condition)
+            notified = condition.subject in WATCHED_SUBJECTS and not self.is_behind(condition)
             left = min(_POWER_INTERVAL, left) if condition.cluster else left
             await self.observer.wait_change(left if notified else min(POLL_INTERVAL, left))
 
-    async def _wait_for_known(self, condition: Condition, within: float) -> bool | None:
+    async def wait_for_known(self, condition: Condition, within: float) -> bool | None:
         """Waits as `wait` does, but a condition that names nothing which the run has seen is unknown."""
         loop = asyncio.get_running_loop()
         end = loop.time() + within
@@ -186,9 +186,9 @@ class ConditionEvaluator:
         # That something never came to be is an answer, unless the scenario hoped for just that.
         return None if not held and condition.predicate != "exists" and self._unmatched(condition) else held
 
-    async def _expect(self, condition: Condition, within: float, text: str, place: str, never: bool = False) -> str:
+    async def expect(self, condition: Condition, within: float, text: str, place: str, never: bool = False) -> str:
         """Waits for the condition, or makes sure that it `never` holds. Logs and returns the outcome."""
-        held = await self._wait_for_known(condition, within)
+        held = await self.wait_for_known(condition, within)
         if never and held is False and self._unmatched(condition):
             held = None
         outcome = "unknown" if held is None else "ok" if held is not never else "violated"
@@ -199,11 +199,11 @@ class ConditionEvaluator:
         kind = CACHED_KINDS.get(condition.subject)
         context = self.observer.context
         if kind and condition.cluster:  # what one member lacks may be in another, or in the hub
-            return unmatched(condition, kind, [event for each in context._clusters() for event in each.log.events])
+            return unmatched(condition, kind, [event for each in context.clusters() for event in each.log.events])
         return unmatched(condition, kind, context.log.events) if kind else ""
 
-    def _is_behind(self, condition: Condition) -> bool:
-        seen = (part for part in self._parts(condition) if not part._dark)
+    def is_behind(self, condition: Condition) -> bool:
+        seen = (part for part in self.parts(condition) if not part.dark)
         return condition.subject in CACHED_KINDS and not all(part.observer.is_current() for part in seen)
 
     def revision(self, condition: Condition) -> int:
@@ -220,11 +220,11 @@ class ConditionEvaluator:
     def record(self, condition: Condition, text: str, place: str, outcome: str, in_vain: float = 0.0) -> None:
         """Log the end of a wait, with what it has seen."""
         value = self._values.get(condition.text)
-        printed, missing_pods = self._details(condition)
-        if self._is_behind(condition):
-            missing = max(part.observer.missing_revision() for part in self._parts(condition))
+        printed, missing_pods = self.details(condition)
+        if self.is_behind(condition):
+            missing = max(part.observer.missing_revision() for part in self.parts(condition))
             text += f"; the observer has not seen {f'revision {missing}' if missing else 'any objects'} yet"
-        elif outcome != "ok" and (nothing := self._unseen(condition) or self._unmatched(condition)):
+        elif outcome != "ok" and (nothing := self.unseen(condition) or self._unmatched(condition)):
             text += f"; {nothing}"
         elif outcome != "ok" and printed:
             text += f"; {printed}"
@@ -241,11 +241,11 @@ class ConditionEvaluator:
         """Called before a fault is injected: remember the holders of the roles and leases in these conditions, so that
         `changed` and `changed hands` can compare with them."""
         for condition in conditions:
-            for part in self._parts(condition):
+            for part in self.parts(condition):
                 if condition.predicate == "changed":
-                    part._before["role", condition.name] = await part.resolver.resolve_one(condition.name)
+                    part.before["role", condition.name] = await part.resolver.resolve_one(condition.name)
                 elif condition.predicate == "changed hands":
-                    part._before["lease", condition.name] = holder_of(part._lease(condition.name))
+                    part.before["lease", condition.name] = holder_of(part.lease_object(condition.name))
 
     # ── objects ──────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -256,7 +256,7 @@ class ConditionEvaluator:
             return node is not None
         return None if node is None else _node_condition(node, c)
 
-    async def _cluster(self, c: Condition) -> ConditionValue:
+    async def cluster(self, c: Condition) -> ConditionValue:
         cluster = self.observer.object(CLUSTER, c.name, "")
         if c.predicate == "exists":
             return cluster is not None
@@ -264,7 +264,7 @@ class ConditionEvaluator:
             return None
         return is_available(cluster) if c.predicate == "is Ready" else _node_condition(cluster, c)
 
-    async def _placement(self, c: Condition) -> ConditionValue:
+    async def placement(self, c: Condition) -> ConditionValue:
         bindings = (*self.observer.objects(BINDING), *self.observer.objects(CLUSTER_BINDING))
         return _federation_conditions.of_placement(_federation_conditions.binding_of(c.name, bindings), c)
 
@@ -301,9 +301,9 @@ class ConditionEvaluator:
             events = self.observer.context.log.events.with_keys(("Pod",))
             seen = [*(e.object for e in events if wanted.matches(e.object)), *pods]
             seen = [pod for pod in seen if node in ("", _spec(pod).get("nodeName")) and not deleting(pod)]
-            self._unready[c.text] = unready(seen, self.observer.objects)
-            return not self._unready[c.text] if seen else None
-        return await self._count_printing(c, c._query, pods) if c._query else float(POD_COUNTS[c.predicate](pods))
+            self.unready[c.text] = unready(seen, self.observer.objects)
+            return not self.unready[c.text] if seen else None
+        return await self._count_printing(c, c.query, pods) if c.query else float(POD_COUNTS[c.predicate](pods))
 
     async def _count_printing(self, c: Condition, query: _PodQuery, pods: Sequence[Object]) -> float | None:
         """Counts the pods that print the line. Returns None if those without an answer could change the comparison."""
@@ -320,9 +320,9 @@ class ConditionEvaluator:
         try:
             answers = await _pod_answers.ask(context, ordered, query, _pod_answers.CONDITION_TIMEOUT)
         except UsageError as error:
-            self._printed[c.text] = str(error)
+            self.printed[c.text] = str(error)
             return None
-        self._printed[c.text] = _pod_answers.describe(answers)
+        self.printed[c.text] = _pod_answers.describe(answers)
         return answers
 
     async def pod(self, c: Condition) -> ConditionValue:
@@ -331,8 +331,8 @@ class ConditionEvaluator:
             return pod is not None
         if pod is None:
             return None
-        if c._query:
-            answers = await self._ask(c, c._query, [pod])
+        if c.query:
+            answers = await self._ask(c, c.query, [pod])
             return answers[0].prints if answers else None
         match c.predicate:
             case "is Ready":
@@ -381,17 +381,17 @@ class ConditionEvaluator:
         ready = [e for s in slices for e in s.get("endpoints") or () if (e.get("conditions") or {}).get("ready", True)]
         return float(len({a for e in ready for a in e.get("addresses") or ()}))
 
-    def _lease(self, name: str) -> Object | None:
+    def lease_object(self, name: str) -> Object | None:
         return self.observer.object("Lease", name, "kube-system")
 
     async def lease(self, c: Condition) -> ConditionValue:
-        lease = self._lease(c.name)
+        lease = self.lease_object(c.name)
         holder = holder_of(lease)
         match c.predicate:
             case "is held by":
                 return None if lease is None else holder == c.value
             case "changed hands":
-                before = self._before.get(("lease", c.name))
+                before = self.before.get(("lease", c.name))
                 return None if lease is None or before is None else holder not in ("", before)
         if lease is None:
             return False
@@ -474,7 +474,7 @@ class ConditionEvaluator:
         if c.predicate == "exists":
             return bool(name)
         if c.predicate == "changed":
-            before = self._before.get(("role", c.name))
+            before = self.before.get(("role", c.name))
             return None if before is None or not name else name != before
         wanted = await self.resolver.resolve_one(str(c.value))
         return None if not name else COMPARE[c.operator](name, wanted)
@@ -492,7 +492,7 @@ class ConditionEvaluator:
 
     async def operations(self, c: Condition) -> ConditionValue:
         if c.predicate in ("answering", "failing"):
-            ended = self.observer.context.log._answered[self._ended_before.get(id(c), 0) :]
+            ended = self.observer.context.log.answered[self._ended_before.get(id(c), 0) :]
             latest = [ok == (c.predicate == "answering") for name, ok in reversed(ended) if c.name in ("", name)]
             return float([*latest, False].index(False)) if latest else None
         by_workload = self.observer.context.log.operation_counts
@@ -515,8 +515,8 @@ SUBJECT: Mapping[str, Callable[[ConditionEvaluator, Condition], Awaitable[Condit
     "lease": ConditionEvaluator.lease,
     "object": ConditionEvaluator.any_object,
     "event": ConditionEvaluator.event,
-    "cluster": ConditionEvaluator._cluster,
-    "placement": ConditionEvaluator._placement,
+    "cluster": ConditionEvaluator.cluster,
+    "placement": ConditionEvaluator.placement,
     "store": ConditionEvaluator.store,
     "role": ConditionEvaluator.role,
     "host": ConditionEvaluator.host,

@@ -74,7 +74,7 @@ class RunEnvironment:
     """Whether the cluster gets kube-dns even if the scenario does not name that add-on."""
     dns_upstream: str = ""
     """The servers that kube-dns asks for names outside of the cluster."""
-    _members: Mapping[str, RunEnvironment] = field(default_factory=dict)
+    members: Mapping[str, RunEnvironment] = field(default_factory=dict)
     """The `subnet`, the `folders` and, if it is up already, the `spec` of each member of a federation."""
 
 
@@ -133,69 +133,69 @@ class RunContext:
     """These and the workers that have left."""
     _connections: dict[Address, Rpc] = field(default_factory=dict)
     _member: int = -1
-    _store: Store | None = None
+    connected_store: Store | None = None
     _client: Client | None = None
     written: dict[str, int] = field(default_factory=dict)
     """By kind: the revision of the run's latest own write. Conditions are not judged on an older view."""
-    _switched_off: set[str] = field(default_factory=set)
+    switched_off: set[str] = field(default_factory=set)
     """Machines without power. The clients on them do not run."""
-    _joining: set[Address] = field(default_factory=set)
+    joining: set[Address] = field(default_factory=set)
     """New members of the store that an action is still adding."""
-    _holds: Holds = field(default_factory=Holds)
-    _on_power: list[Callable[[], None]] = field(default_factory=list)
-    _member_contexts: dict[str, RunContext] = field(default_factory=dict)
-    _inspector: Inspector | None = None
+    holds: Holds = field(default_factory=Holds)
+    on_power: list[Callable[[], None]] = field(default_factory=list)
+    member_contexts: dict[str, RunContext] = field(default_factory=dict)
+    inspector: Inspector | None = None
     """It observes the store's members from inside, if the scenario needs that."""
 
     @property
-    def _cluster(self) -> str:
+    def cluster(self) -> str:
         """The member of a federation whose names this context has. It is `hub` in a single cluster too."""
         return self.world.cluster if isinstance(self.world, MemberWorld) else HUB
 
     @property
-    def _hub(self) -> RunContext:
-        """The context from which `_in` made this one, or else this one."""
+    def hub(self) -> RunContext:
+        """The context from which `in_cluster` made this one, or else this one."""
         return self
 
     @property
-    def _member_names(self) -> tuple[str, ...]:
+    def member_names(self) -> tuple[str, ...]:
         return tuple(self.spec.federation.members) if self.spec.federation else ()
 
-    def _in(self, cluster: str) -> RunContext:
+    def in_cluster(self, cluster: str) -> RunContext:
         """Returns the context of a member of this hub's federation. Without a name, or for `hub`, it is this one."""
-        if cluster in ("", self._cluster):
+        if cluster in ("", self.cluster):
             return self
-        if cluster not in self._member_names:
-            remedy = f"one of {', '.join((HUB, *self._member_names))}" if self.spec.federation else "leave it out"
+        if cluster not in self.member_names:
+            remedy = f"one of {', '.join((HUB, *self.member_names))}" if self.spec.federation else "leave it out"
             raise UsageError(f"there is no member {cluster!r}", remedy=remedy)
         from cluster._experiments.execution.member_context import MemberContext, environment_of
 
-        known = self._member_contexts.get(cluster)
+        known = self.member_contexts.get(cluster)
         if known is None or known.environment.spec != environment_of(self, cluster).spec:
-            known = self._member_contexts[cluster] = MemberContext(self, cluster)
+            known = self.member_contexts[cluster] = MemberContext(self, cluster)
         return known
 
-    def _clusters(self) -> list[RunContext]:
+    def clusters(self) -> list[RunContext]:
         """Returns this context, and then those of its members."""
-        return [self, *map(self._in, self._member_names)]
+        return [self, *map(self.in_cluster, self.member_names)]
 
-    def _switch(self, machines: Iterable[str], *, on: bool) -> None:
+    def switch(self, machines: Iterable[str], *, on: bool) -> None:
         """Tells the clients on these machines that their power comes or goes."""
         machines = tuple(machines)
-        (self._switched_off.difference_update if on else self._switched_off.update)(machines)
-        for name, member in self._member_contexts.items():
-            RunContext._switch(member, (seen_from(name, machine) for machine in machines), on=on)
-        for callback in self._on_power:
+        (self.switched_off.difference_update if on else self.switched_off.update)(machines)
+        for name, member in self.member_contexts.items():
+            RunContext.switch(member, (seen_from(name, machine) for machine in machines), on=on)
+        for callback in self.on_power:
             callback()
 
-    def _for_this_run(self, placed: Placement) -> Placement:
+    def for_this_run(self, placed: Placement) -> Placement:
         """Returns the host as this run needs it: simulated proxies tell their rules only if requests will use them."""
-        http = self.environment.name == "sim" and self._may_get_requests()
+        http = self.environment.name == "sim" and self.may_get_requests()
         if not http or placed.spec.target not in ("nodes._proxy.component:run", _LAB_TARGETS["proxy"]):
             return placed
         return replace(placed, spec=_configured(placed.spec, simulated_path=True))
 
-    def _may_get_requests(self) -> bool:
+    def may_get_requests(self) -> bool:
         return any(each.type == "http" for each in self.scenario.workloads)
 
     def wrote(self, kind: str, answer: Mapping[str, Any]) -> None:
@@ -219,7 +219,7 @@ class RunContext:
         """The spec of a store member with the scenario's options, and with the trace that reports need."""
         if self.spec.engine != "raft":
             return base
-        if self._inspector is not None:
+        if self.inspector is not None:
             base = Spec("cluster._experiments.execution.inspection.member:run", base.config)
         return _configured(base, **{"trace": TRACE_INTERVAL, **self.scenario.shape.options})
 
@@ -244,15 +244,15 @@ class RunContext:
     def remove_member(self, member: Address) -> None:
         self.spec = replace(self.spec, stores={n: m for n, m in store_machines(self.spec).items() if n != member})
 
-    async def _save(self) -> None:
+    async def save(self) -> None:
         """Called after members or workers have changed. A cluster that outlasts this process writes them down."""
 
-    async def _boot_anew(self, placed: Placement) -> None:
+    async def boot_anew(self, placed: Placement) -> None:
         """Replaces a host that keeps nothing on its disk by one with a new configuration."""
         await self.world.remove(placed.name)
         await self.world.start(placed.name, placed.machine, placed.spec)
 
-    async def _shape(self) -> ClusterShape:
+    async def shape(self) -> ClusterShape:
         """Returns the cluster as it is now, for the validation of single entries."""
         spec, machines = self.spec, await self.machines()
         hosts = (*machines, *(host for on_it in machines.values() for host in on_it))
@@ -281,22 +281,22 @@ class RunContext:
         return (await self.connect(name, machine)).host
 
     @property
-    def _etcd(self) -> Etcd | None:
+    def etcd(self) -> Etcd | None:
         return _etcd_of(self.spec, self.environment.folders.pki if self.environment.folders else "")
 
     def store_client(self, rpc: Rpc, prefer: Address | None = None, timeout: float = 1.0) -> Store:
         from store.engines import engine  # a slow import that few commands need
 
-        return engine(self.spec.engine, self._etcd).client(rpc, self.members, prefer, timeout)
+        return engine(self.spec.engine, self.etcd).client(rpc, self.members, prefer, timeout)
 
     def api_client(self, rpc: Rpc, servers: tuple[Address, ...] = (), timeout: float = API_TIMEOUT) -> Client:
         return Client(rpc, servers or apiservers(self.spec), timeout=timeout, user=rpc.host.name)
 
     async def store(self) -> Store:
         """The observer's client of the store."""
-        if self._store is None:
-            self._store = self.store_client(await self.connect(OBSERVER, OBSERVER))
-        return self._store
+        if self.connected_store is None:
+            self.connected_store = self.store_client(await self.connect(OBSERVER, OBSERVER))
+        return self.connected_store
 
     async def client(self) -> Client:
         """The observer's API client. UsageError if the cluster has no apiservers."""

@@ -69,7 +69,7 @@ async def boot_members(context: RunContext) -> None:
     hub = await context.client()
 
     async def boot(name: str, member: _Member) -> None:
-        own = context._in(name)
+        own = context.in_cluster(name)
         await start(context.world, name, [*initial_placements(own), *_agents(context.spec, member, own.spec)])
         await admit(hub, await own.client(), name, member, own.spec)
 

@@ -62,15 +62,15 @@ def read(entry: Entry, shape: ClusterShape, place: str = "entry") -> Scenario:
 
 
 async def act(action: ActionContext) -> ActionResult:
-    """Carries out an action. One that fails half way is undone; if that fails too, `_half_done` keeps its undo."""
+    """Carries out an action. One that fails half way is undone; if that fails too, `half_done` keeps its undo."""
     if not (cluster := action.step.cluster):
         return await _act(action)
-    action.observer = action.observer._in(cluster)
+    action.observer = action.observer.in_cluster(cluster)
     action.context, action.resolver = action.observer.context, TargetResolver(action.observer)
     try:
         return _in_world(await _act(action), cluster)
     finally:
-        action._half_done = action._half_done and _in_world(action._half_done, cluster)
+        action.half_done = action.half_done and _in_world(action.half_done, cluster)
 
 
 def _in_world(own: ActionResult, cluster: str) -> ActionResult:
@@ -87,7 +87,7 @@ def _in_world(own: ActionResult, cluster: str) -> ActionResult:
     targets, groups = tuple(map(rename, own.targets)), tuple(tuple(map(rename, group)) for group in own.groups)
     result = replace(own, name=f"{own.name} in {cluster}", targets=targets, groups=groups, hits=hits(), revision=0)
     result.undo = undo_own if own.undo else None
-    result._installed = {id: _renamed(rule, rename) for id, rule in own._installed.items()}
+    result.installed = {id: _renamed(rule, rename) for id, rule in own.installed.items()}
     return result
 
 
@@ -98,12 +98,12 @@ async def _act(action: ActionContext) -> ActionResult:
         outlives_us = action.context.environment.name == "proc" and ACTIONS[name].group not in ("objects", "control")
         result = await (_finish_if_cancelled(action, acting) if outlives_us else acting)
     except BaseException:
-        if action._half_done is not None:
+        if action.half_done is not None:
             with suppress(StatusError, UsageError, OSError):
-                await undo(action._half_done)
+                await undo(action.half_done)
         raise
-    result._installed = action._installed
-    result.hits += action._out_of_reach
+    result.installed = action.installed
+    result.hits += action.out_of_reach
     if ACTIONS[name].group in ("clock", "disk") and _names_machines_by_pods(targets):
         why = f"its containers have a {ACTIONS[name].group} of their own; name them with pod: or pods:"
         result.hits.append((", ".join(target.text for target in targets), OUT_OF_REACH + why, 0, 1))
@@ -127,7 +127,7 @@ async def _finish_if_cancelled(action: ActionContext, acting: Awaitable[ActionRe
         return await asyncio.shield(task)
     except asyncio.CancelledError:
         with suppress(StatusError, UsageError, OSError):  # TimeoutError is an OSError
-            action._half_done = await asyncio.wait_for(task, _GRACE)
+            action.half_done = await asyncio.wait_for(task, _GRACE)
         raise
 
 
@@ -150,7 +150,7 @@ class Injector:
 
     async def read(self, entry: Entry, place: str = "entry") -> Scenario:
         """Validates an entry against the cluster as it is now. Raises UsageError, and changes nothing."""
-        scenario = read(entry, await self.context._shape(), place)
+        scenario = read(entry, await self.context.shape(), place)
         check_supported(scenario, self.context.environment.name)
         for step in walk_steps(scenario.timeline):
             if step.cluster and step.action in _RESHAPING_ACTIONS:

@@ -47,33 +47,33 @@ class MemberContext(RunContext):
         scenario = replace(hub.scenario, shape=member_shape(hub.scenario.shape, name))
         world = MemberWorld(hub.world, name)
         super().__init__(world, scenario, spec, environment, hub.seed, MemberLog(hub.log), hub.deadline)
-        self._holds = hub._holds.renamed(partial(in_world, name))
-        self._switched_off = {seen_from(name, machine) for machine in hub._switched_off}
+        self.holds = hub.holds.renamed(partial(in_world, name))
+        self.switched_off = {seen_from(name, machine) for machine in hub.switched_off}
 
     @property
-    def _hub(self) -> RunContext:
+    def hub(self) -> RunContext:
         return self._of_hub
 
-    def _switch(self, machines: Iterable[str], *, on: bool) -> None:
-        self._hub._switch([in_world(self._cluster, machine) for machine in machines], on=on)
+    def switch(self, machines: Iterable[str], *, on: bool) -> None:
+        self.hub.switch([in_world(self.cluster, machine) for machine in machines], on=on)
 
-    def _may_get_requests(self) -> bool:
-        return self._hub._may_get_requests()
+    def may_get_requests(self) -> bool:
+        return self.hub.may_get_requests()
 
     def store_options(self, base: Spec) -> Spec:
         """A member's store is traced in a run, as the hub's is."""
         return super().store_options(base) if self.environment.spec is None else base
 
     async def connect(self, name: Address, machine: str) -> Rpc:
-        return await self._hub.connect(in_world(self._cluster, name), in_world(self._cluster, machine))
+        return await self.hub.connect(in_world(self.cluster, name), in_world(self.cluster, machine))
 
 
 def environment_of(hub: RunContext, name: str) -> RunEnvironment:
     """Returns where a member runs. Unless the hub's environment says so, its subnet follows that of the hub."""
     assert hub.spec.federation is not None
     whole, members = hub.environment, hub.spec.federation.members
-    if given := whole._members.get(name):
-        return replace(whole, spec=given.spec, folders=given.folders, subnet=given.subnet, _members={})
+    if given := whole.members.get(name):
+        return replace(whole, spec=given.spec, folders=given.folders, subnet=given.subnet, members={})
     subnet = (hub.spec.subnet + list(members).index(name)) % 254 + 1
     spec = whole.spec and _member_spec(hub.spec, members[name], subnet)
-    return replace(whole, spec=spec, folders=None, subnet=subnet, _members={})
+    return replace(whole, spec=spec, folders=None, subnet=subnet, members={})

@@ -69,7 +69,7 @@ async def add_member(
     if known is None:
         machine_ip(context.spec.subnet, machine)  # UsageError if there can be no such machine
         context.add_member(member, machine)
-        await context._save()
+        await context.save()
         try:
             await context.world.start(member, machine, context.store_options(store_spec(context.spec)))
         except UsageError:
@@ -78,10 +78,10 @@ async def add_member(
     else:
         if member not in context.members:
             context.add_member(member, known.machine)
-            await context._save()
+            await context.save()
         if known.state != "running":
             await context.world.restart(member)
-    context._joining.add(member)
+    context.joining.add(member)
     try:
         if not learner:
             await admin.join(member, within=within, instead_of=instead_of)
@@ -92,7 +92,7 @@ async def add_member(
             await discard_member(context, member)
         raise
     finally:
-        context._joining.discard(member)
+        context.joining.discard(member)
     if instead_of:
         await discard_member(context, instead_of)
 
@@ -100,12 +100,12 @@ async def add_member(
 async def discard_member(context: RunContext, member: str) -> None:
     """Ends the process of a member that the store does not count, and deletes its data."""
     context.remove_member(member)
-    await context._save()
+    await context.save()
     if member in await context.world.host_statuses():
         await context.world.remove(member)
     founders = members(replace(context.spec, stores={}))
     if set(founders).isdisjoint(context.members):  # else every client knows a member that is still there
-        context._store = None
+        context.connected_store = None
         await _rescue_apiservers(context)
 
 
@@ -127,16 +127,16 @@ async def _rescue_apiservers(context: RunContext) -> None:
             except StatusError as error:  # one that a fault keeps from a present member is left as it is
                 asked = set(re.findall(r"store-\d+", error.message))
                 if error.reason == "Timeout" and asked.isdisjoint(context.members):
-                    await context._boot_anew(placed)
+                    await context.boot_anew(placed)
 
 
 async def add_workers(context: RunContext, machines: Sequence[str]) -> list[str]:
     """Starts the hosts of new workers, and returns their names. The nodes get Ready a moment later."""
     hosts = [p for machine in machines for p in worker_hosts(context.spec, machine, context.environment.folders)]
-    await asyncio.gather(*(context.world.start(p.name, p.machine, p.spec) for p in map(context._for_this_run, hosts)))
+    await asyncio.gather(*(context.world.start(p.name, p.machine, p.spec) for p in map(context.for_this_run, hosts)))
     for machine in machines:
         context.add_worker(machine)
-    await context._save()
+    await context.save()
     return [host.name for host in hosts]
 
 
@@ -144,12 +144,12 @@ async def remove_worker(context: RunContext, machine: str) -> None:
     """Ends all hosts and containers of a worker for good, then deletes its Node."""
     client = await context.client()
     hosts = [name for name, status in (await context.world.host_statuses()).items() if status.machine == machine]
-    context._switch([machine], on=False)
+    context.switch([machine], on=False)
     await context.world.poweroff(machine)
     for host in hosts:
         await context.world.remove(host)
     context.remove_worker(machine)
-    await context._save()
+    await context.save()
     try:
         context.wrote("Node", await client.delete("Node", machine))
     except StatusError as error:

@@ -78,24 +78,24 @@ class Observer:
         self._newest_lease = 0
         self._waiting: list[asyncio.Future[None]] = []
         self._members: dict[str, Observer] = {}
-        self._hub = self
-        if context._hub is context:
+        self.hub = self
+        if context.hub is context:
             context.log.on_operation.append(self.notify)
 
-    def _in(self, cluster: str) -> Observer:
+    def in_cluster(self, cluster: str) -> Observer:
         """Returns the observer of a member. It is on a machine outside of every cluster, as this one is."""
-        context = self.context._in(cluster)
+        context = self.context.in_cluster(cluster)
         if context is self.context:
             return self
         if cluster not in self._members or self._members[cluster].context is not context:
             self._members[cluster] = Observer(context)
-            self._members[cluster]._hub = self
+            self._members[cluster].hub = self
         return self._members[cluster]
 
     def _kinds(self) -> tuple[str, ...]:
         if self.context.spec.federation is not None:
             return (*KINDS, *federation.API_VERSIONS)
-        return KINDS if self.context._cluster == HUB else (*KINDS, *_OF_MEMBERS)
+        return KINDS if self.context.cluster == HUB else (*KINDS, *_OF_MEMBERS)
 
     async def start(self, whole_history: bool = False) -> None:
         """Watch all kinds, where there are apiservers. `whole_history`: make up for what a broken watch has missed."""
@@ -109,8 +109,8 @@ class Observer:
             self.cache.on_change(kind, lambda old, new: self._on_event())
         self._watch()
         self._watchdog = asyncio.get_running_loop().create_task(self._keep_up())
-        for name in context._member_names:
-            await self._in(name).start(whole_history)
+        for name in context.member_names:
+            await self.in_cluster(name).start(whole_history)
 
     def _on_event(self) -> None:
         self._last_event = self.context.log.now()
@@ -182,7 +182,7 @@ class Observer:
         """Whether the cache has its first lists, and everything that the run itself has written."""
         return all(self._is_current(informer) for kind, informer in self._informers.items() if kind not in _OF_MEMBERS)
 
-    def _unlisted(self) -> list[str]:
+    def unlisted(self) -> list[str]:
         """Returns the kinds that no apiserver has listed yet."""
         return [kind for kind, informer in self._informers.items() if not informer.has_synced]
 
@@ -218,8 +218,8 @@ class Observer:
         for future in waiting:
             if not future.done():
                 future.set_result(None)
-        if self._hub is not self:
-            self._hub.notify()
+        if self.hub is not self:
+            self.hub.notify()
 
     async def wait_change(self, timeout: float) -> None:
         """Wait until something changes, for at most `timeout` seconds."""

@@ -61,7 +61,7 @@ async def ask(context: RunContext, pods: Sequence[Object], query: _PodQuery, tim
         names = [each["name"] for part in ("containers", "initContainers") for each in pod["spec"].get(part) or ()]
         if query.container and query.container not in names:
             return Answer(pod, None, f"has no container {query.container} (it has {', '.join(names)})")
-        if not node or node in context._switched_off:
+        if not node or node in context.switched_off:
             return Answer(pod, False, f"is on {node}, which is off" if node else "is on no node")
         if kubelet not in hosts or hosts[kubelet].state != "running":
             return Answer(pod, None, f"is out of reach, because {kubelet} does not run")

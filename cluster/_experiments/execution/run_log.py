@@ -34,10 +34,10 @@ class RunLog:
         self.phases: dict[str, tuple[float, float]] = {}
         self.finals: dict[str, Any] = {}
         self.problem = ""
-        self._answered: list[tuple[str, bool]] = []
+        self.answered: list[tuple[str, bool]] = []
         """The workload of each counted operation and whether it was answered, in the order of their ends."""
         self._shared: dict[tuple[str, bool], tuple[str, bool]] = {}
-        """The distinct items of `_answered`, so that each operation takes only a reference."""
+        """The distinct items of `answered`, so that each operation takes only a reference."""
         self.operation_counts: dict[str, dict[str, int]] = {}
         """By workload and outcome: the number of operations since the timeline began."""
         self.counting = False
@@ -75,7 +75,7 @@ class RunLog:
             counts = self.operation_counts.setdefault(workload, {})
             counts[outcome] = counts.get(outcome, 0) + 1
             answered = (workload, outcome == "ok")
-            self._answered.append(self._shared.setdefault(answered, answered))
+            self.answered.append(self._shared.setdefault(answered, answered))
         for callback in list(self.on_operation):
             callback()
 

@@ -49,7 +49,7 @@ class Runner:
         on_progress: ProgressCallback = ignore_progress,
     ) -> None:
         """UsageError if this world or cluster cannot run the scenario. Nothing has been started then."""
-        if scenario._nemesis is not None:
+        if scenario.nemesis is not None:
             remedy = "use `capstan.run`, which draws them, or print one plan with `scenario show FILE --seed N`"
             raise UsageError("the faults of its `nemesis` have not been drawn", place=scenario.place, remedy=remedy)
         spec = environment.spec or cluster_spec(scenario, environment)
@@ -62,8 +62,8 @@ class Runner:
         self._observer = Observer(self.context)
         self.workloads = WorkloadRunner(self.context, self._observer)
         self._timeline = Timeline(self.context, self._observer)
-        self._timeline._before_first_fault = self.workloads._await_first_answers
-        self._timeline._abort = self.workloads._abort
+        self._timeline.before_first_fault = self.workloads.await_first_answers
+        self._timeline.abort = self.workloads.abort
         self._machines: dict[Address, str] = {}
         self._complete = False
         self._container_logs: dict[str, list[_ContainerLog]] = {}
@@ -77,7 +77,7 @@ class Runner:
             await self._wait_steady()
             await self.workloads.start()
             self.log.start_phase("timeline")
-            await self.workloads._unless_aborted(self._timeline.run())
+            await self.workloads.unless_aborted(self._timeline.run())
         except (StatusError, TimeoutError) as error:
             self.log.problem = self.log.problem or str(error)
         except BaseException as error:
@@ -112,8 +112,8 @@ class Runner:
         from cluster._experiments.execution.inspection.inspector import CURRENT, Inspector  # it imports the whole store
 
         assert isinstance(self.world, SimWorld)
-        self.context._inspector = Inspector(self.world, self.scenario, self.log, self.workloads._abort)
-        CURRENT.set(self.context._inspector)
+        self.context.inspector = Inspector(self.world, self.scenario, self.log, self.workloads.abort)
+        CURRENT.set(self.context.inspector)
 
     async def _wait_steady(self) -> None:
         """TimeoutError for the first condition that does not hold in time."""
@@ -128,17 +128,17 @@ class Runner:
 
     async def _steady(self, label: str, condition: Condition, within: float) -> str:
         text, place = f"{label}: {condition.text}", condition.place or self.scenario.place
-        return await self._timeline.conditions._expect(condition, max(0.0, within), text, place)
+        return await self._timeline.conditions.expect(condition, max(0.0, within), text, place)
 
     async def _heal(self) -> None:
         """Undo all faults, whatever happened before. Then check the steady state again, if the run had no problem."""
         self.log.start_phase("healing")
         await self._timeline.undo_all()
         await cluster_setup.restore_cluster(self.context)
-        if self.context._inspector is not None:
+        if self.context.inspector is not None:
             from cluster._experiments.execution.inspection.recovery import recover
 
-            await recover(self.context, self.context._inspector)
+            await recover(self.context, self.context.inspector)
         if self.log.problem:
             return
         try:
@@ -159,13 +159,13 @@ class Runner:
     async def _settle(self) -> None:
         self.log.start_phase("settle")
         await asyncio.sleep(self.scenario.settle)
-        if self.context._inspector is not None:
+        if self.context.inspector is not None:
             from cluster._experiments.execution.inspection.recovery import finish
 
-            await finish(self.context, self.context._inspector)
+            await finish(self.context, self.context.inspector)
         await self.workloads.stop()
-        await self.workloads._read_finally()
-        for cluster in self.context._clusters():
+        await self.workloads.read_finally()
+        for cluster in self.context.clusters():
             cluster.log.finals.update(await final_state.collect(cluster))
 
     async def _end(self) -> None:
@@ -193,10 +193,10 @@ class Runner:
         refused = self.workloads.asks_pods and any(set(counts) - {"ok"} for counts in log.operation_counts.values())
         if not (failed or refused or self.context.spec.runtime != "simulated"):
             return
-        for cluster in self.context._clusters():
-            observer = self._observer._in(cluster._cluster)
+        for cluster in self.context.clusters():
+            observer = self._observer.in_cluster(cluster.cluster)
             if "Pod" in observer.cache.kinds():
-                self._container_logs[cluster._cluster] = await _container_logs.collect(cluster, observer.objects("Pod"))
+                self._container_logs[cluster.cluster] = await _container_logs.collect(cluster, observer.objects("Pod"))
 
     async def _record_machines(self) -> None:
         for name, status in (await self.world.host_statuses()).items():
@@ -209,9 +209,9 @@ class Runner:
         return self.build_run(await self.world.journal(), await self.world.fault_counts(), digest)
 
     def build_run(self, journal: Any, evidence: Mapping[str, Any], digest: str = "") -> Run:
-        return replace(self._without_operations(journal, evidence, digest), operations=self.log.recorder.history())
+        return replace(self.without_operations(journal, evidence, digest), operations=self.log.recorder.history())
 
-    def _without_operations(self, journal: Any, evidence: Mapping[str, Any], digest: str) -> Run:
+    def without_operations(self, journal: Any, evidence: Mapping[str, Any], digest: str) -> Run:
         began = self._began
         if began:
             records = _JOURNAL.derive(journal, (_relative(r, began) for r in journal if r[0] >= began))
@@ -230,8 +230,8 @@ class Runner:
             watches=tuple(log.watches),
             finals=dict(log.finals),
             gaps=tuple(log.gaps),
-            logs=(*self.workloads._logs(), *self._container_logs.get(self.context._cluster, ())),
-            members={name: self._member_record(name) for name in self.context._member_names},
+            logs=(*self.workloads.logs(), *self._container_logs.get(self.context.cluster, ())),
+            members={name: self._member_record(name) for name in self.context.member_names},
             marks=self._marks(),
         )
 
@@ -243,12 +243,12 @@ class Runner:
         return _Marks(dict(marks.counts), times, tuple(marks.successions))
 
     def _member_record(self, name: str) -> _MemberRecord:
-        log, logs = self.context._in(name).log, self._container_logs.get(name, ())
+        log, logs = self.context.in_cluster(name).log, self._container_logs.get(name, ())
         return _MemberRecord(log.events.snapshot(), tuple(log.watches), dict(log.finals), tuple(log.gaps), tuple(logs))
 
-    def _spill(self) -> None:
-        self.log.recorder._spill()
-        for cluster in self.context._clusters():
+    def spill(self) -> None:
+        self.log.recorder.spill()
+        for cluster in self.context.clusters():
             cluster.log.events.in_memory = _EVENTS.block
             cluster.log.events.spill()
 
@@ -257,7 +257,7 @@ class Runner:
         if spec.federation is None:
             return {}
         members = {name: asdict(each) | {"zones": list(each.zones)} for name, each in spec.federation.members.items()}
-        settings, clients = asdict(spec.federation.settings(spec.profile)), dict(self.workloads._members)
+        settings, clients = asdict(spec.federation.settings(spec.profile)), dict(self.workloads.members)
         return {"members": members, "failover": spec.federation.failover, "settings": settings, "clients": clients}
 
     def _meta(self, digest: str) -> Meta:
@@ -282,7 +282,7 @@ class Runner:
             runtime="" if context.spec.runtime == "simulated" else context.spec.runtime,
             asks_pods=self.workloads.asks_pods,
             stand_ins=scenario.stand_ins,
-            own_images=scenario._own_images if context.environment.name == "sim" else (),
+            own_images=scenario.own_images if context.environment.name == "sim" else (),
             own_clients={each.name or each.type: each.type for each in scenario.workloads if each.client},
             programs=_programs(context.spec),
             scheduler_config=context.spec.scheduler_config,
@@ -320,15 +320,15 @@ def _simulate(
 ) -> tuple[Run, Callable[[], tuple[Operation, ...]]]:
     with SimWorld(seed, tolerate_exits=True, schedule=environment.schedule) as world:
         runner = Runner(world, scenario, seed, environment, on_progress)
-        world._spill_more = runner._spill
+        world.spill_more = runner.spill
         try:
             world.run(runner.run())
         except UsageError:
             raise
         except (Exception, KeyboardInterrupt) as error:  # a component may raise anything in a callback
             runner.log.problem = _describe(error)
-        run = runner._without_operations(world.network.records, world.network.rules.counts(), world.digest())
-        return run, runner.log.recorder._history_for_later()
+        run = runner.without_operations(world.network.records, world.network.rules.counts(), world.digest())
+        return run, runner.log.recorder.history_for_later()
 
 
 def _relative(record: Record, began: float) -> Record:

@@ -19,7 +19,7 @@ class StandingContext(RunContext):
         log = RunLog(lambda: world.time() - began)
         super().__init__(world, Scenario("", "", ""), spec, environment, seed, log, deadline=math.inf)
 
-    def _may_get_requests(self) -> bool:
+    def may_get_requests(self) -> bool:
         """Any scenario may be run on it later."""
         return True
 

@@ -154,9 +154,9 @@ class TargetResolver:
         if lookup is None:  # `rest`
             remedy = f"one of {', '.join(LOOKUPS)}"
             raise UsageError(f"{describe(term)} can be used in partitions only", remedy=remedy)
-        found = await self._asked(term, term._query) if term._query else await lookup(self, term.arg)
+        found = await self._asked(term, term.query) if term.query else await lookup(self, term.arg)
         names = [name for name in found if name]
-        if term.role in _SETS and (anywhere or (not names and self.context._cluster == HUB)):
+        if term.role in _SETS and (anywhere or (not names and self.context.cluster == HUB)):
             names += self._in_other_clusters(_SETS[term.role] or term.arg)
         if not names:
             raise self._in_member(term) or UsageError(_why_none(term), place=describe(term), status=1)
@@ -165,7 +165,7 @@ class TargetResolver:
     def _in_member(self, term: TargetTerm) -> UsageError | None:
         """Returns the error for a term that looks for a member's pods in the hub, which runs none."""
         members = sorted({self._owner(host) for host in self._hosts} - {HUB})
-        if self.context._cluster != HUB or not members or term.role not in _OF_PODS:
+        if self.context.cluster != HUB or not members or term.role not in _OF_PODS:
             return None
         stated, _, rest = term.arg.partition(".")
         member, plain = (stated, rest) if stated in members and rest else (members[0], term.arg)
@@ -183,14 +183,14 @@ class TargetResolver:
         chosen, seen = [self._pod_name(each.pod) for each in answers if each.prints], _pod_answers.describe(answers)
         if not chosen:
             raise UsageError(f"no pod prints that line: {seen}", place=describe(term), status=1)
-        if term._single and len(chosen) > 1:
+        if term.single and len(chosen) > 1:
             remedy = f"write pods:{term.arg} for all of them, or `one of pods:{term.arg}`"
             text = f"{len(chosen)} pods print that line: {seen}"
             raise UsageError(text, place=describe(term), remedy=remedy, status=1)
         places = ", ".join(f"{name} on {self.machine(name)}" for name in chosen)
         self.context.log.add_timeline_event(f"{describe(term)}: found {places}")
         if term.role == "zone-of":
-            return await self._zone_of(term.arg)
+            return await self.zone_of(term.arg)
         return chosen if role == term.role else list(dict.fromkeys(map(self.machine, chosen)))
 
     def _reject_external_etcd(self, target: Target, names: Sequence[str]) -> None:
@@ -232,16 +232,16 @@ class TargetResolver:
 
     def _owner(self, name: str) -> str:
         """Returns the cluster of a host or machine."""
-        return cluster_of(in_world(self.context._cluster, name))
+        return cluster_of(in_world(self.context.cluster, name))
 
-    def _shortened(self, names: Sequence[str]) -> Sequence[str]:
+    def shortened(self, names: Sequence[str]) -> Sequence[str]:
         """Returns the names with that of a cluster in the place of all its machines, or of all its hosts."""
         if not any("." in host for host in self._hosts):
             return names
         given, whole = set(names), set[str]()
         for everything in (self._machines(), self._hosts):
             lacking = {self._owner(name) for name in everything if name not in given}
-            lacking.add("" if self.context._cluster == HUB else self.context._cluster)  # it is named beside the fault
+            lacking.add("" if self.context.cluster == HUB else self.context.cluster)  # it is named beside the fault
             whole |= {name for name in everything if self._owner(name) not in lacking}
         return list(dict.fromkeys(self._owner(name) if name in whole else name for name in names))
 
@@ -267,11 +267,11 @@ class TargetResolver:
     async def machines_with_prefix(self, prefix: str) -> Sequence[str]:
         return [m for m in self._machines() if m.startswith(prefix) and "." not in m]
 
-    async def _all(self, _: str) -> Sequence[str]:
+    async def all(self, _: str) -> Sequence[str]:
         """A member's `all` are its own machines, and a hub's those of the whole federation."""
-        return self._machines() if self.context._cluster == HUB else await self._cluster(self.context._cluster)
+        return self._machines() if self.context.cluster == HUB else await self.cluster(self.context.cluster)
 
-    async def _cluster(self, name: str) -> Sequence[str]:
+    async def cluster(self, name: str) -> Sequence[str]:
         if name == MEMBERS:
             return [machine for machine in self._machines() if self._owner(machine) != HUB]
         if name not in (known := dict.fromkeys((HUB, *sorted(map(self._owner, self._machines()))))):
@@ -316,7 +316,7 @@ class TargetResolver:
         found = self.observer.object("Pod", pod)
         return [str((found or {}).get("spec", {}).get("nodeName") or "")]
 
-    async def _zone_of(self, pod: str) -> Sequence[str]:
+    async def zone_of(self, pod: str) -> Sequence[str]:
         [node] = await self.node_of(pod)
         for zone in self.context.spec.zones:
             if node in (workers := await self.zone(zone)):
@@ -336,7 +336,7 @@ class TargetResolver:
         await self.observer.load("Pod")
         return [self._pod_name(pod) for pod in filter(parse_pods(pair).matches, self.observer.objects("Pod"))]
 
-    async def _pods_on(self, text: str) -> Sequence[str]:
+    async def pods_on(self, text: str) -> Sequence[str]:
         await self.observer.load("Pod")
         where, node = split_namespace(text)
         nodes = await self.label(text) if "=" in text else [node]
@@ -441,8 +441,8 @@ LOOKUPS: Mapping[str, Lookup] = {
     "members": TargetResolver.members,
     "masters": lambda resolver, _: resolver.machines_with_prefix("master-"),
     "workers": lambda resolver, _: resolver.machines_with_prefix("worker-"),
-    "all": TargetResolver._all,
-    "cluster": TargetResolver._cluster,
+    "all": TargetResolver.all,
+    "cluster": TargetResolver.cluster,
     "zone": TargetResolver.zone,
     "label": TargetResolver.label,
     "leader": TargetResolver.leader,
@@ -453,9 +453,9 @@ LOOKUPS: Mapping[str, Lookup] = {
     "store-of": lambda resolver, host: resolver.server_of(host, "store-*"),
     "pod": TargetResolver.pod,
     "pods": TargetResolver.pods,
-    "pods-on": TargetResolver._pods_on,
+    "pods-on": TargetResolver.pods_on,
     "node-of": TargetResolver.node_of,
-    "zone-of": TargetResolver._zone_of,
+    "zone-of": TargetResolver.zone_of,
     "nodes-of": TargetResolver.nodes_of,
     "minority-with-leader": TargetResolver.minority_with_leader,
 }

@@ -54,12 +54,12 @@ class Timeline:
         self._tasks: set[asyncio.Task[None]] = set()
         self._repeating: set[asyncio.Task[None]] = set()
         self._began = 0.0
-        self._before_first_fault: Callable[[], Awaitable[None]] | None = None
-        self._abort: Callable[[], None] | None = None
+        self.before_first_fault: Callable[[], Awaitable[None]] | None = None
+        self.abort: Callable[[], None] | None = None
         """Ends the timeline of a run that could not start. It is None from the first fault on."""
         self._drawn: dict[str, _Drawn] = {}
         """The targets that each entry drew when it last acted, by the entry's path."""
-        outer = (step for step in walk_steps(context.scenario.timeline) if step._may_miss)
+        outer = (step for step in walk_steps(context.scenario.timeline) if step.may_miss)
         self._may_miss = {id(step) for step in walk_steps(outer)}
         self._changes = [
             c for c in _conditions(context.scenario.timeline) if c.predicate in ("changed", "changed hands")
@@ -89,7 +89,7 @@ class Timeline:
 
     async def _begin(self, step: Step, path: str) -> None:
         """Begin one entry. Returns when the next one may begin."""
-        if step.when is not None and not await self.conditions._wait_for_known(step.when, step.within):
+        if step.when is not None and not await self.conditions.wait_for_known(step.when, step.within):
             text = f"{step.action} was left out: not within {step.within:g} s: {step.when.text}"
             self.conditions.record(step.when, text, step.place, self._outcome_of_miss(step))
             return
@@ -121,7 +121,7 @@ class Timeline:
         while step.repeat == 0 or count < step.repeat:
             if step.until is None:
                 await asyncio.sleep(step.every)
-            elif await self.conditions._wait_for_known(step.until, step.every):
+            elif await self.conditions.wait_for_known(step.until, step.every):
                 return
             elif loop.time() >= end:
                 text = f"{step.action} is no longer repeated: not within {step.within:g} s: {step.until.text}"
@@ -164,13 +164,13 @@ class Timeline:
             case _:
                 if _is_fault(step):
                     await self._hold_first_fault()
-                    self._abort = None
+                    self.abort = None
                 act = ActionContext(self.context, self.resolver, self.observer, step, rng)
                 parent, _, last = path.rpartition("/")
                 number = int(last.partition("#")[0])
                 if step.same_targets:
-                    act._drawn.update(self._drawn.get(f"{parent}/{number - 1}", {}))
-                self._drawn[f"{parent}/{number}"] = act._drawn
+                    act.drawn.update(self._drawn.get(f"{parent}/{number - 1}", {}))
+                self._drawn[f"{parent}/{number}"] = act.drawn
                 await self._run_action(step, act, path)
 
     async def _run_parallel(self, steps: Sequence[Step], path: str) -> None:
@@ -188,21 +188,21 @@ class Timeline:
     async def _hold_first_fault(self) -> None:
         """Awaits what must precede the first fault. The timeline stands still meanwhile, so that no fault is shorter
         than written."""
-        if self._before_first_fault is not None and not self._log.faults:
+        if self.before_first_fault is not None and not self._log.faults:
             loop, began = asyncio.get_running_loop(), self._began
             since = loop.time()
-            await self._before_first_fault()
+            await self.before_first_fault()
             self._began = max(self._began, began + (loop.time() - since))  # parallel entries wait at the same time
 
     async def _await(self, step: Step) -> None:
         condition: Condition = step.args["condition"]
         never = step.args.get("expect", "yes") == "never"
         text = f"await {condition.text} ({'never ' if never else ''}within {step.within:g} s)"
-        outcome = await self.conditions._expect(condition, step.within, text, step.place, never=never)
+        outcome = await self.conditions.expect(condition, step.within, text, step.place, never=never)
         # In a timeline without faults, the condition is what the scenario tests, and its failure is a violation.
-        if outcome == "violated" and self._abort and any(map(_is_fault, walk_steps(self.context.scenario.timeline))):
+        if outcome == "violated" and self.abort and any(map(_is_fault, walk_steps(self.context.scenario.timeline))):
             self._log.problem = self._log.problem or f"{step.place}: {self._log.timeline_events[-1].text}"
-            self._abort()
+            self.abort()
 
     async def _run_action(self, step: Step, act: ActionContext, path: str) -> None:
         action = ACTIONS[step.action]
@@ -217,7 +217,7 @@ class Timeline:
         except (StatusError, OSError) as problem:
             error = str(problem)
         if error:
-            result = act._half_done or ActionResult(f"{step.action}", args=act.plain_args())
+            result = act.half_done or ActionResult(f"{step.action}", args=act.plain_args())
         if not _is_fault(step):
             self._log_write(step, result, error)
             return

@@ -115,7 +115,7 @@ class Operation:
     answered_by: str = ""
 
     @property
-    def _is_http(self) -> bool:
+    def is_http(self) -> bool:
         """Whether it is a request of the workload `http`. Its result is then the status, and no value of a register."""
         return self.kind == "read" and self.key.startswith("http/")
 
@@ -135,7 +135,7 @@ class Operation:
             return f'{self.kind} of {self.value!r} to "{self.key}" at {self.site} {by}'
         if self.kind in ("txn", "rw-txn"):
             return f"transaction {format_micro_operations(self.result if self.outcome == 'ok' else self.value)} {by}"
-        if self._is_http:
+        if self.is_http:
             answer = f"HTTP {self.result}" if self.outcome == "ok" else self.error or "no answer"
             answer += f" from {self.answered_by}" if self.answered_by else ""
             return f"request {self.value or 'GET'} at {self.key.removeprefix('http/')} {by}: {answer}"
@@ -237,14 +237,14 @@ class Recorder:
         self._open[self._count] = _Call(call, mode, site, workload, service)
         return self._count
 
-    def _stands_for(self, number: int, turns: _Turns) -> None:
+    def stands_for(self, number: int, turns: _Turns) -> None:
         """Notes when an open operation was due."""
         self._open[number].turns = turns
 
     def ok(self, number: int, now: float, result: Any = None, revision: int = 0) -> None:
         self._close(number, "ok", now, freeze(result), revision=revision)
 
-    def _answered_by(self, number: int, member: str) -> None:
+    def answered_by(self, number: int, member: str) -> None:
         """Notes which member of a federation has answered an open operation."""
         self._open[number].answered_by = member
 
@@ -264,14 +264,14 @@ class Recorder:
         else:
             self.unknown(number, error)
 
-    def _spill(self) -> None:
+    def spill(self) -> None:
         self._done.spill()
 
     def history(self) -> tuple[Operation, ...]:
         """All operations so far in the order of their calls; open ones have an unknown outcome."""
-        return self._history_for_later()()
+        return self.history_for_later()()
 
-    def _history_for_later(self) -> Callable[[], tuple[Operation, ...]]:
+    def history_for_later(self) -> Callable[[], tuple[Operation, ...]]:
         """Returns a function that loads the history as it is now."""
         done, count = self._done.snapshot(), self._count
         unended = [(number, call.ended("unknown", NEVER)) for number, call in self._open.items()]

@@ -31,7 +31,7 @@ class Stage:
     def __init__(self, scenario: Scenario, world: str, theme: str = "") -> None:
         self.world, self.theme = world, theme
         self._data = scenario_to_dict(scenario)
-        self._data["nemesis"] = dict(scenario._nemesis.fields) if scenario._nemesis else {}
+        self._data["nemesis"] = dict(scenario.nemesis.fields) if scenario.nemesis else {}
         if self.has("duration"):
             self.fill({"nemesis.for": scenario.seconds})
 

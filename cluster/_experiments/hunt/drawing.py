@@ -31,7 +31,7 @@ _LEAST_STEP = 0.02
 def catalogue_of(scenario: Scenario) -> Catalogue:
     if scenario.shape.only == "store":
         from cluster._experiments.hunt.store import CATALOGUE
-    elif scenario.shape.members is None and not (scenario._nemesis and scenario._nemesis.fields.get("federation")):
+    elif scenario.shape.members is None and not (scenario.nemesis and scenario.nemesis.fields.get("federation")):
         from cluster._experiments.hunt.clusters import CATALOGUE
     else:
         from cluster._experiments.hunt.federations import CATALOGUE
@@ -120,13 +120,13 @@ def end_of(catalogue: Catalogue, stage: Stage, move: Move) -> float:
 
 def place_of(scenario: Scenario, field: str = "") -> str:
     """Returns the place of a field of the section `nemesis`, or else of the section."""
-    places = scenario._nemesis.places if scenario._nemesis else {}
+    places = scenario.nemesis.places if scenario.nemesis else {}
     return places.get(field) or places.get("") or scenario.place
 
 
 def _themes_in_order(scenario: Scenario, catalogue: Catalogue, rng: Random) -> list[str]:
     """Returns the themes that the file allows, in a random order in which those with larger shares tend to be first."""
-    fields = scenario._nemesis.fields if scenario._nemesis else {}
+    fields = scenario.nemesis.fields if scenario.nemesis else {}
     _check_names(scenario, "themes", f"a {catalogue.name} has no theme", list(catalogue.themes))
     _check_names(scenario, "without", f"a {catalogue.name} has no fault or action", [*catalogue.faults, *ACTIONS])
     allowed = [name for name in catalogue.themes if name in fields.get("themes", catalogue.themes)]
@@ -134,7 +134,7 @@ def _themes_in_order(scenario: Scenario, catalogue: Catalogue, rng: Random) -> l
 
 
 def _check_names(scenario: Scenario, field: str, text: str, known: Sequence[str]) -> None:
-    for name in scenario._nemesis.fields.get(field, ()) if scenario._nemesis else ():
+    for name in scenario.nemesis.fields.get(field, ()) if scenario.nemesis else ():
         if name not in known:
             place = place_of(scenario, field)
             raise UsageError(f"nemesis.{field}: {text} {name!r}", place=place, remedy=_hint(field, name, known))

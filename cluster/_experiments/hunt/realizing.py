@@ -40,7 +40,7 @@ def plan_of(scenario: Scenario, seed: int, world: str = "sim") -> Plan:
 def for_seed(scenario: Scenario, seed: int, world: str = "sim") -> Scenario:
     """Returns the scenario that a seed plays, whose own `seed` is that of the world. Without `nemesis` nothing else
     changes."""
-    if scenario._nemesis is None:
+    if scenario.nemesis is None:
         return replace(scenario, seed=seed)
     return realize(scenario, plan_of(scenario, seed, world))
 
@@ -58,7 +58,7 @@ def realize(scenario: Scenario, plan: Plan) -> Scenario:
         first = error.problems[0] if isinstance(error, reader.FileError) else error
         text = f"with the plan of seed {plan.seed}: {first.args[0]}"
         raise UsageError(text, place=place_of(scenario), remedy=first.remedy) from None
-    return replace(fixed, _own_images=scenario._own_images)
+    return replace(fixed, own_images=scenario.own_images)
 
 
 def document_of(scenario: Scenario, plan: Plan) -> dict[str, Any]:
@@ -88,10 +88,10 @@ def document_of(scenario: Scenario, plan: Plan) -> dict[str, Any]:
 
 def validate(scenario: Scenario, world: str = "sim") -> None:
     """Raises UsageError if the scenario's `nemesis` names what does not exist or cannot happen in its cluster."""
-    if scenario._nemesis is None:
+    if scenario.nemesis is None:
         return
     for_seed(scenario, scenario.seed, world)
-    for theme in scenario._nemesis.fields.get("themes", ()):
+    for theme in scenario.nemesis.fields.get("themes", ()):
         if not any(draw_in_theme(scenario, theme, seed, world) for seed in range(SAMPLES)):
             text = f"nemesis.themes: no fault of {theme} is possible here"
             remedy = "leave it out, or give the cluster what its faults strike (`hunt --list`)"

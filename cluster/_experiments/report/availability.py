@@ -59,7 +59,7 @@ class AvailabilityRow:
 
 def operation_label(operation: Operation) -> str:
     """The kind of an operation with its consistency: "write", "cas", "linearizable read", ..."""
-    if operation._is_http:
+    if operation.is_http:
         return f"HTTP {str(operation.value or 'GET').partition(' ')[0]}"
     return f"{operation.mode} {operation.kind}".strip()
 
@@ -126,9 +126,9 @@ class Ledger(StalenessIndex):
 
     def row(self, operations: Sequence[Operation], side: str, period: str = "", strike: str = "") -> AvailabilityRow:
         """Of operations of one kind."""
-        return self._row(list(requests_of(operations)), side, period, strike)
+        return self.row_of_requests(list(requests_of(operations)), side, period, strike)
 
-    def _row(self, requests: Sequence[Request], side: str, period: str, strike: str) -> AvailabilityRow:
+    def row_of_requests(self, requests: Sequence[Request], side: str, period: str, strike: str) -> AvailabilityRow:
         """Outcomes are counted for all requests that were due. Only one that was sent can be stale or lost."""
         outcomes, sent = Counter(r.outcome for r in requests), {r.number: r.operation for r in requests}.values()
         counts = (len(requests), outcomes["ok"], outcomes["fail"], outcomes["unknown"])
@@ -175,7 +175,10 @@ def availability_rows(run: Run) -> list[AvailabilityRow]:
             rows.setdefault(("", NO_PARTITION, ALL_CLIENTS, operation_label(operation)), []).append(request)
     order = {band.strike.id: number for number, band in enumerate(cuts)}
     keys = sorted(rows, key=lambda key: (order.get(key[0], len(order)), key[2], "read" in key[3], key[3]))
-    return [ledger._row(rows[strike, period, side, what], side, period, strike) for strike, period, side, what in keys]
+    return [
+        ledger.row_of_requests(rows[strike, period, side, what], side, period, strike)
+        for strike, period, side, what in keys
+    ]
 
 
 def layout(band: Band, run: Run) -> dict[str, tuple[str, ...]]:

@@ -58,8 +58,8 @@ def with_objects(
     ready = [condition(text) for text in (*_ready(awaited), *steady)]
     state = replace(scenario.steady, conditions=tuple(dict.fromkeys([*ready, *scenario.steady.conditions])))
     checks = scenario.checks
-    if (nemesis := scenario._nemesis) is not None and not checks:  # those that are added here replace none of its own
-        scenario = replace(scenario, _nemesis=replace(nemesis, fields={"addChecks": True, **nemesis.fields}))
+    if (nemesis := scenario.nemesis) is not None and not checks:  # those that are added here replace none of its own
+        scenario = replace(scenario, nemesis=replace(nemesis, fields={"addChecks": True, **nemesis.fields}))
     if ready and all(check.check != "steady-state" for check in checks):
         checks = (*checks, CheckSpec(scenario.place, "steady-state"))
     worlds = tuple(sorted(scenario.worlds, key=lambda w: w != "proc")) if objects and real_first else scenario.worlds
@@ -89,7 +89,7 @@ def with_clients(scenario: Scenario, url: str, at_least: float | None, *, comple
     workload = Workload("--url", "http", URL_WORKLOAD, options=options)
     scenario = with_objects(scenario, ())
     checks = scenario.checks
-    if at_least is not None or not (scenario._nemesis and scenario._nemesis.fields.get("addChecks")):
+    if at_least is not None or not (scenario.nemesis and scenario.nemesis.fields.get("addChecks")):
         share = 0.99 if at_least is None else at_least
         checks += (CheckSpec("--url", "availability", {"workload": URL_WORKLOAD, "atLeast": share}),)
     added = replace(scenario, workloads=(*scenario.workloads, workload), checks=checks)

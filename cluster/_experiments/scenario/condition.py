@@ -56,7 +56,7 @@ def parse(text: str) -> Condition:
     found = _parse(said, written)
     if cluster and found.subject in _OF_THE_WHOLE:
         raise UsageError(f"{found.subject} belongs to no member in {written!r}", remedy=f"leave out `in {cluster}`")
-    if cluster == MEMBERS and found._query:
+    if cluster == MEMBERS and found.query:
         raise UsageError(f"a command cannot run in all members in {written!r}", remedy="name one: in east")
     if found.name.startswith("cluster:") and found.subject != "nodes":
         remedy = f"such as `cluster {found.name.partition(':')[2]} is NotReady`, or name one of its machines"
@@ -79,13 +79,13 @@ def _without_qualifiers(said: str, cluster: str, written: str) -> tuple[str, str
 def _parse(said: str, written: str) -> Condition:
     if match := _POD_PRINTS.fullmatch(said):
         name, asked = _checked_name("pod", match["name"], written), _pod_query.query_of(match, written)
-        return Condition(written, "pod", name, "prints", negated=bool(match["negated"]), _query=asked)
+        return Condition(written, "pod", name, "prints", negated=bool(match["negated"]), query=asked)
     before, query, after = _pod_query.take(said, written)
     words = _words(f"{before} {after}")
     if query is None and "prints" not in words[2:]:
         return _sentence(words, written)
     if query and "pods" in words[:2] and (found := _sentence(words, written)).operator:
-        return replace(found, _query=query)
+        return replace(found, query=query)
     forms = f"`pods app=redis {_pod_query.EXAMPLE} = 1` or `{SUBJECTS['pod'].predicates['prints'].example}`"
     raise UsageError(f"{written!r} neither counts pods nor says what one pod prints", remedy=f"such as {forms}")
 

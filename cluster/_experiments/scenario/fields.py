@@ -94,7 +94,7 @@ def _text(part: YamlPart, meant: str) -> str:
 
 
 def _one_target(part: YamlPart, reading: ParseContext) -> Target:
-    found = replace(target.parse(_text(part, "a target")), _cluster=reading._cluster)
+    found = replace(target.parse(_text(part, "a target")), cluster=reading.cluster)
     reading.targets.append((found, part))
     return found
 
@@ -124,7 +124,7 @@ def _groups(_: FieldSpec, part: YamlPart, reading: ParseContext) -> tuple[tuple[
         found = [g for g in groups if g is not INVALID]
     else:
         sides = target.parse_groups(_text(part, "two groups"))
-        found = [(replace(side, _cluster=reading._cluster),) for side in sides]
+        found = [(replace(side, cluster=reading.cluster),) for side in sides]
         reading.targets.extend((side, part) for (side,) in found)
     rests = sum(atom.role == "rest" for group in found for one in group for atom in one.included)
     if rests > 1:
@@ -203,7 +203,7 @@ def _any_text(_: FieldSpec, part: YamlPart, __: ParseContext) -> str:
 def _condition(_: FieldSpec, part: YamlPart, reading: ParseContext) -> Condition:
     found = replace(condition.parse(_text(part, "a condition")), place=part.place)
     if not found.cluster and found.subject not in _OF_THE_WHOLE:
-        found = replace(found, cluster=reading._cluster)
+        found = replace(found, cluster=reading.cluster)
     reading.conditions.append((found, part))
     return found
 
@@ -223,7 +223,7 @@ def _scheduler(_: FieldSpec, part: YamlPart, reading: ParseContext) -> Mapping[s
         reading.problems.found += _scheduler_file.errors_of(part)
         return dict(part.data())
     _text(part, "a KubeSchedulerConfiguration or its path")
-    text, file = reading._manifest(part)
+    text, file = reading.manifest(part)
     try:
         return _scheduler_file.read_text(text, file)
     except UsageError as error:
@@ -255,7 +255,7 @@ def _members(spec: FieldSpec, part: YamlPart, reading: ParseContext) -> dict[str
     for name, item in given.items():
         if not item.is_mapping and not item.is_null:
             reading.problems.add(item, f"{item.describe_type()} where the fields of a member are meant", remedy)
-        with reading._in_cluster(name):
+        with reading.in_cluster(name):
             members[name] = _federation.member_of(name, parse_mapping(_MEMBER, item, reading), item, reading.problems)
     return members
 

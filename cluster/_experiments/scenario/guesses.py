@@ -80,7 +80,7 @@ def _sentences(obj: Object, scenario: Scenario) -> Iterator[str]:
     for container in (*(spec.get("initContainers") or ()), *(spec.get("containers") or ())):
         manifest = manifest_of(spec, container, obj["kind"] in ("Job", "CronJob"))
         guess, image = guesses(manifest), manifest.image
-        if not guess and short_name(image) in scenario._own_images:
+        if not guess and short_name(image) in scenario.own_images:
             guess = "the simulator takes it for the built-in image, though you have your own"
         if not guess or any(fnmatchcase(image, pattern) for pattern in scenario.stand_ins):
             continue

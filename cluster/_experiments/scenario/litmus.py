@@ -94,7 +94,7 @@ class _Experiment:
         times = math.ceil(seconds / every)
         step = self.mesh.entry(self.part, action, {"targets": self.targets, **args})
         self.mesh.notes.append("a fault is repeated at CHAOS_INTERVAL, without waiting for the pods to be Ready again")
-        return [self.mesh._changed(step, every=float(every), repeat=times), self.wait(times * every)]
+        return [self.mesh.changed(step, every=float(every), repeat=times), self.wait(times * every)]
 
     def wait(self, seconds: int) -> Step:
         return self.mesh.entry(self.part, "wait", {"for": float(seconds)})
@@ -275,7 +275,7 @@ def _experiment(part: YamlPart, namespace: str, labels: str, mesh: MeshConverter
         return []
     e.targets, ramp = (target,), e.number("RAMP_TIME", 0)
     for each in pods:  # unlike a selector of Chaos Mesh, the target needs every pod that it names
-        mesh._expect_ready(replace(chosen, pods=(each,)))
+        mesh.expect_ready(replace(chosen, pods=(each,)))
     steps = _EXPERIMENTS[name](e)
     _note_own([own for own in _OWN_VARIABLES if e.text(own)], mesh)
     for variable, value in e.variables.items():

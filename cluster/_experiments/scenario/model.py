@@ -37,9 +37,9 @@ class TargetTerm:
     role: str
     arg: str = ""
     machine: bool = False
-    _query: _PodQuery | None = None
+    query: _PodQuery | None = None
     """Only the pods that print its line are meant."""
-    _single: bool = False
+    single: bool = False
     """It is an error if several pods print that line."""
 
 
@@ -58,7 +58,7 @@ class Target:
     amount: str = "all"
     number: float = 0.0
     on: tuple[TargetTerm, ...] = ()
-    _cluster: str = field(default="", compare=False)
+    cluster: str = field(default="", compare=False)
     """The member whose names it uses, because its entry or workload says so."""
 
 
@@ -78,7 +78,7 @@ class Condition:
     negated: bool = False
     where: str = ""
     place: str = field(default="", compare=False)
-    _query: _PodQuery | None = None
+    query: _PodQuery | None = None
     """Only the pods that print its line count."""
     cluster: str = ""
     """The member of a federation in which it is judged, or "members" for all. It is empty for the hub."""
@@ -115,7 +115,7 @@ class Step:
     """A target that the previous entry has too means what it meant there, and is not drawn again."""
     cluster: str = ""
     """The member of a federation in which it is carried out. It is empty for the hub."""
-    _may_miss: bool = False
+    may_miss: bool = False
     """It and the entries inside it may hit nothing, as long as some fault of the run hits."""
 
 
@@ -258,6 +258,6 @@ class Scenario:
     """Patterns of the images for which a placeholder or a guess of the simulator is good enough."""
     real_images: bool = False
     """Whether it refuses to run unless every other image that it names has been loaded or pulled."""
-    _own_images: tuple[str, ...] = ()
+    own_images: tuple[str, ...] = ()
     """Names of built-in images, such as nginx, under which the user has an image of their own. No file states them."""
-    _nemesis: _Nemesis | None = None
+    nemesis: _Nemesis | None = None

@@ -71,21 +71,21 @@ class ParseContext:
     workloads: list[tuple[Workload, YamlPart]] = field(default_factory=list)
     checks: list[tuple[CheckSpec, YamlPart]] = field(default_factory=list)
     gateway_objects: list[YamlPart] = field(default_factory=list)
-    _federation_objects: list[tuple[str, str, YamlPart]] = field(default_factory=list)
+    federation_objects: list[tuple[str, str, YamlPart]] = field(default_factory=list)
     """The kind of each object that only a federation serves, the member that it is for, and its part."""
-    _cluster: str = ""
+    cluster: str = ""
     """The member of a federation that the entry or workload being read names."""
 
     @contextmanager
-    def _in_cluster(self, name: str | None) -> Iterator[str]:
+    def in_cluster(self, name: str | None) -> Iterator[str]:
         """Reads what follows under the names of this cluster, if one is named, and yields it ("" for the hub)."""
-        outer = self._cluster
+        outer = self.cluster
         if name:
-            self._cluster = "" if name == HUB else name
+            self.cluster = "" if name == HUB else name
         try:
-            yield self._cluster
+            yield self.cluster
         finally:
-            self._cluster = outer
+            self.cluster = outer
 
     def objects(self, part: YamlPart) -> tuple[Mapping[str, Any], ...]:
         """API objects: a path of a manifest, an object, or a list of such. What is wrong becomes a problem."""
@@ -95,11 +95,11 @@ class ParseContext:
             if part.is_mapping:
                 objects: tuple[Mapping[str, Any], ...] = (_object(part),)
             else:
-                objects = _expand_lists(yaml_source.compose_manifest(*self._manifest(part)))
+                objects = _expand_lists(yaml_source.compose_manifest(*self.manifest(part)))
             if any(map(gateway_kind, objects)):
                 self.gateway_objects.append(part)
             kinds = dict.fromkeys(obj["kind"] for obj in objects if _federation_kind(obj))
-            self._federation_objects += [(kind, self._cluster, part) for kind in kinds]
+            self.federation_objects += [(kind, self.cluster, part) for kind in kinds]
             return objects
         except UsageError as error:
             if error.place and error.place != part.place:
@@ -108,7 +108,7 @@ class ParseContext:
                 self.problems.add_error(part, error)
             return ()
 
-    def _manifest(self, part: YamlPart) -> tuple[str, str]:
+    def manifest(self, part: YamlPart) -> tuple[str, str]:
         """Text and name of the file that a path means: from the scenario's folder, its `manifests`, or the shipped."""
         path = part.text or ""
         if not path:

@@ -122,7 +122,7 @@ def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseConte
         stand_ins=tuple(plain.get("standIns", ())),
         real_images=plain.get("realImages", False),
     )
-    return replace(scenario, _nemesis=_nemesis.read(part, reading)) if "nemesis" in given else scenario
+    return replace(scenario, nemesis=_nemesis.read(part, reading)) if "nemesis" in given else scenario
 
 
 # ── cluster ──
@@ -209,7 +209,7 @@ def _workload(part: YamlPart, reading: ParseContext) -> Workload | None:
         given = {"type": part}
     elif part.is_mapping:
         given = part.fields()
-        with reading._in_cluster(given["cluster"].text if "cluster" in given else "") as cluster:
+        with reading.in_cluster(given["cluster"].text if "cluster" in given else "") as cluster:
             found = fields.parse_mapping(WORKLOAD, part, reading) | {"cluster": cluster}
     else:
         reading.problems.add(
@@ -231,7 +231,7 @@ def _workload(part: YamlPart, reading: ParseContext) -> Workload | None:
             said = f"{found.pop(name):g}"
             reading.problems.add(given[name], f"{said} {what} are not possible", "more than 0")
     form = WORKLOADS[found["type"]]
-    with reading._in_cluster(found.get("cluster")):
+    with reading.in_cluster(found.get("cluster")):
         options = _options(form.options, given.get("options"), part, reading)
     workload = Workload(part.place, **{**fields.with_defaults(WORKLOAD, found), "options": options})
     reading.workloads.append((workload, part))

@@ -80,8 +80,8 @@ def validate_timeline(scenario: Scenario, reading: ParseContext) -> None:
     _names(scenario, reading)
     _times(scenario, reading)
     _limits.check_totals(scenario, reading)
-    drawn_members = scenario._nemesis is not None and scenario._nemesis.fields.get("federation")
-    for kind, cluster, part in () if drawn_members else reading._federation_objects:
+    drawn_members = scenario.nemesis is not None and scenario.nemesis.fields.get("federation")
+    for kind, cluster, part in () if drawn_members else reading.federation_objects:
         if scenario.shape.members is None and not scenario.shape.hosts:  # a running cluster may have its definition
             reading.problems.add(part, f"a {kind} needs a federation", "cluster.members: [east, west]")
         elif cluster and not kind.startswith("Service"):
@@ -151,9 +151,9 @@ def _targets(scenario: Scenario, reading: ParseContext) -> None:
 def _runs_a_command(value: object) -> bool:
     """Returns whether the value is a target or condition with `prints`, or a tuple that holds one."""
     if isinstance(value, Target):
-        return any(term._query for term in (*value.included, *value.excluded, *value.on))
+        return any(term.query for term in (*value.included, *value.excluded, *value.on))
     if isinstance(value, Condition):
-        return value._query is not None
+        return value.query is not None
     return isinstance(value, tuple) and any(map(_runs_a_command, value))
 
 
@@ -298,9 +298,9 @@ def _shared_key_problems(workload: Workload, scenario: Scenario) -> Iterator[tup
 
 def _checks(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
     """`part`: of the checks, or of the whole if there are none."""
-    if scenario._nemesis is not None and not reading.workloads:
+    if scenario.nemesis is not None and not reading.workloads:
         return  # the workloads are drawn, and the checks are held against those
-    if scenario._nemesis is None and (not part.path or (part.is_list and not part.items())):
+    if scenario.nemesis is None and (not part.path or (part.is_list and not part.items())):
         reading.problems.add(part, "nothing to check", f"checks: [linearizable], see `{program()} check --list`")
     if any(str(error.args[0]).startswith("workload") for _, error in reading.problems.found):
         return  # what there is to look at is not known

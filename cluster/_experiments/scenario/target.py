@@ -232,7 +232,7 @@ def _term(text: str, written: str) -> TargetTerm:
     if ROLES[term.role].needs != "pods":
         remedy = f"such as pods:app=redis {_pod_query.EXAMPLE}"
         raise UsageError(f"a command runs in pods, and {word} names none in {written!r}", remedy=remedy)
-    return replace(term, _query=query, _single=bool(single))
+    return replace(term, query=query, single=bool(single))
 
 
 def _atom(word: str, written: str) -> TargetTerm:
@@ -318,8 +318,8 @@ def selector(text: str) -> tuple[str, dict[str, str]]:
 def describe(atom: TargetTerm) -> str:
     """The term as a user writes it."""
     word = atom.arg if atom.role == "name" else f"{atom.role}:{atom.arg}" if atom.arg else atom.role
-    if atom._query:
-        word = f"{f'the pod of {atom.arg}' if atom._single else word} {_pod_query.describe(atom._query)}"
+    if atom.query:
+        word = f"{f'the pod of {atom.arg}' if atom.single else word} {_pod_query.describe(atom.query)}"
     return f"machine of {word}" if atom.machine else word
 
 

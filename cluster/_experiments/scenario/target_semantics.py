@@ -56,12 +56,12 @@ class ClusterExtent:
     shape: ClusterShape
     members: int
     workers: int
-    _name: str = HUB
-    _federation: Mapping[str, ClusterExtent] = field(default_factory=dict, compare=False, repr=False)
+    name: str = HUB
+    federation: Mapping[str, ClusterExtent] = field(default_factory=dict, compare=False, repr=False)
     """The hub and its members, by name. It is empty for a single cluster."""
 
-    def _in(self, cluster: str) -> ClusterExtent:
-        return self._federation.get(cluster, self)
+    def in_cluster(self, cluster: str) -> ClusterExtent:
+        return self.federation.get(cluster, self)
 
     def count_of(self, kind: str) -> int:
         """How many hosts or machines of a kind may come to be."""
@@ -79,7 +79,7 @@ class ClusterExtent:
         return self.workers if kind in ("worker", "kubelet", "proxy") else self.shape.masters
 
     def _pulls(self) -> bool:
-        member = (self._in(HUB).shape.members or {}).get(self._name)
+        member = (self.in_cluster(HUB).shape.members or {}).get(self.name)
         return member.member.pull if member else bool(_present(_AGENT, self.shape.hosts))
 
 
@@ -89,7 +89,7 @@ def cluster_extent(shape: ClusterShape, steps: Sequence[Step]) -> ClusterExtent:
     federation: dict[str, ClusterExtent] = {}
     for name in (HUB, *shape.members):
         own = _extent(member_shape(shape, name), [step for step in steps if (step.cluster or HUB) == name])
-        federation[name] = replace(own, _name=name, _federation=federation)
+        federation[name] = replace(own, name=name, federation=federation)
     return federation[HUB]
 
 
@@ -113,14 +113,14 @@ def _extent(shape: ClusterShape, steps: Sequence[Step]) -> ClusterExtent:
 
 
 def check_target(target: Target, extent: ClusterExtent) -> list[Problem]:
-    if _check_cluster(target._cluster, extent):
+    if _check_cluster(target.cluster, extent):
         return []  # its entry says so
-    extent, terms = extent._in(target._cluster), (*target.included, *target.excluded, *target.on)
+    extent, terms = extent.in_cluster(target.cluster), (*target.included, *target.excluded, *target.on)
     found = [w for atom in terms if (w := _check_term(atom, extent)) is not None]
     if found:
         return found
     of = [_resolve_names(atom, extent) for atom in target.included]
-    if any(names is None for names in of) or (extent._federation and target.on):
+    if any(names is None for names in of) or (extent.federation and target.on):
         return []
     there = {name for names in of for name in names or ()}
     there -= {name for atom in target.excluded for name in _resolve_names(atom, extent) or ()}
@@ -135,7 +135,7 @@ def check_target(target: Target, extent: ClusterExtent) -> list[Problem]:
 
 def _check_cluster(name: str, extent: ClusterExtent, *, also: Sequence[str] = ()) -> Problem | None:
     """Checks the name of a hub or of a member. `also` are other words that may stand there."""
-    known = [*extent._federation, *also] if extent._federation else []
+    known = [*extent.federation, *also] if extent.federation else []
     if not name or name in known:
         return None
     if not known:
@@ -147,14 +147,14 @@ def _check_cluster(name: str, extent: ClusterExtent, *, also: Sequence[str] = ()
 def _check_in_federation(atom: TargetTerm, extent: ClusterExtent) -> Problem | None:
     """Checks the terms that only a federation has, and those that its hub lacks."""
     if atom.role == "cluster":
-        sees_hub = not extent._federation and any(host.startswith(f"{HUB}.") for host in extent.shape.hosts)
+        sees_hub = not extent.federation and any(host.startswith(f"{HUB}.") for host in extent.shape.hosts)
         return None if sees_hub else _check_cluster(atom.arg, extent, also=[MEMBERS])
     is_hub, example = extent.shape.members is not None, next(iter(extent.shape.members or ["east"]))
     if is_hub and (ROLES[atom.role].needs in ("pods", "nodes") or atom.role == "zone"):
         remedy = f"add `cluster: {example}` to the entry, or `--name {example}` to the command"
         return f"{describe(atom)} in a hub, which has no nodes and no pods", remedy
     if atom.role in ("kind", "leader") and atom.arg in ("scheduler", _MANAGER, _AGENT):
-        clusters = extent._federation.values() if is_hub and atom.role == "kind" else [extent]
+        clusters = extent.federation.values() if is_hub and atom.role == "kind" else [extent]
         if extent.shape.only != "store" and not any(each.count_of(atom.arg) for each in clusters):
             where = {_MANAGER: "a hub", _AGENT: "a member with `mode: pull`"}.get(atom.arg, "a member")
             return f"this cluster has no {atom.arg}", f"it runs in {where}; an entry names its own with `cluster:`"
@@ -188,7 +188,7 @@ def _check_term(atom: TargetTerm, extent: ClusterExtent) -> Problem | None:
 
 
 def _any_workers(extent: ClusterExtent) -> bool:
-    return any(each.workers for each in (extent._federation.values() if extent.shape.members else [extent]))
+    return any(each.workers for each in (extent.federation.values() if extent.shape.members else [extent]))
 
 
 def _beyond_the_store(atom: TargetTerm) -> bool:
@@ -201,13 +201,13 @@ def _name(name: str, extent: ClusterExtent) -> Problem | None:
     if name in extent.shape.hosts:
         return None
     cluster, plain = split(name)
-    if cluster and extent._federation:
-        if cluster == extent._name:
+    if cluster and extent.federation:
+        if cluster == extent.name:
             return f"{name} is called {plain} here", f"write {plain}"
-        if (problem := _check_cluster(cluster, extent)) or not (problem := _name(plain, extent._in(cluster))):
+        if (problem := _check_cluster(cluster, extent)) or not (problem := _name(plain, extent.in_cluster(cluster))):
             return problem
         return f"{cluster}: {problem[0]}", problem[1]
-    if name in extent._federation:
+    if name in extent.federation:
         return f"{name} is a cluster, and no host or machine", f"write cluster:{name}"
     match = _NUMBERED.fullmatch("cloud-0" if name == "cloud" else name)
     if match is None:
@@ -222,7 +222,9 @@ def _name(name: str, extent: ClusterExtent) -> Problem | None:
         return None
     if count == 0 and extent.shape.only == "store":
         return f"{name} in a cluster of the store alone", "cluster.only: cluster"
-    if count == 0 and (owner := next((n for n in extent.shape.members or () if extent._in(n).count_of(match[1])), "")):
+    if count == 0 and (
+        owner := next((n for n in extent.shape.members or () if extent.in_cluster(n).count_of(match[1])), "")
+    ):
         return f"the hub has no {name}", f"name a member too, as in {owner}.{name}"
     return f"this cluster has no {name}", _range(match[1], extent)
 
@@ -273,7 +275,9 @@ def _resolve_names(atom: TargetTerm, extent: ClusterExtent) -> set[str] | None:
         return {atom.arg}
     if atom.role in ("kind", "members", "masters", "workers"):
         kind = {"members": "store", "masters": "master", "workers": "worker"}.get(atom.role, atom.arg)
-        of_members = {in_world(n, each) for n in extent.shape.members or () for each in _all(kind, extent._in(n))}
+        of_members = {
+            in_world(n, each) for n in extent.shape.members or () for each in _all(kind, extent.in_cluster(n))
+        }
         return set(_all(kind, extent)[:5000]) or of_members
     if atom.role == "zone":
         zones = extent.shape.zones
@@ -292,7 +296,7 @@ def check_condition(condition: Condition, extent: ClusterExtent) -> list[Problem
     if condition.cluster == MEMBERS:
         members = extent.shape.members or ()
         return [p for name in members for p in check_condition(replace(condition, cluster=name), extent)][:1]
-    extent = extent._in(condition.cluster)
+    extent = extent.in_cluster(condition.cluster)
     if extent.shape.members is not None and condition.subject in ("node", "nodes", "pod", "pods", "endpoints"):
         example = next(iter(extent.shape.members), "NAME")
         return [(f"a hub has no nodes and no pods: {condition.text!r}", f"add `in {example}` or `in members`")]
@@ -319,7 +323,7 @@ def check_condition(condition: Condition, extent: ClusterExtent) -> list[Problem
 
 
 def _check_of_hub(condition: Condition, extent: ClusterExtent) -> list[Problem]:
-    if not extent._federation:
+    if not extent.federation:
         return [(f"{condition.text!r} needs the hub of a federation", _NO_HUB)]
     named = condition.name if condition.subject == "cluster" else condition.where
     named = str(condition.value) if condition.predicate == "is on" else named
@@ -336,7 +340,7 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     if problem := _check_cluster(step.cluster, extent):
         yield problem
         return
-    extent = extent._in(step.cluster)
+    extent = extent.in_cluster(step.cluster)
     yield from _own_targets(step, extent)
     if step.action == "partition":
         yield from _partition(step, extent)
@@ -369,7 +373,7 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
 
 def _own_targets(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     """Checks that an action which asks an apiserver or a store is carried out in the cluster of its targets."""
-    if not extent._federation:
+    if not extent.federation:
         return
     if step.action in (*ON_WORKERS, "join") and extent.shape.members is not None:
         yield "a hub has no workers", f"add `cluster: {next(iter(extent.shape.members), 'NAME')}` to the entry"

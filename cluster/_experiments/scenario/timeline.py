@@ -57,7 +57,7 @@ def _step(part: YamlPart, reading: ParseContext) -> Step | None:
         return None
     if (name := _action(given, part, reading)) is None:
         return None
-    with reading._in_cluster(given["cluster"].text if "cluster" in given else ""):
+    with reading.in_cluster(given["cluster"].text if "cluster" in given else ""):
         return _entry(name, given, part, reading)
 
 
@@ -86,8 +86,8 @@ def _entry(name: str, given: Mapping[str, YamlPart], part: YamlPart, reading: Pa
         steps=children,
         blocking=read.get("blocking", False),
         same_targets=read.get("sameTargets", False),
-        cluster=reading._cluster,
-        _may_miss=read.get("mayMiss", False),
+        cluster=reading.cluster,
+        may_miss=read.get("mayMiss", False),
     )
     _agree(step, common, action, reading)
     reading.steps.append((step, part))

@@ -38,7 +38,7 @@ from cluster._experiments.scenario.sections import (
     WORKLOADS,
 )
 
-STEP_NAMES = {"for": "lasting", "sameTargets": "same_targets", "mayMiss": "_may_miss"}
+STEP_NAMES = {"for": "lasting", "sameTargets": "same_targets", "mayMiss": "may_miss"}
 """Keys of an entry that `Step` names otherwise."""
 
 
@@ -88,8 +88,8 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
         result["standIns"] = list(scenario.stand_ins)
     if scenario.real_images:
         result["realImages"] = True
-    if scenario._nemesis is not None:
-        _add_nemesis(result, scenario, scenario._nemesis)
+    if scenario.nemesis is not None:
+        _add_nemesis(result, scenario, scenario.nemesis)
     return result
 
 

@@ -43,7 +43,7 @@ class Call:
     """The host that sent the request, or else the name of the user over HTTPS."""
     size: int = 0
     """Bytes of its body, for `Offload`."""
-    _replaced: dict[str, Any] | None = None
+    replaced: dict[str, Any] | None = None
     """The stored object that an update has changed, for the warnings that compare the two."""
 
     def warn(self, texts: Iterable[str]) -> None:

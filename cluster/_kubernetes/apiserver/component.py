@@ -119,7 +119,7 @@ class Apiserver:
         assert config.access is not None
         auth = Authenticator(config.access, self.cache, self.cacher.fresh, host.clock.now, lambda: new_uid(host.rng))
         self.admission.add_plugins(plugins(auth, config.disable_admission))
-        self.admission._authorize_with(auth.is_allowed)
+        self.admission.authorize_with(auth.is_allowed)
         self.pipeline.authorizers, self.pipeline.refresh_roles = auth.authorizers, auth.wait_until_fresh
         self.bootstrap_roles = BootstrapRoles(
             host, storage, self.cache, self.cacher, self.config.timing.request_timeout

@@ -98,7 +98,7 @@ class Cache:
         """By `list`, `by_index` and `owned_by`: a measure of work that is the same in both worlds."""
         self._sharer, self._share_from = _sharing.PartSharer(), _SHARE_FROM
 
-    def _share_with(self, sharer: _sharing.PartSharer) -> None:
+    def share_with(self, sharer: _sharing.PartSharer) -> None:
         """Shares the parts of objects with those of other caches in this process, however few this one has."""
         self._sharer, self._share_from = sharer, 0
 
@@ -133,7 +133,7 @@ class Cache:
         keys = self._index(kind, index)
         return sum(len(keys.get(value, ())) for value in values)
 
-    def _count_by_value(self, kind: str, index: IndexFunc) -> dict[Any, int]:
+    def count_by_value(self, kind: str, index: IndexFunc) -> dict[Any, int]:
         """Returns the number of objects for each value of an index."""
         return {value: len(keys) for value, keys in self._index(kind, index).items()}
 

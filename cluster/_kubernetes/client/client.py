@@ -129,7 +129,7 @@ class Client:
         self.fence: Fence | None = None
         """Called right before each write: the reason why it must not be sent, or ""."""
         self._recorder: EventRecorder | None = None
-        self._event_delay = 0.0
+        self.event_delay = 0.0
         """Seconds for which an Event waits for others that can share its request."""
 
     @property
@@ -296,7 +296,7 @@ class Client:
         the component that it names; "": this host's. An Event that cannot be written is lost, as in Kubernetes."""
         if self._recorder is None:
             self._recorder = EventRecorder(self, self.rpc.host)
-            self._recorder._delay = self._event_delay
+            self._recorder.delay = self.event_delay
         self._recorder.record(about, type, reason, message, source)
 
     # ── requests ─────────────────────────────────────────────────────────────────────────────────────────────

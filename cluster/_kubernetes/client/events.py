@@ -64,7 +64,7 @@ class EventRecorder:
         """How many messages there were for one object and reason, and since when."""
         self._task: asyncio.Task[None] | None = None
         self._nanoseconds = 0
-        self._delay = 0.0
+        self.delay = 0.0
 
     def record(self, about: Object, type: str, reason: str, message: str, source: str = "") -> None:
         """`source`: the component; "": the one that runs on this host."""
@@ -91,8 +91,8 @@ class EventRecorder:
 
     async def _write(self) -> None:
         clock = self._host.clock
-        if self._delay:
-            await asyncio.sleep(self._delay)
+        if self.delay:
+            await asyncio.sleep(self.delay)
         while self._queue:
             began = clock.monotonic()
             bundle = {key: self._queue.pop(key) for key in list(islice(self._queue, BUNDLE))}

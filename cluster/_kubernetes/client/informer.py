@@ -120,7 +120,7 @@ class InformerSet:
         for informer in self._all():
             await informer.wait_synced()
 
-    async def _run_after(self, needed: asyncio.Event) -> None:
+    async def run_after(self, needed: asyncio.Event) -> None:
         await needed.wait()
         await self.run()
 

@@ -25,7 +25,7 @@ class Reflector:
         self.revision = 0
         """The cache has all changes up to this revision; 0 before the first list."""
         self._synced = asyncio.Event()
-        self._relist = True
+        self.relist = True
 
     @property
     def has_synced(self) -> bool:
@@ -44,13 +44,13 @@ class Reflector:
         while True:
             started = loop.time()
             try:
-                if self._relist:
+                if self.relist:
                     await self._list()
                 await self._watch_until_left_behind()
             except StatusError as error:
                 if error.reason in ("Expired", "Compacted"):
                     self.client.rpc.host.mark("watch-relisted")
-                    self._relist = True
+                    self.relist = True
                 elif not error.retry and error.reason not in ("Timeout", "InternalError"):
                     raise  # an invalid selector or unknown kind stays one
                 elif error.reason == "InternalError" and error.definite and error.message != reported:
@@ -90,5 +90,5 @@ class Reflector:
 
     def _mark_synced(self, revision: int) -> None:
         self.revision = max(self.revision, revision)
-        self._relist = False
+        self.relist = False
         self._synced.set()

@@ -31,7 +31,7 @@ class View(Protocol):
 
     def count_by_index(self, kind: str, index: IndexFunc, *values: Hashable) -> int: ...
 
-    def _count_by_value(self, kind: str, index: IndexFunc) -> dict[Any, int]:
+    def count_by_value(self, kind: str, index: IndexFunc) -> dict[Any, int]:
         """Returns the number of objects for each value of an index."""
         ...
 

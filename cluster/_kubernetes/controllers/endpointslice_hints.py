@@ -44,7 +44,7 @@ def capacity(node: Object | None) -> tuple[str, int] | None:
 
 def _capacities(view: View) -> dict[tuple[str, int] | None, int]:
     """Returns the number of nodes with each `capacity`."""
-    return view._count_by_value("Node", _capacity)
+    return view.count_by_value("Node", _capacity)
 
 
 def _capacity(node: Object) -> tuple[tuple[str, int] | None]:

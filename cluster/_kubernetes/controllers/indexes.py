@@ -49,7 +49,7 @@ def _selecting(view: View, kind: str, *objects: Object | None) -> list[Object]:
     """Returns the Services or budgets whose plain labels all match one of `objects`; expressions are not tested.
 
     Unlike `may_select` it reads none that only share a label, as all Services of one chart do."""
-    shapes = view._count_by_value(kind, _selector_keys)
+    shapes = view.count_by_value(kind, _selector_keys)
     if not shapes:
         return []
     wanted = [

@@ -152,7 +152,7 @@ async def _serve(host: Host, config: Config, chosen: Sequence[Controller], new_e
                 group.create_task(runner.take_over(revision) if takeover else runner.lead(revision))
 
     async with asyncio.TaskGroup() as group:
-        group.create_task(informers.run() if config.warm_standby else informers._run_after(needed))
+        group.create_task(informers.run() if config.warm_standby else informers.run_after(needed))
         group.create_task(elector.run(work))
 
 

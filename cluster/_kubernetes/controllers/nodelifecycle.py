@@ -82,7 +82,7 @@ class NodeHealthMonitor:
             name for name, last in self.heartbeats.items() if now - last.observed_at > SUSPECT_GRACE_SHARE * grace
         )
 
-    def _ready_suspects(self, grace: float, now: float) -> tuple[str, ...]:
+    def ready_suspects(self, grace: float, now: float) -> tuple[str, ...]:
         """Returns those of `suspects` that are still ready, without a look at the nodes whose heartbeats arrive."""
         limit = SUSPECT_GRACE_SHARE * grace
         while self._oldest and now - self._oldest[0][0] > limit:
@@ -99,16 +99,16 @@ class NodeHealthMonitor:
                 self._queue(node, last.observed_at)
         return tuple(self._silent)
 
-    def _set_node(self, node: Object) -> None:
+    def set_node(self, node: Object) -> None:
         self.zones.set_node(meta.name_of(node), views.node_zone(node), views.node_ready(node))
         self._check_again(meta.name_of(node))
 
-    def _remove_node(self, node: str) -> None:
+    def remove_node(self, node: str) -> None:
         self.zones.remove_node(node)
         self.heartbeats.pop(node, None)
         self._silent.pop(node, None)
 
-    def _restart_grace(self, now: float) -> None:
+    def restart_grace(self, now: float) -> None:
         for heartbeat in self.heartbeats.values():
             heartbeat.observed_at = now
         for node in list(self._silent):
@@ -128,9 +128,9 @@ def observe(memory: NodeHealthMonitor, kind: str, old: Object | None, new: Objec
     """Records heartbeats: renewed Leases and node statuses."""
     if kind == "Node":
         if new is None:
-            memory._remove_node(meta.name_of(old or {}))
+            memory.remove_node(meta.name_of(old or {}))
         else:
-            memory._set_node(new)
+            memory.set_node(new)
             memory.record(meta.name_of(new), None, _heartbeat(new), monotonic)
     elif kind == "Lease" and new is not None and meta.namespace_of(new) == LEASE_NAMESPACE:
         memory.record(meta.name_of(new), _renew_time(new), None, monotonic)
@@ -142,14 +142,14 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     node = view.get("Node", "", key)
     plan = PlanBuilder()
     if node is None:
-        memory._remove_node(key)
+        memory.remove_node(key)
         memory.zones.finish_eviction(key)
         _handle_full_disruption(plan, view, key, ctx)
         return plan.build()
     lease = view.get("Lease", LEASE_NAMESPACE, key)
     left = _grace_left(node, lease, memory, ctx)
     node = _update_conditions(plan, node, lease, left, ctx)
-    memory._set_node(node)
+    memory.set_node(node)
     _handle_full_disruption(plan, view, key, ctx)
     _update_taints(plan, node, left, ctx)
     if left > 0:
@@ -226,7 +226,7 @@ def _update_taints(plan: PlanBuilder, node: Object, left: float, ctx: Context) -
             memory.zones.finish_eviction(meta.name_of(node))
             desired.add((execute, "NoExecute"))
         elif execute == NOT_READY or left <= 0:
-            memory.zones.suspects = memory._ready_suspects(ctx.timing.node_monitor_grace, ctx.monotonic)
+            memory.zones.suspects = memory.ready_suspects(ctx.timing.node_monitor_grace, ctx.monotonic)
             interval = ctx.timing.eviction_interval
             wait = memory.zones.try_start_eviction(meta.name_of(node), views.node_zone(node), interval, ctx.monotonic)
             if wait == 0.0:
@@ -289,7 +289,7 @@ def _handle_full_disruption(plan: PlanBuilder, view: View, key: str, ctx: Contex
         return
     if not down:
         memory.zones.reset_rates()
-        memory._restart_grace(ctx.monotonic)
+        memory.restart_grace(ctx.monotonic)
         return
     actions: list[Action] = []
     for node in view.list("Node"):

@@ -97,7 +97,7 @@ class PlanExecutor:
         self._client = client
         self._cache = cache
         self._recorder = recorder
-        self._other: PlanExecutor | None = None
+        self.other: PlanExecutor | None = None
         """The executor for the other cluster, if the controller works between two."""
 
     async def execute(self, plan: Plan) -> None:
@@ -132,8 +132,8 @@ class PlanExecutor:
         elif isinstance(action, Ask):
             await self._ask(action)
         elif isinstance(action, _Elsewhere):
-            assert self._other is not None
-            await self._other.execute(Plan(action.actions))
+            assert self.other is not None
+            await self.other.execute(Plan(action.actions))
         else:
             await self._write(action, chain)
         for event in step.events:

@@ -89,7 +89,7 @@ def constraints(pod: PodInfo, snapshot: Snapshot) -> Constraints | None:
     anti = pod.terms.anti_affinity if pod.terms is not None else ()
     spreads = required_spreads(pod, snapshot)
     forbidden = _Forbidden()
-    for term, values in _selecting(snapshot._repelling, pod, snapshot):
+    for term, values in _selecting(snapshot.repelling_terms, pod, snapshot):
         forbidden.add(term.key, values, EXISTING_ANTI_AFFINITY)
     if not (affinity or anti or spreads or forbidden):
         return None
@@ -115,8 +115,8 @@ def _domains(term: Term, snapshot: Snapshot) -> dict[str, int]:
     """Returns the number of pods that the term means, by domain. The dict is shared: read only."""
     namespaces, by_labels = set(term.namespaces), term.namespace_selector
     if by_labels is not None:
-        namespaces.update(name for name in snapshot._namespaces if by_labels.matches(snapshot.namespace_labels(name)))
-    return snapshot._pods_by_domain(Query(term.selector, frozenset(namespaces), term.key)).pods
+        namespaces.update(name for name in snapshot.namespaces if by_labels.matches(snapshot.namespace_labels(name)))
+    return snapshot.pods_by_domain(Query(term.selector, frozenset(namespaces), term.key)).pods
 
 
 def preferred_affinity(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int] | None:
@@ -126,7 +126,7 @@ def preferred_affinity(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapsh
     if not own and not snapshot.attracting_pods:
         return None
     counted = [(term, values) for term in own if (values := _domains(term, snapshot))]
-    counted += _selecting(snapshot._attracting, pod, snapshot)
+    counted += _selecting(snapshot.attracting, pod, snapshot)
     if not counted:
         return None
     rated = [0] * len(nodes)

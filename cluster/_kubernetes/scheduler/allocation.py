@@ -75,10 +75,10 @@ def _usage(pod: PodInfo, nodes: Sequence[NodeInfo], resource: str, *, with_defau
     """Returns what would be requested on each node, and what the node has. `with_defaults` counts a default request
     for containers that state none."""
     if resource == "cpu":
-        wanted = pod.cpu + pod._default_cpu * with_defaults
+        wanted = pod.cpu + pod.default_cpu * with_defaults
         return [((node.scored_cpu if with_defaults else node.used_cpu) + wanted, node.cpu) for node in nodes]
     if resource == "memory":
-        wanted = pod.memory + pod._default_memory * with_defaults
+        wanted = pod.memory + pod.default_memory * with_defaults
         return [((node.scored_memory if with_defaults else node.used_memory) + wanted, node.memory) for node in nodes]
     wanted = pod.other.get(resource, 0)
     if not wanted and resource != "ephemeral-storage":  # free GPUs must not attract a pod that needs none

@@ -63,7 +63,7 @@ class Config:
     warm_standby: bool = True
     """Whether it fills its caches before it leads. That makes a takeover quicker, and costs memory and CPU."""
 
-    def _all_profiles(self) -> dict[str, Profile]:
+    def all_profiles(self) -> dict[str, Profile]:
         if self.configuration:
             return profiles_of(self.configuration)
         return {name: _as_profile(each) for name, each in {**self.profiles, self.name: self.score_strategy}.items()}
@@ -97,9 +97,9 @@ async def _serve(host: Host, config: Config, new_session: Callable[..., LeaderSe
     informers.add("Pod", fields=LIVE_PODS)
     informers.add("Node")
     scheduler = Scheduler(host, config, client, informers)
-    scheduler._new_session = new_session
+    scheduler.new_session = new_session
     async with asyncio.TaskGroup() as group:
-        group.create_task(informers.run() if config.warm_standby else informers._run_after(scheduler._has_led))
+        group.create_task(informers.run() if config.warm_standby else informers.run_after(scheduler.has_led))
         pods, nodes = (partial(informers.cache.count, kind) for kind in ("Pod", "Node"))
         group.create_task(lead(client, host, LEASE, config.timing, scheduler.work, pods, nodes))
 
@@ -112,9 +112,9 @@ class Scheduler:
         self._config = config
         self._client = client
         self._informers = informers
-        self._new_session: Callable[..., LeaderSession] = LeaderSession
+        self.new_session: Callable[..., LeaderSession] = LeaderSession
         self._session: LeaderSession | None = None
-        self._has_led = asyncio.Event()
+        self.has_led = asyncio.Event()
         self._followed: dict[str, Informer] = {}
         """Kinds besides pods and nodes, watched from the first pod on that needs them."""
         informers.cache.on_change("Pod", self._pod_changed)
@@ -122,9 +122,9 @@ class Scheduler:
 
     async def work(self) -> None:
         """One time of leading, from nothing but the cache: what another leader assumed is bound or was not."""
-        self._has_led.set()
+        self.has_led.set()
         await self._informers.wait_synced()
-        session = self._session = self._new_session(self._host, self._config, self._client, self._informers.cache, self)
+        session = self._session = self.new_session(self._host, self._config, self._client, self._informers.cache, self)
         try:
             await session.run()
         finally:
@@ -161,17 +161,17 @@ class LeaderSession:
 
     def __init__(self, host: Host, config: Config, client: Client, cache: Cache, scheduler: Scheduler) -> None:
         timing = config.timing
-        self._host = host
-        self._client = client
+        self.host = host
+        self.client = client
         self._cache = cache
         self._scheduler = scheduler
         self._binder = Binder(client, timing)
         self._writes = PodWrites(host, client, cache)
-        self._snapshot = Snapshot(cache)
-        self._volumes = VolumeBinder(client, cache, self._snapshot, timing.volume_bind)
+        self.snapshot = Snapshot(cache)
+        self._volumes = VolumeBinder(client, cache, self.snapshot, timing.volume_bind)
         self._cycles = {
-            name: SchedulingCycle(self._snapshot, host.rng, profile, config.percentage_of_nodes_to_score)
-            for name, profile in config._all_profiles().items()
+            name: SchedulingCycle(self.snapshot, host.rng, profile, config.percentage_of_nodes_to_score)
+            for name, profile in config.all_profiles().items()
         }
         """One for each schedulerName that is ours."""
         self._queue = SchedulingQueue(
@@ -227,12 +227,12 @@ class LeaderSession:
     def node_changed(self, old: Object | None, new: Object | None) -> None:
         if new is None:
             if old is not None:
-                self._snapshot.remove_node(meta.name_of(old))
+                self.snapshot.remove_node(meta.name_of(old))
             return
         # Heartbeats change a node's status every few seconds, and nothing that matters here.
         if old is not None and _node_facts(old) == _node_facts(new):
             return
-        self._snapshot.set_node(new)
+        self.snapshot.set_node(new)
         self.cluster_changed()
 
     def pod_changed(self, old: Object | None, new: Object | None) -> None:
@@ -241,9 +241,9 @@ class LeaderSession:
                 self._pod_gone(meta.key_of(old))
             return
         key = meta.key_of(new)
-        newly_bound = bool(views.pod_node(new)) and self._snapshot.placed(key) is None
+        newly_bound = bool(views.pod_node(new)) and self.snapshot.placed(key) is None
         resized = old is not None and _is_resized(old, new)
-        self._snapshot.set_pod(new)
+        self.snapshot.set_pod(new)
         if views.pod_node(new):
             self._forget_waiting(key)
             if views.pod_terminal(new) or resized:
@@ -252,7 +252,7 @@ class LeaderSession:
                 self._pod_placed()
         elif not self._needs_scheduling(new):
             self._forget_waiting(key)
-        elif not self._snapshot.is_assumed(key, meta.uid_of(new)):
+        elif not self.snapshot.is_assumed(key, meta.uid_of(new)):
             priority = int(new["spec"].get("priority") or 0)
             withdrawn = self._note_nomination(old, new)
             if old is None or withdrawn or _pod_facts(old) != _pod_facts(new):
@@ -265,21 +265,21 @@ class LeaderSession:
         """Whether the pod has just lost its nomination. An older event does not undo one that is being written."""
         was, now = _nominated_node(old), _nominated_node(new)
         if now:
-            self._snapshot.nominate(PodInfo.of(new), now)
+            self.snapshot.nominate(PodInfo.of(new), now)
         elif was:
-            self._snapshot.drop_nomination(meta.key_of(new))
+            self.snapshot.drop_nomination(meta.key_of(new))
         return bool(was) and not now
 
     def _forget_waiting(self, key: str) -> None:
         self._queue.remove(key)
         self._waiting_for_pods.pop(key, None)
-        self._snapshot.drop_nomination(key)
+        self.snapshot.drop_nomination(key)
 
     def _pod_gone(self, key: str) -> None:
-        nominated = self._snapshot.nominated_node(key)
+        nominated = self.snapshot.nominated_node(key)
         self._forget_waiting(key)
-        if self._snapshot.placed(key) is not None or nominated:
-            self._snapshot.remove_pod(key)
+        if self.snapshot.placed(key) is not None or nominated:
+            self.snapshot.remove_pod(key)
             self.cluster_changed()
 
     def cluster_changed(self) -> None:
@@ -319,31 +319,31 @@ class LeaderSession:
             self._queue.add_unschedulable(key, self._loop.time())
             return None
         info = PodInfo.of(pod)
-        if await self._scheduler.follow(kinds_needed(info, self._snapshot)):
+        if await self._scheduler.follow(kinds_needed(info, self.snapshot)):
             return await self._schedule_one(key)  # the pod may have changed meanwhile
         with self._deciding:
             decision = self._cycles[scheduler_name(pod)].schedule(info)
         if decision.node:
-            self._snapshot.assume(info, decision.node)
-            self._snapshot.drop_nomination(key)
+            self.snapshot.assume(info, decision.node)
+            self.snapshot.drop_nomination(key)
             self._pod_placed()
             if decision.volumes is None:
                 return self._bind(info, pod, decision.node)
-            self._snapshot.reservations.plans[key] = decision.node, decision.volumes
+            self.snapshot.reservations.plans[key] = decision.node, decision.volumes
             return self._bind_with_volumes(info, pod, decision.node, decision.volumes)
         self._queue.add_unschedulable(key, self._loop.time())
         if _depends_on_other_pods(pod):
             self._waiting_for_pods[key] = None
-        self._host.mark("pod-unschedulable")
-        self._client.event(pod, "Warning", "FailedScheduling", decision.message, source=scheduler_name(pod))
+        self.host.mark("pod-unschedulable")
+        self.client.event(pod, "Warning", "FailedScheduling", decision.message, source=scheduler_name(pod))
         preemption = decision.preemption
         if preemption is not None and preemption.candidate is not None:
-            self._snapshot.nominate(info, preemption.candidate.node)
+            self.snapshot.nominate(info, preemption.candidate.node)
             self._preempting[key] = False
             return self._preempt(info, pod, decision.message, preemption.candidate)
         if preemption is not None and preemption.waiting:
             return self._record_unschedulable(pod, decision.message, None)
-        self._snapshot.drop_nomination(key)
+        self.snapshot.drop_nomination(key)
         return self._record_unschedulable(pod, decision.message, "")
 
     async def _record_unschedulable(self, pod: Object, message: str, nominated: str | None) -> None:
@@ -355,7 +355,7 @@ class LeaderSession:
         done = False
         try:
             if await self._writes.unschedulable(pod, message, candidate.node):
-                for other in list(self._snapshot.nominated.get(candidate.node, {}).values()):
+                for other in list(self.snapshot.nominated.get(candidate.node, {}).values()):
                     if other.priority < info.priority:
                         await self._writes.withdraw_nomination(other.obj)
                 done = all([await self._writes.preempt(victim, pod, candidate.node) for victim in candidate.victims])
@@ -377,7 +377,7 @@ class LeaderSession:
         try:
             failure = await self._volumes.bind(info, node, plan)
         finally:
-            self._snapshot.reservations.drop(info.key, plan)
+            self.snapshot.reservations.drop(info.key, plan)
             await self._slots.acquire()
         if not failure:
             await self._bind(info, pod, node)
@@ -386,7 +386,7 @@ class LeaderSession:
         self._undo(info)
         current = self._cache.get("Pod", *meta.split_key(info.key))
         if current is not None and meta.uid_of(current) == info.uid:
-            self._client.event(pod, "Warning", "FailedScheduling", message, source=scheduler_name(pod))
+            self.client.event(pod, "Warning", "FailedScheduling", message, source=scheduler_name(pod))
             await self._writes.unschedulable(current, message, reason="SchedulerError")
 
     async def _bind(self, info: PodInfo, pod: Object, node: str) -> None:
@@ -395,9 +395,9 @@ class LeaderSession:
         if bound is None:
             self._undo(info)
             return
-        self._host.note("bound", {"pod": info.key, "node": node})
+        self.host.note("bound", {"pod": info.key, "node": node})
         why = f"Successfully assigned {info.key} to {node}"
-        self._client.event(pod, "Normal", "Scheduled", why, source=scheduler_name(pod))
+        self.client.event(pod, "Normal", "Scheduled", why, source=scheduler_name(pod))
         self._cache.record_write(bound)
         current = self._cache.get("Pod", *meta.split_key(info.key))
         if current is not None and self._needs_scheduling(current):
@@ -408,7 +408,7 @@ class LeaderSession:
             self._queue.remove(info.key)
 
     def _undo(self, info: PodInfo) -> None:
-        self._snapshot.forget(info.key, info.uid)
+        self.snapshot.forget(info.key, info.uid)
         pod = self._cache.get("Pod", *meta.split_key(info.key))
         if pod is not None and self._needs_scheduling(pod):
             self._note_nomination(None, pod)

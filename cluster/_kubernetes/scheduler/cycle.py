@@ -93,7 +93,7 @@ class SchedulingCycle:
         enough = feasible_nodes_to_find(len(nodes), self._percentage)
         start = self._start % len(nodes) if enough < len(nodes) else 0
         found: list[NodeInfo] = []
-        seen, is_simple, cpu, memory = 0, check._needs_only_room(), pod.cpu, pod.memory
+        seen, is_simple, cpu, memory = 0, check.needs_only_room(), pod.cpu, pod.memory
         for place in range(start - len(names), start):
             node = nodes[names[place]]
             seen += 1

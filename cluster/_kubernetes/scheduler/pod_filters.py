@@ -56,7 +56,7 @@ class PodFilters:
                 return against
         return FITS
 
-    def _needs_only_room(self) -> bool:
+    def needs_only_room(self) -> bool:
         """Returns whether the pod fits on every node that has room for it, no taint, and is not cordoned."""
         pod, spec = self._pod, self._pod.obj.get("spec") or {}
         chooses = spec.get("nodeSelector") or spec.get("nodeName") or (spec.get("affinity") or {}).get("nodeAffinity")

@@ -38,7 +38,7 @@ class SchedulingQueue:
         self._entries: dict[str, _Entry] = {}
         self._active: list[tuple[int, float, int, _Entry]] = []
         self._held: list[tuple[float, int, _Entry]] = []
-        self._unschedulable: dict[str, _Entry] = {}
+        self.unschedulable: dict[str, _Entry] = {}
         self._changes = 0
         self._order = 0
 
@@ -73,7 +73,7 @@ class SchedulingQueue:
         """Bound, deleted, or not ours any more."""
         entry = self._entries.pop(key, None)
         if entry is not None:
-            self._unschedulable.pop(key, None)
+            self.unschedulable.pop(key, None)
             entry.state = "gone"
 
     def pop(self, now: float) -> str | None:
@@ -98,7 +98,7 @@ class SchedulingQueue:
             return
         entry.state = "unschedulable"
         entry.deadline = now + self._retry
-        self._unschedulable[key] = entry
+        self.unschedulable[key] = entry
         heappush(self._held, (entry.deadline, self._next(), entry))
 
     def add_backoff(self, key: str, now: float) -> None:
@@ -111,7 +111,7 @@ class SchedulingQueue:
     def cluster_changed(self, now: float) -> None:
         """There may be room now: everything that fits nowhere is tried again, after its backoff."""
         self._changes += 1
-        waiting, self._unschedulable = self._unschedulable, {}
+        waiting, self.unschedulable = self.unschedulable, {}
         for entry in waiting.values():
             self._wake(entry, now)
 
@@ -125,11 +125,11 @@ class SchedulingQueue:
         while self._held and self._held[0][0] <= now:
             item = heappop(self._held)
             if _is_due(item):
-                self._unschedulable.pop(item[2].key, None)
+                self.unschedulable.pop(item[2].key, None)
                 self._activate(item[2])
 
     def _wake(self, entry: _Entry, now: float) -> None:
-        self._unschedulable.pop(entry.key, None)
+        self.unschedulable.pop(entry.key, None)
         self._hold(entry, now)
 
     def _hold(self, entry: _Entry, now: float) -> None:

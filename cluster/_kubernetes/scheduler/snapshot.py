@@ -74,12 +74,12 @@ class PodInfo:
     """Equal for pods that every static filter treats alike."""
     only_nodes: tuple[str, ...] | None
     """The only nodes that its required affinity names, None if it names none (DaemonSet pods name one)."""
-    _default_cpu: int = field(init=False)
+    default_cpu: int = field(init=False)
     """The amount that scores add to `cpu` for containers that state no request."""
-    _default_memory: int = field(init=False)
+    default_memory: int = field(init=False)
 
     def __post_init__(self) -> None:
-        self._default_cpu, self._default_memory = _default_requests(self.obj)
+        self.default_cpu, self.default_memory = _default_requests(self.obj)
 
     @classmethod
     def of(cls, pod: Object) -> PodInfo:
@@ -204,8 +204,8 @@ class NodeInfo:
     def _count(self, pod: PodInfo, sign: int) -> None:
         self.used_cpu += sign * pod.cpu
         self.used_memory += sign * pod.memory
-        self.scored_cpu += sign * (pod.cpu + pod._default_cpu)
-        self.scored_memory += sign * (pod.memory + pod._default_memory)
+        self.scored_cpu += sign * (pod.cpu + pod.default_cpu)
+        self.scored_memory += sign * (pod.memory + pod.default_memory)
         for name, amount in pod.other.items():
             self.used_other[name] = self.used_other.get(name, 0) + sign * amount
         if pod.owner and not pod.deleting:
@@ -235,13 +235,13 @@ class Snapshot:
         """The domains of spread constraints, each with its number of nodes."""
         self._domain_rules: dict[tuple[Any, ...], tuple[str, NodeTest]] = {}
         self._queries = QueryCounts()
-        self._repelling = TermCounts()
+        self.repelling_terms = TermCounts()
         """The required anti-affinity of the pods on existing nodes."""
-        self._attracting = TermCounts()
+        self.attracting = TermCounts()
         """Their affinity, and their preferred anti-affinity."""
-        self._namespaces: dict[str, int] = {}
+        self.namespaces: dict[str, int] = {}
         """The number of pods on existing nodes in each namespace."""
-        self._claim_users: dict[tuple[str, str], dict[str, int]] = {}
+        self.claim_users: dict[tuple[str, str], dict[str, int]] = {}
         """The keys of those pods by the namespace and name of each claim that they use."""
         self._nodes: dict[str, NodeInfo] | None = None
         self._labels = LabelIndex()
@@ -279,10 +279,10 @@ class Snapshot:
             if node.obj is not None and key in node.pods:
                 yield node, pod
 
-    def _pods_by_domain(self, query: Query) -> DomainCounts:
+    def pods_by_domain(self, query: Query) -> DomainCounts:
         return self._queries.answer(query, self.candidates(query.selector))
 
-    def _domains_of(self, name: tuple[Any, ...], key: str, counts_node: NodeTest) -> Mapping[str, int]:
+    def domains_of(self, name: tuple[Any, ...], key: str, counts_node: NodeTest) -> Mapping[str, int]:
         """Returns the values of the label `key` on the nodes that count. `name` identifies the other two arguments."""
         if name not in self.domains:
             if len(self.domains) >= _MAX_DOMAIN_LISTS:
@@ -426,16 +426,16 @@ class Snapshot:
             return
         if pod.owner and not pod.deleting:
             tally(self.zone_pods, (pod.owner, node.zone), sign)
-        tally(self._namespaces, pod.namespace, sign)
+        tally(self.namespaces, pod.namespace, sign)
         self._queries.count(node, pod, sign)
         if pod.terms is not None:
-            self._repelling.count(node, pod.terms.anti_affinity, sign)
-            self._attracting.count(node, (*pod.terms.affinity, *pod.terms.preferred), sign)
+            self.repelling_terms.count(node, pod.terms.anti_affinity, sign)
+            self.attracting.count(node, (*pod.terms.affinity, *pod.terms.preferred), sign)
         for claim in pod.claims:
-            users = self._claim_users.setdefault((pod.namespace, claim), {})
+            users = self.claim_users.setdefault((pod.namespace, claim), {})
             tally(users, pod.key, sign)
             if not users:
-                del self._claim_users[pod.namespace, claim]
+                del self.claim_users[pod.namespace, claim]
 
     def _count_node(self, info: NodeInfo, sign: int) -> None:
         for rule, (key, counts_node) in self._domain_rules.items():

@@ -97,8 +97,8 @@ def required_spreads(pod: PodInfo, snapshot: Snapshot) -> list[Spread]:
 def _required(constraint: Constraint, among: Sequence[Constraint], pod: PodInfo, snapshot: Snapshot) -> Spread:
     query = _query(constraint, among, pod)
     assert query.counts_node is not None
-    domains = snapshot._domains_of((query.key, query.nodes), query.key, query.counts_node)
-    found = snapshot._pods_by_domain(query)
+    domains = snapshot.domains_of((query.key, query.nodes), query.key, query.counts_node)
+    found = snapshot.pods_by_domain(query)
     has_minimum = len(found.pods) == len(domains) >= constraint.min_domains
     self_match = 1 if constraint.selector.matches(pod.labels) else 0
     counts = WithEmptyDomains(found.pods, domains)
@@ -123,7 +123,7 @@ def preferred_spread(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot
     eligible = {node.name for node in _with_labels(constraints, nodes)}
     rated = [0.0] * len(nodes)
     for constraint in constraints:
-        pods = snapshot._pods_by_domain(_query(constraint, constraints, pod)).pods
+        pods = snapshot.pods_by_domain(_query(constraint, constraints, pod)).pods
         values = (node.labels[constraint.key] for node in nodes if node.name in eligible)
         domains = {value: pods.get(value, 0) for value in values}
         _add(rated, [domains.get(node.labels.get(constraint.key, "")) for node in nodes], domains, constraint.max_skew)

@@ -169,4 +169,4 @@ def _for_one_pod(claim: Object) -> bool:
 
 
 def _used_by_another(claim: str, pod: PodInfo, snapshot: Snapshot) -> bool:
-    return any(key != pod.key for key in snapshot._claim_users.get((pod.namespace, claim), ()))
+    return any(key != pod.key for key in snapshot.claim_users.get((pod.namespace, claim), ()))

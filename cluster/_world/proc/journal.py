@@ -73,7 +73,7 @@ class Journal:
         self._size = 0
         self._fd = -1
         self._records: list[Record] = []
-        self._gather = GATHER
+        self.gather = GATHER
         self._loop: asyncio.AbstractEventLoop | None = None
 
     def attach(self, loop: asyncio.AbstractEventLoop) -> None:
@@ -86,7 +86,7 @@ class Journal:
         records = self._records
         records.append(record)
         if len(records) == 1 and self._loop is not None:
-            self._loop.call_later(self._gather, self.flush)
+            self._loop.call_later(self.gather, self.flush)
 
     def note(self, head: tuple[float, int, str, int], event: str, data: Mapping[str, Any]) -> None:
         """`head`: time, Lamport time, host, boot."""

@@ -41,7 +41,7 @@ def launch(
     require_linux()
     layout = Layout.of(directory)
     config = config if isinstance(config, ProcConfig) else parse(ProcConfig, config or {}, place="proc")
-    layout._refuse_member("does not start alone", "federation up")
+    layout.refuse_member("does not start alone", "federation up")
     end_orphans(layout)
     lock = take_folder(layout)
     try:
@@ -70,7 +70,7 @@ def take_folder(layout: Layout) -> int:
             "the path is not UTF-8", place=shown, remedy="rename it, or work in another folder", status=1
         ) from None
     if not layout.lock.exists() and root_processes(layout.root):
-        raise layout._up_already()
+        raise layout.up_already()
     return layout.take_lock()
 
 
@@ -135,8 +135,8 @@ def down(directory: Path | str, *, wipe: bool = False) -> None:
     removes the folder. UsageError if the cluster is not up, unless there is something to wipe, and if the wipe leaves
     something."""
     layout = Layout.of(directory)
-    layout._refuse_member("does not stop alone", "federation down")
-    members = layout._members().values()
+    layout.refuse_member("does not stop alone", "federation down")
+    members = layout.members().values()
     if not is_running(layout):
         (_end_strays if wipe else clear_up)(layout)
     roots = root_processes(layout.root)
@@ -168,7 +168,7 @@ def clear_up(layout: Layout) -> None:
 
 
 def _end_strays(layout: Layout) -> None:
-    for each in (layout, *layout._members().values()):
+    for each in (layout, *layout.members().values()):
         end_strays_of_cluster(each.root)
 
 
@@ -182,14 +182,14 @@ def _clear_files(layout: Layout) -> None:
         except BlockingIOError:  # an `up` has come in between, and the files are in use again
             return
         layout.clear_all()
-        for each in (layout, *layout._members().values()):
+        for each in (layout, *layout.members().values()):
             clear_leftovers(each.root)
 
 
 def _wipe(layout: Layout) -> None:
     """Removes the cluster's folder and the folder of its sockets; raises UsageError that names what is left."""
     root = layout.root
-    left = [error for folder in layout._socket_folders_outside() for error in remove_tree(folder)]
+    left = [error for folder in layout.socket_folders_outside() for error in remove_tree(folder)]
     if root.is_symlink():
         raise UsageError(
             f"the cluster is down, but its files are left: its folder is a link to {root.resolve()}",

@@ -78,7 +78,7 @@ class Layout:
         return root / "boots" / name
 
     def journal(self, name: str, boot: int) -> Path:
-        world = self._world
+        world = self.world
         return world.root / "journal" / f"{name if world is self else in_world(self.root.name, name)}.{boot}"
 
     def _home(self, host: str) -> tuple[Path, str]:
@@ -89,7 +89,7 @@ class Layout:
         return self.root, host
 
     @property
-    def _world(self) -> Layout:
+    def world(self) -> Layout:
         """The folder whose supervisor runs this cluster. For a member of a federation that is the hub's."""
         with suppress(OSError, ValueError):
             hub = Path(os.path.normpath(self.root / (self.root / _HUB).read_text().strip()))
@@ -98,20 +98,20 @@ class Layout:
         return self
 
     @property
-    def _member(self) -> str:
+    def member(self) -> str:
         """The cluster's name in the federation that it is a member of, or ""."""
-        return "" if self._world is self else self.root.name
+        return "" if self.world is self else self.root.name
 
-    def _members(self) -> dict[str, Layout]:
+    def members(self) -> dict[str, Layout]:
         """Returns the folders of a hub's members, by name."""
         found = {}
         for path in sorted(self.root.glob(f"{_MEMBERS}/*")):
             member = Layout(self.root.parent / path.name if path.is_symlink() else path)
-            if member._member and member._world.root.samefile(self.root):
+            if member.member and member.world.root.samefile(self.root):
                 found[path.name] = member
         return found
 
-    def _link(self, member: Layout) -> None:
+    def link(self, member: Layout) -> None:
         """Makes a folder that of a member. It is either beside the hub's folder, or in its `members`."""
         link = self.root / _MEMBERS / member.root.name
         link.parent.mkdir(exist_ok=True)
@@ -121,15 +121,15 @@ class Layout:
             link.symlink_to(os.path.relpath(member.root.resolve(), link.parent.resolve()))
         sync_folder(link.parent)
 
-    def _unlink(self, member: Layout) -> None:
+    def unlink(self, member: Layout) -> None:
         if (link := self.root / _MEMBERS / member.root.name).is_symlink():
             link.unlink()
         (member.root / _HUB).unlink(missing_ok=True)
 
-    def _refuse_member(self, what: str, instead: str = "") -> None:
+    def refuse_member(self, what: str, instead: str = "") -> None:
         """Raises UsageError for a member of a federation. `instead` are the words of a command for its hub."""
-        if self._member:
-            hub, name = self._world.root, self._member
+        if self.member:
+            hub, name = self.world.root, self.member
             leave = _cluster_command(hub, "federation", "leave", name, "--stop")
             text = f"{name!r} is a member of the federation {hub.name!r}, and {what}"
             other = f"`{_cluster_command(hub, *instead.split())}` does that for all" if instead else "use another name"
@@ -143,10 +143,10 @@ class Layout:
     @property
     def sockets(self) -> Path:
         """The folder of the unix sockets: DIR/run, or a private one in the system's temporary folder."""
-        return self._world._own_sockets
+        return self.world.own_sockets
 
     @property
-    def _own_sockets(self) -> Path:
+    def own_sockets(self) -> Path:
         run = self.root / "run"
         if len(os.fsencode(run / max(SOCKETS, key=len))) <= MAX_SOCKET_PATH:
             return run
@@ -155,9 +155,9 @@ class Layout:
         fits = len(os.fsencode(private / max(SOCKETS, key=len))) <= MAX_SOCKET_PATH
         return private if fits else Path("/tmp", private.name)  # TMPDIR may be too long as well
 
-    def _socket_folders_outside(self) -> set[Path]:
+    def socket_folders_outside(self) -> set[Path]:
         """The private folder of the sockets, if there is one, and the one of a start with another TMPDIR."""
-        sockets, run = self._own_sockets, self.root / "run"
+        sockets, run = self.own_sockets, self.root / "run"
         if sockets == run:
             return set()
         with suppress(OSError, ValueError):
@@ -181,8 +181,8 @@ class Layout:
     def prepare(self) -> None:
         """Make the folders and the version file, and remove what a killed cluster left. Call it with the lock held.
         Only its owner may read the folder: it holds Secrets that pods mount, tokens, logs and audit logs."""
-        self._make_folders()
-        sockets, run = self._own_sockets, self.root / "run"
+        self.make_folders()
+        sockets, run = self.own_sockets, self.root / "run"
         if sockets != run:
             sockets.mkdir(mode=0o700, exist_ok=True)
             found = sockets.lstat()
@@ -192,7 +192,7 @@ class Layout:
         self.clear()
         self.page.write_bytes(bytes(4096))
 
-    def _make_folders(self) -> None:
+    def make_folders(self) -> None:
         make_private_folder(self.root)
         self.root.chmod(PRIVATE)  # also outside of a `.capstan`
         if not self.version.exists():  # first: data without it may be taken for a stranger's
@@ -204,13 +204,13 @@ class Layout:
     def clear(self) -> None:
         """Remove the sockets."""
         for name in SOCKETS:
-            (self._own_sockets / name).unlink(missing_ok=True)
+            (self.own_sockets / name).unlink(missing_ok=True)
         self.page.unlink(missing_ok=True)
 
     def clear_all(self) -> None:
         """Remove the sockets, and the folder that was made for them."""
         self.clear()
-        if (sockets := self._own_sockets) != self.root / "run" and sockets.is_dir():
+        if (sockets := self.own_sockets) != self.root / "run" and sockets.is_dir():
             sockets.rmdir()
 
     def is_working_directory(self) -> bool:
@@ -263,11 +263,11 @@ class Layout:
             fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             os.close(fd)
-            raise self._up_already() from None
+            raise self.up_already() from None
         return fd
 
-    def _up_already(self) -> UsageError:
-        remedy = f"use it, or `{_cluster_command(self._world.root, 'down')}` first"
+    def up_already(self) -> UsageError:
+        remedy = f"use it, or `{_cluster_command(self.world.root, 'down')}` first"
         return UsageError("the cluster is up already", place=str(self.root), remedy=remedy, status=1)
 
     def is_up(self) -> bool:

@@ -19,14 +19,14 @@ class MemberProcWorld(MemberWorld, ProcWorld):
     whole: ProcWorld
 
     def __init__(self, layout: Layout) -> None:
-        MemberWorld.__init__(self, ProcWorld(layout._world.root), layout._member)
+        MemberWorld.__init__(self, ProcWorld(layout.world.root), layout.member)
         self.layout = layout
 
     async def close(self) -> None:
         await self.whole.close()
 
-    def _has_lost_supervisor(self) -> bool:
-        return self.whole._has_lost_supervisor()
+    def has_lost_supervisor(self) -> bool:
+        return self.whole.has_lost_supervisor()
 
     async def heal(self, rule_id: str | None = None) -> None:
         for each in [rule_id] if rule_id else [rule["id"] for rule in await self.call("rules")]:

@@ -53,7 +53,7 @@ class ProcWorld:
     async def connect(cls, directory: Path | str) -> ProcWorld:
         """UsageError if no cluster is up in `directory`."""
         world = cls(directory)
-        if world.layout._member:
+        if world.layout.member:
             from cluster._world.proc.member_world import MemberProcWorld
 
             world = MemberProcWorld(world.layout)
@@ -89,8 +89,8 @@ class ProcWorld:
                 opened.close()
         return await self._client.call(op, **fields)
 
-    def _has_lost_supervisor(self) -> bool:
-        return self._client is not None and self._client._protocol.transport is None
+    def has_lost_supervisor(self) -> bool:
+        return self._client is not None and self._client.protocol.transport is None
 
     async def _open(self) -> ControlClient:
         try:
@@ -152,7 +152,7 @@ class ProcWorld:
     async def heal(self, rule_id: str | None = None) -> None:
         await self.call("heal", id=rule_id)
 
-    async def _rules_in_force(self) -> Sequence[Rule]:
+    async def rules_in_force(self) -> Sequence[Rule]:
         return [any_rule_from_data(data) for data in await self.call("rules")]
 
     async def join(self, name: Address, machine: str) -> Host:

@@ -27,33 +27,33 @@ class SimFile:
     durable: int = 0
     reserved: int = 0
     """After a crash there are zeros up to here."""
-    _shelves: tuple[bytes, ...] = ()
+    shelves: tuple[bytes, ...] = ()
     """The compressed beginning of the file, in a long run. The fields above then describe only the rest."""
 
-    def _start(self) -> int:
+    def start(self) -> int:
         """Returns the position in the file at which `data` begins."""
-        return len(self._shelves) * _SHELF
+        return len(self.shelves) * _SHELF
 
-    def _shelve(self) -> None:
+    def shelve(self) -> None:
         while self.durable >= _SHELF:
-            self._shelves += (zlib.compress(self.data[:_SHELF], 1),)
+            self.shelves += (zlib.compress(self.data[:_SHELF], 1),)
             self.data = self.data[_SHELF:]  # a new array, because a shortened one may keep its memory
             self.durable, self.reserved = self.durable - _SHELF, max(0, self.reserved - _SHELF)
 
-    def _unshelve(self, position: int) -> None:
+    def unshelve(self, position: int) -> None:
         """Makes `data` begin at this position or before it."""
-        while self._start() > position:
-            self.data = bytearray(zlib.decompress(self._shelves[-1])) + self.data
-            self._shelves = self._shelves[:-1]
+        while self.start() > position:
+            self.data = bytearray(zlib.decompress(self.shelves[-1])) + self.data
+            self.shelves = self.shelves[:-1]
             self.durable, self.reserved = self.durable + _SHELF, self.reserved + _SHELF
 
-    def _read(self, offset: int, size: int) -> bytes:
-        start, end = self._start(), offset + size
+    def read(self, offset: int, size: int) -> bytes:
+        start, end = self.start(), offset + size
         if offset >= start:
             return bytes(self.data[offset - start : end - start])
         whole = BytesIO()  # joining the parts would hold the file twice
         for at in range(offset - offset % _SHELF, min(start, end), _SHELF):
-            whole.write(zlib.decompress(self._shelves[at // _SHELF])[max(0, offset - at) : end - at])
+            whole.write(zlib.decompress(self.shelves[at // _SHELF])[max(0, offset - at) : end - at])
         whole.write(self.data[: max(0, end - start)])
         return whole.getvalue()
 
@@ -91,10 +91,10 @@ class DiskState:
         for name in [name for name in self.files if name.startswith(prefix)]:
             del self.files[name]
 
-    def _shelve(self) -> None:
+    def shelve(self) -> None:
         """Compresses what is durable."""
         for file in self.files.values():
-            file._shelve()
+            file.shelve()
 
     def _lose_sectors(self, file: SimFile) -> None:
         at = file.durable
@@ -129,31 +129,31 @@ class SimDisk:
     """`cluster._world.host.Disk` for one boot. `rules`: the disk faults in force."""
 
     def __init__(self, state: DiskState, rules: DiskFaultInjector | None = None) -> None:
-        self._state = state
+        self.state = state
         self._rules = rules
         self._failed: dict[str, str] = {}
 
     def read(self, name: str) -> bytes:
         self._check(name, reading=True)
         file = self._file(name)
-        return file._read(0, file._start() + len(file.data))
+        return file.read(0, file.start() + len(file.data))
 
     def read_at(self, name: str, offset: int, size: int) -> bytes:
         self._check(name, reading=True)
-        return self._file(name)._read(offset, size)
+        return self._file(name).read(offset, size)
 
     def size(self, name: str) -> int:
         file = self._file(name)
-        return file._start() + len(file.data)
+        return file.start() + len(file.data)
 
     def names(self, prefix: str = "") -> list[str]:
-        return sorted(name for name in self._state.files if name.startswith(prefix))
+        return sorted(name for name in self.state.files if name.startswith(prefix))
 
     def append(self, name: str, data: bytes) -> None:
         self._check(name)
-        file = self._state.files.get(name)
+        file = self.state.files.get(name)
         if file is None:
-            file = self._state.files[name] = SimFile()
+            file = self.state.files[name] = SimFile()
         file.data += data
 
     def try_sync(self, name: str) -> bool:
@@ -161,7 +161,7 @@ class SimDisk:
         file = self._file(name)
         if self._rules is not None and self._rules.any():
             return False
-        if self._state.immediate and self._state.rng.random() < self._state.immediate:
+        if self.state.immediate and self.state.rng.random() < self.state.immediate:
             file.durable = len(file.data)
             return True
         return False
@@ -169,74 +169,72 @@ class SimDisk:
     async def sync(self, name: str) -> None:
         self._check(name)
         file = self._file(name)
-        size = file._start() + len(file.data)
+        size = file.start() + len(file.data)
         effect = self._effect_on_sync(name)
-        await _after(self._state.latency() + effect.seconds)
+        await _after(self.state.latency() + effect.seconds)
         self._check(name)
-        size = min(size - file._start(), len(file.data))
+        size = min(size - file.start(), len(file.data))
         if effect.write or effect.sync:
             if effect.tear and size > file.durable:
                 # Up to the end of a sector: sectors are written whole, and a crash may keep later ones.
-                torn = file.durable + self._state.rng.randrange(size - file.durable)
+                torn = file.durable + self.state.rng.randrange(size - file.durable)
                 file.durable = max(file.durable, torn - torn % SECTOR)
             self._fail(name, effect)
         if effect.flip and size > file.durable:
             window = slice(file.durable, size)
-            file.data[window] = effect.apply_to(bytes(file.data[window]), self._state.rng)
+            file.data[window] = effect.apply_to(bytes(file.data[window]), self.state.rng)
         if not effect.lie:
             file.durable = max(file.durable, size)
 
     def reserve(self, name: str, size: int) -> None:
         self._check(name)
-        file = self._state.files.setdefault(name, SimFile())
-        file.reserved = max(file.reserved, min(size - file._start(), len(file.data) + ROOM))
+        file = self.state.files.setdefault(name, SimFile())
+        file.reserved = max(file.reserved, min(size - file.start(), len(file.data) + ROOM))
 
     async def rename(self, old: str, new: str) -> None:
         self._check(old)
         self._file(old)
-        await asyncio.sleep(self._state.latency())
+        await asyncio.sleep(self.state.latency())
         self._check(old)
-        self._state.files[new] = self._state.files.pop(old)
+        self.state.files[new] = self.state.files.pop(old)
         self._failed.pop(new, None)
 
     async def replace(self, name: str, data: bytes) -> None:
         self._check(name)
         effect = self._effect_on_sync(name)
-        await asyncio.sleep(2 * self._state.latency() + effect.seconds)
+        await asyncio.sleep(2 * self.state.latency() + effect.seconds)
         self._check(name)
         if effect.write or effect.sync:
             self._fail(name, effect)
-        kept = bytearray(effect.apply_to(data, self._state.rng))
-        self._state.files[name] = SimFile(kept, len(kept))
+        kept = bytearray(effect.apply_to(data, self.state.rng))
+        self.state.files[name] = SimFile(kept, len(kept))
 
     async def truncate(self, name: str, size: int) -> None:
         self._check(name)
         file = self._file(name)
-        await asyncio.sleep(self._state.latency())
+        await asyncio.sleep(self.state.latency())
         self._check(name)
-        file._unshelve(size)
-        rest = size - file._start()
+        file.unshelve(size)
+        rest = size - file.start()
         if len(file.data) < rest:
-            raise OSError(f"{name} has {file._start() + len(file.data)} bytes, cannot be cut to {size}")
+            raise OSError(f"{name} has {file.start() + len(file.data)} bytes, cannot be cut to {size}")
         del file.data[rest:]
         file.durable, file.reserved = rest, 0
 
     async def remove(self, name: str) -> None:
-        await asyncio.sleep(self._state.latency())
-        self._state.files.pop(name, None)
+        await asyncio.sleep(self.state.latency())
+        self.state.files.pop(name, None)
         self._failed.pop(name, None)
 
     def detach(self) -> None:
         """Its host was killed in the middle of a turn: what the rest of the turn writes is lost."""
-        mine, self._state = self._state, DiskState(Random(0))
-        self._state.files = {
-            name: SimFile(bytearray(f.data), f.durable, 0, f._shelves) for name, f in mine.files.items()
-        }
+        mine, self.state = self.state, DiskState(Random(0))
+        self.state.files = {name: SimFile(bytearray(f.data), f.durable, 0, f.shelves) for name, f in mine.files.items()}
         self._rules = None
 
     def _file(self, name: str) -> SimFile:
         try:
-            return self._state.files[name]
+            return self.state.files[name]
         except KeyError:
             raise FileNotFoundError(name) from None
 
@@ -255,6 +253,6 @@ class SimDisk:
         """`reading`: a disk that cannot be written can be read, except files that have failed."""
         if name in self._failed:
             raise OSError(f"{name}: an earlier sync failed: {self._failed[name]}")
-        if self._state.failing and not reading:
-            self._failed[name] = self._state.failing
-            raise OSError(self._state.failing)
+        if self.state.failing and not reading:
+            self._failed[name] = self.state.failing
+            raise OSError(self.state.failing)

@@ -138,12 +138,12 @@ class SimNetwork:
         self._digest = Digest()
         self._digested = 0
         """The number of records in `_recent` that are in the digest."""
-        self._housekeeping: Callable[[], None] = lambda: None
+        self.housekeeping: Callable[[], None] = lambda: None
         """It is called now and then, while no host has its turn."""
         loop.carry = self._arrive
 
     def true_time(self) -> float:
-        return self.loop._now
+        return self.loop.now
 
     # ── journal ──────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -166,7 +166,7 @@ class SimNetwork:
     def note(self, host: SimHost, boot: Boot, event: str, data: Mapping[str, Any]) -> None:
         if not boot.dead:
             boot.lamport += 1
-            self.record((self.loop._now, boot.lamport, host.name, boot.number, event, dict(data)))
+            self.record((self.loop.now, boot.lamport, host.name, boot.number, event, dict(data)))
 
     # ── messages ─────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -183,7 +183,7 @@ class SimNetwork:
     ) -> str:
         """Send a message under the faults in force. Returns the fault that kills its sender, or "". `sender`: name,
         boot, Lamport time."""
-        now = self.loop._now
+        now = self.loop.now
         verdict = self.rules.verdict(wire.link, message[2], size, now, self.rng)
         if not verdict.deliveries:
             name, boot, lamport = sender
@@ -222,7 +222,7 @@ class SimNetwork:
                 self._lost(host, link, kind, id, "queue is full")
             return
         if self.rules.rules:
-            rule = self.rules.blocking_partition(link, kind, self.loop._now, count=True)
+            rule = self.rules.blocking_partition(link, kind, self.loop.now, count=True)
             if rule:
                 self._lost(host, link, kind, id, rule)
                 return
@@ -231,11 +231,11 @@ class SimNetwork:
         lamport = boot.lamport
         self.delivered = delivered = self.delivered + 1
         src = wire.src
-        self.record((self.loop._now, lamport, host.name, boot.number, _DELIVER, kind, src, src_boot, id))
+        self.record((self.loop.now, lamport, host.name, boot.number, _DELIVER, kind, src, src_boot, id))
         if not delivered & EVERY:
             self._flush()
             self._digested -= self.records.spill(self._digested)
-            self._housekeeping()
+            self.housekeeping()
         fields = (kind, src, host.name, src_boot, id, message[5], message[6], lamport, unpack(message[8]))
         envelope = _new(_Envelope, fields)  # Envelope(...) at half the cost
         receiver, run_as = boot.receiver, boot.run_as
@@ -255,14 +255,14 @@ class SimNetwork:
                     run_as(callback)
 
     def _lost(self, host: SimHost, link: Link, kind: str, id: int, why: str) -> None:
-        self.record((self.loop._now, 0, host.name, host.boots, DROP, kind, link.src, id, why))
+        self.record((self.loop.now, 0, host.name, host.boots, DROP, kind, link.src, id, why))
 
     def redeliver(self, host: SimHost) -> None:
         """Deliver the messages that waited for a boot, or for a paused host."""
         messages, host.waiting = host.waiting, []
         wire = Wire(host, host)
         for message in messages:
-            self.loop.post(self.loop._now + self.travel(wire), message)
+            self.loop.post(self.loop.now + self.travel(wire), message)
 
     def rules_changed(self) -> None:
         for host in self.hosts.values():
@@ -286,7 +286,7 @@ class SimBus:
             return 0
         boot.ids = id = boot.ids + 1
         boot.lamport = lamport = boot.lamport + 1
-        now, name, number = self._loop._now, host.name, boot.number
+        now, name, number = self._loop.now, host.name, boot.number
         network.record((now, lamport, name, number, _SEND, kind, dst, id, corr, len(data)))
         wire = host.links.get(dst) or network.wire(host, dst)
         if wire is None or len(data) > _MAX_FRAME:
@@ -315,7 +315,7 @@ class SimBus:
     def defer(self, callback: Callable[[], None]) -> None:
         """Right after the message that is being delivered, if no callback is ready: then it would be next anyway."""
         network = self._network
-        if network.receiving is self._boot and network.deferred is None and not self._loop._ready:
+        if network.receiving is self._boot and network.deferred is None and not self._loop.ready:
             network.deferred = callback
         else:
             self._loop.call_soon(callback)
@@ -338,7 +338,7 @@ class SimClock:
         self.monotonic: Callable[[], float] = loop.time
 
     def now(self) -> float:
-        return self._machine.wall(self._loop._now)
+        return self._machine.wall(self._loop.now)
 
 
 class SimLinks:
@@ -348,7 +348,7 @@ class SimLinks:
         self._boot = boot
 
     def connected(self, machine: str) -> bool:
-        mine, now = self._host.machine.name, self._network.loop._now
+        mine, now = self._host.machine.name, self._network.loop.now
         if machine == mine:
             return True
         out = self._network.rules.blocking_partition(Link("", mine, "", machine), "tcp.data", now)

@@ -11,7 +11,7 @@ def replace_instantly(disk: Disk, name: str, data: bytes | None) -> bool:
     if not isinstance(disk, SimDisk):
         return False
     if data is None:
-        disk._state.files.pop(name, None)
+        disk.state.files.pop(name, None)
     else:
-        disk._state.files[name] = SimFile(bytearray(data), len(data))
+        disk.state.files[name] = SimFile(bytearray(data), len(data))
     return True

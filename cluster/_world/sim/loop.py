@@ -47,9 +47,9 @@ class SimHandle:
     """What call_soon and call_at return, with the public methods of asyncio.Handle and TimerHandle. The loop sets its
     attributes: there is one for each callback, and `__init__` would be a third of its cost."""
 
-    __slots__ = ("_when", "args", "callback", "context", "is_cancelled", "owner")
+    __slots__ = ("due", "args", "callback", "context", "is_cancelled", "owner")
 
-    _when: float
+    due: float
     args: tuple[Any, ...]
     callback: Callable[..., Any]
     context: Context
@@ -63,7 +63,7 @@ class SimHandle:
         return self.is_cancelled
 
     def when(self) -> float:
-        return self._when
+        return self.due
 
 
 def _no_network(message: Any) -> None:
@@ -97,21 +97,21 @@ def _close(tasks: list[SimTask]) -> None:
 def set_rate(loop: SimLoop, owner: Owner, rate: float) -> None:
     """The owner's clock goes on from where it is, `rate` times as fast, and so do its timers."""
     old_rate, old_offset = owner.rate, owner.offset
-    owner.rate, owner.offset = rate, old_offset + loop._now * (old_rate - rate)
-    for at, (when, tie, handle) in enumerate(loop._heap):
+    owner.rate, owner.offset = rate, old_offset + loop.now * (old_rate - rate)
+    for at, (when, tie, handle) in enumerate(loop.heap):
         if type(handle) is SimHandle and handle.owner is owner:
-            when = max(loop._now, _true_time(owner, old_offset + when * old_rate))
-            handle._when = when
-            loop._heap[at] = (when, tie, handle)
-    heapify(loop._heap)
+            when = max(loop.now, _true_time(owner, old_offset + when * old_rate))
+            handle.due = when
+            loop.heap[at] = (when, tie, handle)
+    heapify(loop.heap)
 
 
 class SimLoop(asyncio.AbstractEventLoop):
     def __init__(self) -> None:
-        self._now = 0.0
-        self._ready: deque[SimHandle] = deque()
-        self._make_ready: Callable[[SimHandle], None] = self._ready.append
-        self._heap: list[tuple[float, int, Any]] = []
+        self.now = 0.0
+        self.ready: deque[SimHandle] = deque()
+        self._make_ready: Callable[[SimHandle], None] = self.ready.append
+        self.heap: list[tuple[float, int, Any]] = []
         """Time, order, and a handle or a message."""
         self._tie = 0
         self.carry: Callable[[Any], None] = _no_network
@@ -138,9 +138,9 @@ class SimLoop(asyncio.AbstractEventLoop):
     def time(self) -> float:
         """The clock of the owner whose turn it is; outside of every host: true time."""
         if not self.drifting:
-            return self._now
+            return self.now
         owner = _get_owner()
-        return self._now if owner is None else owner.offset + self._now * owner.rate
+        return self.now if owner is None else owner.offset + self.now * owner.rate
 
     def call_soon(self, callback: Any, *args: Any, context: Context | None = None) -> Any:  # type: ignore[override]
         handle = SimHandle()
@@ -153,13 +153,13 @@ class SimLoop(asyncio.AbstractEventLoop):
             handle.context = context
             handle.owner = context.get(OWNER)
         handle.is_cancelled = False
-        handle._when = self._now
+        handle.due = self.now
         self._make_ready(handle)
         return handle
 
     def call_later(self, delay: float, callback: Any, *args: Any, context: Context | None = None) -> Any:  # type: ignore[override]
         """After `delay` seconds on the clock of the callback's owner."""
-        now = self._now
+        now = self.now
         if self.drifting:
             owner = _get_owner() if context is None else context.get(OWNER)
             now = now if owner is None else owner.offset + now * owner.rate
@@ -182,21 +182,21 @@ class SimLoop(asyncio.AbstractEventLoop):
         handle.is_cancelled = False
         if self.drifting and handle.owner is not None:
             when = _true_time(handle.owner, when)
-        handle._when = when
+        handle.due = when
         self._tie += 1
-        _push(self._heap, (when, self._tie, handle))
+        _push(self.heap, (when, self._tie, handle))
         return handle
 
     def post(self, when: float, message: tuple[Any, ...]) -> None:
         """Pass `message` to `carry` at `when`, true time. It has no owner and cannot be cancelled. (A callback for each
         would cost as much as everything else that the network does.)"""
         self._tie += 1
-        _push(self._heap, (when, self._tie, message))
+        _push(self.heap, (when, self._tie, message))
 
     def release(self, owner: Owner) -> None:
         """Run the callbacks that were parked while `owner` was paused, in their order."""
         parked, owner.parked = owner.parked or [], None
-        self._ready.extend(parked)
+        self.ready.extend(parked)
 
     def call_soon_threadsafe(self, callback: Any, *args: Any, context: Context | None = None) -> Any:  # type: ignore[override]
         raise RuntimeError("no threads in the simulated world")
@@ -257,7 +257,7 @@ class SimLoop(asyncio.AbstractEventLoop):
             events._set_running_loop(before)
 
     def _spin(self) -> None:
-        ready, heap, pop, popleft, now = self._ready, self._heap, heappop, self._ready.popleft, self._now
+        ready, heap, pop, popleft, now = self.ready, self.heap, heappop, self.ready.popleft, self.now
         carry = self.carry
         left = LIVELOCK
         while not self._stopping:
@@ -266,18 +266,18 @@ class SimLoop(asyncio.AbstractEventLoop):
                     handle = popleft()
                     left -= 1
                     if not left:
-                        raise Livelock(f"{LIVELOCK} callbacks at {self._now:.6f} s, the last {handle.callback!r}")
+                        raise Livelock(f"{LIVELOCK} callbacks at {self.now:.6f} s, the last {handle.callback!r}")
                 elif heap:
                     when, _, timed = pop(heap)
                     if when > now:
-                        self._now = now = when
+                        self.now = now = when
                         left = LIVELOCK
                     if type(timed) is tuple:
                         carry(timed)
                         continue
                     handle = timed
                 else:
-                    raise Deadlock(f"nothing is ready and no timer is set at {self._now:.6f} s")
+                    raise Deadlock(f"nothing is ready and no timer is set at {self.now:.6f} s")
                 if handle.is_cancelled:
                     continue
                 owner = handle.owner
@@ -303,20 +303,20 @@ class SimLoop(asyncio.AbstractEventLoop):
         """Free the memory of dead owners' tasks in the middle of a run, and empty `killed`. Their `finally` blocks run,
         but what these schedule or raise is dropped, so the run goes on as it would have."""
         others = asyncio.all_tasks(self).difference(*killed)  # a task that waits for ever looks like garbage
-        timers = [timer for timer in self._heap if type(timer[2]) is tuple or not _is_dead(timer[2].owner)]
-        ready, serial, hook, running = list(self._ready), self.serial, sys.unraisablehook, events._get_running_loop()
+        timers = [timer for timer in self.heap if type(timer[2]) is tuple or not _is_dead(timer[2].owner)]
+        ready, serial, hook, running = list(self.ready), self.serial, sys.unraisablehook, events._get_running_loop()
         sys.unraisablehook = lambda _: None
         events._set_running_loop(None)
         try:
             with warnings.catch_warnings(action="ignore"):
                 while killed:
                     Context().run(_close, killed.pop())
-                self._heap.clear()
-                self._ready.clear()
+                self.heap.clear()
+                self.ready.clear()
                 Context().run(gc.collect)
-                self._heap[:] = sorted(timers)
-                self._ready.clear()
-                self._ready.extend(ready)
+                self.heap[:] = sorted(timers)
+                self.ready.clear()
+                self.ready.extend(ready)
         finally:
             self.serial, sys.unraisablehook = serial, hook
             events._set_running_loop(running)
@@ -333,9 +333,9 @@ class SimLoop(asyncio.AbstractEventLoop):
         events._set_running_loop(self)
         try:
             for _ in range(100 * len(tasks) + 100):
-                if not self._ready:
+                if not self.ready:
                     break
-                handle = self._ready.popleft()
+                handle = self.ready.popleft()
                 if not handle.is_cancelled:
                     handle.context.run(handle.callback, *handle.args)
         finally:
@@ -358,8 +358,8 @@ class SimLoop(asyncio.AbstractEventLoop):
 
     def close(self) -> None:
         self._closed = True
-        self._ready.clear()
-        self._heap.clear()
+        self.ready.clear()
+        self.heap.clear()
 
     def get_debug(self) -> bool:
         return False

@@ -54,8 +54,8 @@ class SimWorld:
         self.loop = SimLoop()  # type: ignore[abstract]  # without sockets and threads
         self.network = SimNetwork(self.loop, seed, keep=keep_records)
         self.network.kill = self._killed_by
-        self.network._housekeeping = self._save_memory
-        self._spill_more: Callable[[], None] = lambda: None
+        self.network.housekeeping = self._save_memory
+        self.spill_more: Callable[[], None] = lambda: None
         """A long run calls this now and then, so that the scenario can move its own records out of memory."""
         self.network.schedule = parse_schedule(schedule, seed)
         self.tolerate_exits = tolerate_exits
@@ -118,7 +118,7 @@ class SimWorld:
         return list(_JOURNAL.select(self.network.records, (event,)))
 
     def time(self) -> float:
-        return self.loop._now
+        return self.loop.now
 
     def hosts(self) -> Sequence[Address]:
         return sorted(self._components)
@@ -246,7 +246,7 @@ class SimWorld:
         if self.network.rules.heal(rule_id):
             self.network.rules_changed()
 
-    async def _rules_in_force(self) -> Sequence[Rule]:
+    async def rules_in_force(self) -> Sequence[Rule]:
         return self.network.rules.rules
 
     def _expire(self) -> None:
@@ -300,7 +300,7 @@ class SimWorld:
     def _save_memory(self) -> None:
         if not self._is_long():
             return
-        self._spill_more()
+        self.spill_more()
         # Records that were in memory at the same time leave holes, which only small objects can fill.
         self.network.records.in_memory = _JOURNAL.block
         if self.time() >= self._released_at + _LONG_RUN:
@@ -310,7 +310,7 @@ class SimWorld:
         self._released_at = self.time()
         self.loop.free(self._releasable)
         for host in self.network.hosts.values() if self._is_long() else ():
-            host.disk_state._shelve()
+            host.disk_state.shelve()
 
     def _boot(self, name: Address) -> None:
         enough = 1 if self._is_long() else RELEASE_BOOTS

@@ -93,7 +93,7 @@ class Forwarder:
 
     async def _carry_out(self, request: web.BaseRequest, rule: Rule, tried: list[str]) -> web.StreamResponse:
         if rule.rewrite.startswith(_paths.REDIRECTS):
-            return web.Response(status=302, headers={"Location": rule._new_target(*_target(request))})
+            return web.Response(status=302, headers={"Location": rule.new_target(*_target(request))})
         if "requestRedirect" in rule.filters:
             return _redirect(request, rule, Backend("", 0))
         backend = rule.choose(self._rng)
@@ -132,7 +132,7 @@ class Forwarder:
         self, request: web.BaseRequest, body: bytes, rule: Rule, backend: Backend, tried: list[str]
     ) -> aiohttp.ClientResponse:
         policy, headers = rule.policy, _request_headers(request, rule, backend)
-        target = _merged(rule, backend, "urlRewrite")._new_target(*_target(request))
+        target = _merged(rule, backend, "urlRewrite").new_target(*_target(request))
         limit = policy.try_timeout or None
         timeout = aiohttp.ClientTimeout(sock_connect=CONNECT_SECONDS, sock_read=limit)
         repeatable = policy.any_method or request.method not in ("POST", "PATCH", "LOCK")
@@ -205,7 +205,7 @@ def _redirect(request: web.BaseRequest, rule: Rule, backend: Backend) -> web.Str
     if own_port < USUAL_LIMIT and request.headers.get("Host", "").endswith(f":{_outside(own_port)}"):
         port = _outside(port)  # a client outside of pods, where low ports are others
     place = redirect.get("hostname", _host(request)) + ("" if port == PORTS[scheme] else f":{port}")
-    location = f"{scheme}://{place}{merged._new_target(*_target(request), 'requestRedirect')}"
+    location = f"{scheme}://{place}{merged.new_target(*_target(request), 'requestRedirect')}"
     headers = _passed_on(CIMultiDict(Location=location), rule, backend, "responseHeaderModifier")
     return web.Response(status=redirect.get("statusCode", 302), headers=headers)
 

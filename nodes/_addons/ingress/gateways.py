@@ -38,26 +38,26 @@ class Listener:
     secret: str = ""
 
     @property
-    def _scheme(self) -> str:
+    def scheme(self) -> str:
         return str(self.spec["protocol"].lower()) if self.spec["protocol"] in ("HTTP", "HTTPS") else ""
 
     @property
-    def _hostname(self) -> str:
+    def hostname(self) -> str:
         return str(self.spec.get("hostname", ""))
 
     @property
-    def _problem(self) -> Problem:
+    def problem(self) -> Problem:
         return self.refused or self.conflict or self.unresolved
 
     @property
-    def _kinds(self) -> list[Object]:
+    def kinds(self) -> list[Object]:
         """The kinds of route that the listener asks for."""
-        kinds = self.spec.get("allowedRoutes", {}).get("kinds") or ([_HTTP_ROUTE] if self._scheme else [])
+        kinds = self.spec.get("allowedRoutes", {}).get("kinds") or ([_HTTP_ROUTE] if self.scheme else [])
         return [{"group": GROUP, **each} for each in kinds]
 
     @property
-    def _takes_routes(self) -> bool:
-        return bool(self._scheme) and _HTTP_ROUTE in self._kinds
+    def takes_routes(self) -> bool:
+        return bool(self.scheme) and _HTTP_ROUTE in self.kinds
 
 
 @dataclass(slots=True)
@@ -69,7 +69,7 @@ class _Gateway:
 
     @property
     def served(self) -> list[Listener]:
-        return [] if self.refused or self.unusable else [each for each in self.listeners if not each._problem]
+        return [] if self.refused or self.unusable else [each for each in self.listeners if not each.problem]
 
 
 def add_gateways(routes: Routes, objects: Objects, address: str, now: str) -> None:
@@ -108,11 +108,11 @@ class _Builder:
     def _gateway(self, obj: Object, gateway_class: Object) -> _Gateway:
         spec = obj["spec"]
         listeners = [self._listener(obj, each) for each in spec["listeners"]]
-        for one in (each for each in listeners if each._scheme):
+        for one in (each for each in listeners if each.scheme):
             others = _on_port(one, listeners)
-            if any(each._scheme != one._scheme for each in others):
+            if any(each.scheme != one.scheme for each in others):
                 one.conflict = "ProtocolConflict", f"the port {one.spec['port']} has listeners of two protocols"
-            elif any(each._hostname == one._hostname for each in others):
+            elif any(each.hostname == one.hostname for each in others):
                 one.conflict = "HostnameConflict", "another listener has the same port and hostname"
         unusable = None
         if any(each.get("value") for each in spec.get("addresses", ())):
@@ -121,9 +121,9 @@ class _Builder:
 
     def _listener(self, gateway: Object, spec: Object) -> Listener:
         listener, tls = Listener(spec, meta.namespace_of(gateway)), spec.get("tls", {})
-        if not listener._scheme:
+        if not listener.scheme:
             listener.refused = "UnsupportedProtocol", "this controller serves the protocols HTTP and HTTPS"
-        elif listener._scheme == "https":
+        elif listener.scheme == "https":
             frontend = gateway["spec"].get("tls", {}).get("frontend", {})
             for_port = entry_with(frontend.get("perPort"), port=spec["port"]).get("tls", frontend.get("default", {}))
             if "validation" in for_port:
@@ -140,8 +140,8 @@ class _Builder:
     def _expose(self, gateway: _Gateway) -> tuple[str, Problem]:
         """Adds the entrances and the Service of a Gateway. Returns its address, and why that is of no use yet."""
         routes, own = self._routes, {}
-        for port, scheme in dict.fromkeys((each.spec["port"], each._scheme) for each in gateway.served):
-            secrets = {e._hostname: e.secret for e in gateway.served if e.spec["port"] == port and e.secret}
+        for port, scheme in dict.fromkeys((each.spec["port"], each.scheme) for each in gateway.served):
+            secrets = {e.hostname: e.secret for e in gateway.served if e.spec["port"] == port and e.secret}
             entrance = Entrance(meta.key_of(gateway.obj), port, scheme, secrets)
             if not (target := free_port(entrance, routes.entrances, routes.unavailable_ports)):
                 return "", ("NoResources", "the controller's pods have no free port")
@@ -164,7 +164,7 @@ class _Builder:
         (address, pending), old = exposed, gateway.obj.get("status") or {}
         refused = gateway.refused
         not_programmed = ("Invalid", refused[1]) if refused else gateway.unusable or pending
-        invalid = [each.spec["name"] for each in gateway.listeners if each._problem]
+        invalid = [each.spec["name"] for each in gateway.listeners if each.problem]
         not_valid = "ListenersNotValid", f"see the conditions of these listeners: {', '.join(invalid)}"
         if not refused and len(invalid) == len(gateway.listeners):
             refused = not_valid
@@ -177,10 +177,10 @@ class _Builder:
         return {"addresses": addresses, "listeners": list(listeners.values()), "conditions": conditions}
 
     def _listener_status(self, gateway: _Gateway, listener: Listener, pending: Problem) -> Object:
-        obj, name, problem = gateway.obj, listener.spec["name"], listener._problem
+        obj, name, problem = gateway.obj, listener.spec["name"], listener.problem
         old = entry_with((obj.get("status") or {}).get("listeners"), name=name)
-        supported = [_HTTP_ROUTE] if listener._takes_routes else []
-        other_kinds = ", ".join(each["kind"] for each in listener._kinds if each not in supported)
+        supported = [_HTTP_ROUTE] if listener.takes_routes else []
+        other_kinds = ", ".join(each["kind"] for each in listener.kinds if each not in supported)
         conditions = self._conditions(
             obj,
             old,
@@ -191,8 +191,8 @@ class _Builder:
         )["conditions"]
         if listener.conflict:
             conditions.append(self._condition(obj, old, "Conflicted", True, listener.conflict))
-        hosts = [(each._hostname, listener._hostname) for each in _on_port(listener, gateway.listeners)]
-        if listener._scheme == "https" and not listener.conflict and any(covers(*h) or covers(*h[::-1]) for h in hosts):
+        hosts = [(each.hostname, listener.hostname) for each in _on_port(listener, gateway.listeners)]
+        if listener.scheme == "https" and not listener.conflict and any(covers(*h) or covers(*h[::-1]) for h in hosts):
             overlap = "OverlappingHostnames", "another listener on this port has a hostname that overlaps"
             conditions.append(self._condition(obj, old, "OverlappingTLSConfig", True, overlap))
         counts = {"attachedRoutes": len(listener.attached), "supportedKinds": supported}
@@ -232,7 +232,7 @@ class _Builder:
         problem: Problem = "NoMatchingListenerHostname", "no listener has one of its hostnames"
         for listener in listeners:
             for name in route["spec"].get("hostnames") or ("",):
-                wide, host = sorted((name, listener._hostname), key=specificity)
+                wide, host = sorted((name, listener.hostname), key=specificity)
                 if covers(wide, host):
                     problem = None
                     listener.attached.add(meta.key_of(route))
@@ -240,7 +240,7 @@ class _Builder:
         return problem
 
     def _allows(self, listener: Listener, namespace: str) -> bool:
-        if not listener._takes_routes:
+        if not listener.takes_routes:
             return False
         namespaces = listener.spec.get("allowedRoutes", {}).get("namespaces", {})
         if namespaces.get("from") == "Selector":
@@ -305,15 +305,15 @@ def _refusal(spec: Object, class_spec: Object) -> Problem:
 
 def _on_port(listener: Listener, listeners: Sequence[Listener]) -> list[Listener]:
     """Returns the other HTTP and HTTPS listeners that have this one's port."""
-    return [e for e in listeners if e is not listener and e._scheme and e.spec["port"] == listener.spec["port"]]
+    return [e for e in listeners if e is not listener and e.scheme and e.spec["port"] == listener.spec["port"]]
 
 
 def _on_listener(rules: Sequence[Rule], host: str, listener: Listener, gateway: _Gateway) -> Iterator[Rule]:
     """Yields a route's rules as they apply on one listener. A request belongs to the most specific listener alone."""
     if not any(each is listener for each in gateway.served):
         return
-    hostnames = (each._hostname for each in _on_port(listener, gateway.listeners))
-    others = tuple(name for name in hostnames if specificity(name) > specificity(listener._hostname))
+    hostnames = (each.hostname for each in _on_port(listener, gateway.listeners))
+    others = tuple(name for name in hostnames if specificity(name) > specificity(listener.hostname))
     key, port = meta.key_of(gateway.obj), listener.spec["port"]
     for rule in rules:
-        yield replace(rule, host=host, scheme=listener._scheme, gateway=key, port=port, except_hosts=others)
+        yield replace(rule, host=host, scheme=listener.scheme, gateway=key, port=port, except_hosts=others)

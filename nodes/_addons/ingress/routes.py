@@ -134,9 +134,9 @@ class Rule:
         return rng.choices(self.backends, weights)[0] if any(weights) else Backend("", 0, invalid="it has no backend")
 
     def new_path(self, path: str, filter: str = "urlRewrite") -> str:
-        return self._new_target(path, "", filter)
+        return self.new_target(path, "", filter)
 
-    def _new_target(self, path: str, query: str, filter: str = "urlRewrite") -> str:
+    def new_target(self, path: str, query: str, filter: str = "urlRewrite") -> str:
         """Returns the path and the query that a request goes on with. Only a rewrite or a filter changes them."""
         if self.rewrite:
             return _paths.rewritten(self.path.pattern, self.rewrite, path, query)

@@ -59,8 +59,8 @@ async def run(host: Host, config: Config) -> None:
     """Runs for ever."""
     path = DataPath(host)
     if not _has_started(Path(config.socket)):  # or an earlier data path had policies, which this one has to wait for
-        for cluster in {HUB, *path._clusters}:
-            path._begin(cluster)
+        for cluster in {HUB, *path.clusters}:
+            path.begin(cluster)
     # The supervisor looks only now and then whether this process is stopped, and would miss a short stop.
     asyncio.get_running_loop().add_signal_handler(signal.SIGCONT, host.note, "standstill", {"pid": os.getpid()})
     os.umask(0o177)
@@ -79,7 +79,7 @@ class DataPath:
         self._host = host
         self._network = host.links.network
         self._router = Router(host.rng, enforces=not seccomp.unavailable())
-        self._router._bus = host.bus
+        self._router.bus = host.bus
         self._first_queries = FirstQueries(self._router)
         self._faults = TrafficFaults(self._network.rules, host.rng)
         self._faults.on_hit = self._note_path
@@ -97,13 +97,13 @@ class DataPath:
             "unreached": lambda message: self._note_unreached(message["why"]),
             "open": self._open,
             "trace": self._trace,
-            "member": lambda message: {"member": self._streams._members.get((*message["from"], message["to"]), "")},
+            "member": lambda message: {"member": self._streams.members.get((*message["from"], message["to"]), "")},
             "status": self._status,
         }
         self._network.on_rules(self._rules_changed)
         self._network.on_peers(self._peer_changed)
-        self._router._awaited.update(self._machines_with("proxy"))
-        self._clusters = set(map(cluster_of, self._router._awaited))
+        self._router.awaited.update(self._machines_with("proxy"))
+        self.clusters = set(map(cluster_of, self._router.awaited))
         """The clusters whose start has been noticed."""
         self._starting: set[str] = set()
         """The clusters whose pods still wait for the first policies of their nodes."""
@@ -178,12 +178,12 @@ class DataPath:
         peers = self._network.peers.items()
         return [peer.machine for name, peer in peers if split(name)[1].startswith(f"{component}-")]
 
-    def _begin(self, cluster: str) -> None:
+    def begin(self, cluster: str) -> None:
         """Begins the period in which a starting cluster's pods wait for their nodes' policies and for kube-dns."""
 
         def end() -> None:
             self._starting.discard(cluster)
-            self._router._awaited -= {node for node in self._router._awaited if cluster_of(node) == cluster}
+            self._router.awaited -= {node for node in self._router.awaited if cluster_of(node) == cluster}
 
         self._starting.add(cluster)
         self._first_queries.begin(cluster)
@@ -192,21 +192,21 @@ class DataPath:
     def _follow_member(self, cluster: str) -> None:
         """Notices the start of a member of a federation, which may come long after that of this process."""
         nodes = [machine for machine in self._machines_with("proxy") if cluster_of(machine) == cluster]
-        if nodes and cluster not in self._clusters:
-            self._clusters.add(cluster)
-            self._begin(cluster)
+        if nodes and cluster not in self.clusters:
+            self.clusters.add(cluster)
+            self.begin(cluster)
         if cluster in self._starting:
-            self._router._awaited.update(node for node in nodes if node not in self._router.nodes)
+            self._router.awaited.update(node for node in nodes if node not in self._router.nodes)
 
     def _forget_member(self, cluster: str) -> None:
         """Forgets a member whose hosts have all been removed. Its addresses may be another cluster's from now on."""
         machines = (split(peer.machine) for peer in self._network.peers.values())
         if any(member == cluster and machine.startswith(_MACHINES) for member, machine in machines):
             return
-        self._clusters.discard(cluster)
+        self.clusters.discard(cluster)
         for node in [node for node in self._router.nodes if cluster_of(node) == cluster]:
             self._poweroff({"machine": node})
-        for ends in (self._router.machines, self._router.pods, self._router._hosts):
+        for ends in (self._router.machines, self._router.pods, self._router.hosts):
             for ip in [ip for ip, end in ends.items() if cluster_of(end.machine) == cluster]:
                 del ends[ip]
 
@@ -219,14 +219,14 @@ class DataPath:
         if peer is not None and split(peer.machine)[1].startswith(_MACHINES):
             self._router.machines[peer.ip] = End(peer.ip, peer.machine)
             if own := _host_ip(int(peer.ip.split(".")[1]), host):
-                self._router._hosts[own] = End(own, peer.machine, host=name)
+                self._router.hosts[own] = End(own, peer.machine, host=name)
         if name == "observer" and peer is not None:  # a run begins, and reads only what is noted from now on
             self._note_unenforced()
         if host.startswith("apiserver-"):
             self._faults.masters = self._machines_with("apiserver")
 
     def _program(self, message: Message) -> None:
-        changed = self._router._program(message)
+        changed = self._router.program(message)
         if message["objects"]:
             self._note_unenforced()
         self._publish(changed)
@@ -285,21 +285,21 @@ class DataPath:
         to = ServiceAddress(ip, port, message["protocol"])
         if port > PORT_SHIFT and local_port(port - PORT_SHIFT) == port and not self._router.is_service(to):
             low = ServiceAddress(ip, port - PORT_SHIFT, to.protocol)  # the client knows which port stands for it
-            to = to if self._router._leaves(low) else low
+            to = to if self._router.leaves(low) else low
         return self._router.end(message["from"]), to
 
     def _open(self, message: Message) -> Message:
         source, to = self._ends(message)
-        leaves = self._router._leaves(to)
+        leaves = self._router.leaves(to)
         reply = to.protocol == "UDP" and (to.ip, to.port) in self._datagrams.reply_addresses
         own = to.ip == source.ip and not self._router.is_service(to)
-        if reply or own or (leaves and self._router._may_leave(source, to)):
+        if reply or own or (leaves and self._router.may_leave(source, to)):
             return {"port": local_port(to.port)}
         try:
             if to.protocol == "TCP":
                 listener, handshake = self._streams.open(source, to)
             elif leaves:
-                return dict(zip(("ip", "port"), self._datagrams._nowhere(), strict=True))
+                return dict(zip(("ip", "port"), self._datagrams.nowhere(), strict=True))
             else:
                 listener, handshake = self._datagrams.listeners.to(to), 0.0
         except OSError as error:

@@ -45,7 +45,7 @@ class Datagrams:
         self._delayed = 0
         self._sink: socket.socket | None = None
 
-    def _nowhere(self) -> SocketAddress:
+    def nowhere(self) -> SocketAddress:
         """Returns an address at which datagrams are lost without an error: a socket that is never read."""
         if self._sink is None:
             self._sink = open_socket("UDP")
@@ -83,7 +83,7 @@ class Datagrams:
     def _open(self, listener: Listener, client: SocketAddress, ip: str) -> _Session | None:
         route = self._router.route(self._router.end(ip), listener.address, self._loop.time())
         if not isinstance(route, Route) and route.refused and len(route.hops) == 1:
-            self.listeners._refuse(listener, client)
+            self.listeners.refuse(listener, client)
         if not isinstance(route, Route) or not self._router.allows(route):
             return None
         if len(self._sessions) >= MAX_SESSIONS:
@@ -107,7 +107,7 @@ class Datagrams:
                 self._send(session, BACK, session.server.recv(CHUNK))
             except ConnectionRefusedError:
                 if not session.flow.is_cut(BACK):
-                    self.listeners._refuse(session.listener, session.client)
+                    self.listeners.refuse(session.listener, session.client)
 
     def _send(self, session: _Session, direction: int, data: bytes) -> None:
         now = self._loop.time()

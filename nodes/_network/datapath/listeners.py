@@ -76,7 +76,7 @@ class Listeners:
             self._close(self._private.pop(next(iter(self._private))))
         return self._private[address]
 
-    def _refuse(self, listener: Listener, client: tuple[str, int]) -> None:
+    def refuse(self, listener: Listener, client: tuple[str, int]) -> None:
         """Gives a connected UDP client ECONNREFUSED. Only the kernel can send the ICMP error for that, so the listener
         is closed for a moment, and a datagram is sent to it in the client's name. A Service's own port is not closed,
         since that would refuse its other clients too."""

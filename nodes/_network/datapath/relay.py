@@ -74,13 +74,13 @@ class Relay:
         self._pipes[BACK].reverse, self._pipes[FORTH].reverse = self._pipes
         self._half_open: HalfOpen | None = None
         self._unanswered = False
-        self._reads_http = False
+        self.reads_http = False
 
-    def _read_http(self, filters: Sequence[HttpFilter]) -> None:
+    def read_http(self, filters: Sequence[HttpFilter]) -> None:
         """Sends all further bytes through a filter for each direction. Call `follow_rules` next."""
-        self._reads_http = True
+        self.reads_http = True
         for pipe, each in zip(self._pipes, filters, strict=True):
-            pipe.filter = None if pipe._ended else each
+            pipe.filter = None if pipe.ended else each
 
     def follow_rules(self) -> None:
         """At the start, and whenever the rules have changed."""
@@ -149,8 +149,8 @@ class _Pipe:
         self._loop = relay.readers.loop
         self._backlog = bytearray()
         self._straight = False
-        self._ended = False
-        self._was_reset = False
+        self.ended = False
+        self.was_reset = False
         self._waits_to_write = False
         self._timer: asyncio.TimerHandle | None = None
 
@@ -167,14 +167,14 @@ class _Pipe:
         except BlockingIOError:
             return
         except OSError:
-            data, self._was_reset = b"", True
+            data, self.was_reset = b"", True
         if data and self._straight:
             sent = self._write(data)
             if sent == len(data):
                 return
             self._backlog += data[sent:]
         else:
-            self._ended = not data
+            self.ended = not data
             if not self._straight:
                 (self.filter or self.stream).put(data)
         self.advance()
@@ -186,7 +186,7 @@ class _Pipe:
             return 0
         except OSError:
             # What the sink's peer sent before its reset still goes the other way, and the reset after it.
-            self.reverse._was_reset = True
+            self.reverse.was_reset = True
             self.stop()
             if self.reverse.done:
                 self._relay.close(abort=True)
@@ -211,11 +211,11 @@ class _Pipe:
         idle = self.stream.is_empty and not self._backlog and held_until == math.inf
         if self.done:
             return
-        if idle and self._ended:
+        if idle and self.ended:
             self._finish()
             return
         self._straight = idle and not any(self._relay.flow.effects) and self.filter is None
-        if self._ended or self._backlog or self.stream.size >= WINDOW or held_until < math.inf:
+        if self.ended or self._backlog or self.stream.size >= WINDOW or held_until < math.inf:
             self._relay.readers.remove(self.source)
         else:
             self._relay.readers.add(self.source, self._read)
@@ -227,7 +227,7 @@ class _Pipe:
 
     def _finish(self) -> None:
         self.stop()
-        if self._was_reset:
+        if self.was_reset:
             self._relay.close(abort=True)
             return
         try:

@@ -98,13 +98,13 @@ class Router:
         self.machines: dict[str, End] = {}
         self.pods: dict[str, End] = {}
         """Both by address."""
-        self._hosts: dict[str, End] = {}
+        self.hosts: dict[str, End] = {}
         """The hosts that have an address of their own, by that address."""
         self.balancers: dict[ServiceAddress, LoadBalancer] = {}
-        self._awaited: set[str] = set()
+        self.awaited: set[str] = set()
         """Nodes whose proxies have yet to tell this process their policies. Nothing reaches or leaves their pods."""
         self._rng = rng
-        self._bus: Bus | None = None
+        self.bus: Bus | None = None
         """The bus over which a proxy is stopped when a student's balancer has made a mistake."""
         self._enforces = enforces
         self._outside = NodeState(OUTSIDE, EndpointBalancer("random", rng))
@@ -114,12 +114,12 @@ class Router:
             self.nodes[name] = NodeState(name, EndpointBalancer(mode, self._rng))
         return self.nodes[name]
 
-    def _program(self, message: Mapping[str, Any]) -> list[ServiceAddress]:
+    def program(self, message: Mapping[str, Any]) -> list[ServiceAddress]:
         """Takes the rules and policies that a proxy has sent, and returns the addresses whose rules have changed."""
         cluster = message.get("cluster", HUB)
         node = self.node(in_world(cluster, message["node"]), message["mode"])
         node.revision = message["revision"]
-        self._awaited.discard(node.name)
+        self.awaited.discard(node.name)
         rules = {rule.key: _in_world(cluster, rule) for rule in map(ForwardingRule.from_data, message["set"])}
         removed = [ServiceAddress(*key) for key in message["removed"]]
         if message["whole"]:
@@ -127,9 +127,9 @@ class Router:
         if "lab" in message:
             from nodes._proxy.lab_balancer import StudentBalancer  # a slow import that few clusters need
 
-            assert self._bus is not None
+            assert self.bus is not None
             for state in (node, self._outside):
-                state.balancer = StudentBalancer(message["lab"], self._rng, self._bus)
+                state.balancer = StudentBalancer(message["lab"], self._rng, self.bus)
         for key in removed:
             node.rules.pop(key, None)
             node.balancer.forget(key)
@@ -139,16 +139,16 @@ class Router:
         return [*removed, *rules]
 
     def end(self, ip: str, machine: str = "") -> End:
-        return self.machines.get(ip) or self.pods.get(ip) or self._hosts.get(ip) or End(ip, machine or OUTSIDE)
+        return self.machines.get(ip) or self.pods.get(ip) or self.hosts.get(ip) or End(ip, machine or OUTSIDE)
 
     def is_service(self, address: ServiceAddress) -> bool:
         return any(address in node.rules for node in self.nodes.values())
 
-    def _leaves(self, to: ServiceAddress) -> bool:
+    def leaves(self, to: ServiceAddress) -> bool:
         """Returns whether the address is outside of the cluster."""
         return self.end(to.ip).machine == OUTSIDE and not self.is_service(to)
 
-    def _may_leave(self, source: End, to: ServiceAddress) -> bool:
+    def may_leave(self, source: End, to: ServiceAddress) -> bool:
         """Returns whether egress policies let `source` connect to an address outside of the cluster."""
         return self.decide(Route((source, End(to.ip, OUTSIDE)), source, to.port, to.protocol), "Egress").allowed
 
@@ -242,7 +242,7 @@ class Router:
         from_own_node = not route.hops[0].pod and route.hops[0].machine == target.machine
         if not self._enforces or not own.pod or source == target or from_own_node:
             return Decision(True)
-        if own.machine in self._awaited:
+        if own.machine in self.awaited:
             return Decision(False, f"denied until the proxy of {own.machine} has sent its policies")
         if node is None:
             return Decision(True)

@@ -56,7 +56,7 @@ class SimulatedDataPath:
         self._read = 0
         self._rng = rng
         self._router = Router(rng)
-        self._router._bus = bus
+        self._router.bus = bus
         self._faults = TrafficFaults(rules, rng)
         self._running: dict[str, _Container] = {}
         self._ended_at: dict[str, float] = {}
@@ -168,7 +168,7 @@ class SimulatedDataPath:
             cluster = cluster_of(host)
             machine = in_world(cluster, f"worker-{host.rpartition('-')[2]}")
             if event == "program":
-                self._router._program(data)
+                self._router.program(data)
             elif event == "container" and data["state"] == "running":
                 end = self._router.pods[data["ip"]] = End(data["ip"], machine, in_world(cluster, data["pod"]))
                 ended_at = self._ended_at.get(data["id"].rpartition("/")[0], -RESTART)

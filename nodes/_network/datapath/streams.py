@@ -66,7 +66,7 @@ class Streams:
         self._faults = faults
         self._waiting: dict[_Attempt, None] = {}
         self._expected: dict[tuple[ServiceAddress, str], deque[_Attempt]] = {}
-        self._members: OrderedDict[tuple[str, int, str], str] = OrderedDict()
+        self.members: OrderedDict[tuple[str, int, str], str] = OrderedDict()
         """The member that served a connection, by the client's address and port and the address that it asked for."""
 
     def open(self, source: End, to: ServiceAddress) -> tuple[Listener, float]:
@@ -78,7 +78,7 @@ class Streams:
                 listener = self.listeners.to(to)
                 self._expected.setdefault((to, source.ip), deque()).append(attempt)
             else:
-                ip = source.ip if self._router._leaves(to) else to.ip
+                ip = source.ip if self._router.leaves(to) else to.ip
                 listener = listen(ServiceAddress(ip, to.port, to.protocol), 0, backlog=0)
                 attempt.gate = listener.sock
                 with open_socket("TCP") as filler:
@@ -114,9 +114,9 @@ class Streams:
         now = self._loop.time()
         route = attempt.route
         if not isinstance(route, Route):
-            if attempt.client is None and self._router._leaves(attempt.to):
+            if attempt.client is None and self._router.leaves(attempt.to):
                 # Only what a policy denies comes here. Once it is allowed it is refused, and the next goes straight.
-                route = NoRoute("it leaves the cluster", self._router._may_leave(attempt.source, attempt.to))
+                route = NoRoute("it leaves the cluster", self._router.may_leave(attempt.source, attempt.to))
             else:
                 route = self._router.route(attempt.source, attempt.to, now)
             attempt.route = route
@@ -226,15 +226,15 @@ class Streams:
     def _remember(self, client: socket.socket, to: ServiceAddress, member: str) -> None:
         with suppress(OSError):  # the client has gone
             ip, port = client.getpeername()
-            self._members[ip, port, to.ip] = member
-            self._members.move_to_end((ip, port, to.ip))
-        if len(self._members) > _MEMBERS_KEPT:
-            self._members.popitem(last=False)
+            self.members[ip, port, to.ip] = member
+            self.members.move_to_end((ip, port, to.ip))
+        if len(self.members) > _MEMBERS_KEPT:
+            self.members.popitem(last=False)
 
     def _follow_rules(self, relay: Relay) -> None:
         route = self.relays[relay]
-        if not relay._reads_http and rules_on(route, self._faults):
-            relay._read_http(filters(route, self._faults))
+        if not relay.reads_http and rules_on(route, self._faults):
+            relay.read_http(filters(route, self._faults))
         relay.follow_rules()
 
     def _on_close(self, relay: Relay) -> None:

@@ -174,7 +174,7 @@ class _Session(SqlSession):
 class Handler(StreamRequestHandler):
     disable_nagle_algorithm = True
     databases: Databases
-    _setup: Setup
+    account_setup: Setup
     _sequence = 0
     _user = ""
 
@@ -182,7 +182,7 @@ class Handler(StreamRequestHandler):
         database = self._authenticate()
         if database is None:
             return
-        only = None if self._user == "root" else self._setup.database
+        only = None if self._user == "root" else self.account_setup.database
         if database and only not in (None, database):
             self._error(1044, "42000", f"Access denied for user '{self._user}' to database '{database}'")
             return
@@ -220,7 +220,7 @@ class Handler(StreamRequestHandler):
         if rest and not rest.startswith(PLUGIN):
             self._send(b"\xfe" + PLUGIN + salt + b"\0")
             proof = self._receive()
-        passwords = self._setup.passwords
+        passwords = self.account_setup.passwords
         if user in passwords and hmac.compare_digest(proof, _scramble(passwords[user], salt)):
             self._user = user
             return database.decode(errors="replace")
@@ -332,7 +332,7 @@ def main(argv: list[str]) -> int:
     refuse_files("mysql", "/etc/mysql", "/etc/my.cnf", "/etc/my.cnf.d")
     wanted = _setup()
     product = Product("mysql", "mysql", ("ibdata1",), _run_script)
-    Handler.databases, Handler._setup = open_folder(product, "/var/lib/mysql", wanted)
-    if _setting("RANDOM_ROOT_PASSWORD") and Handler._setup.passwords == wanted.passwords:
+    Handler.databases, Handler.account_setup = open_folder(product, "/var/lib/mysql", wanted)
+    if _setting("RANDOM_ROOT_PASSWORD") and Handler.account_setup.passwords == wanted.passwords:
         print(f"GENERATED ROOT PASSWORD: {wanted.passwords['root']}")
     return serve("mysql", port_number(port), Handler)

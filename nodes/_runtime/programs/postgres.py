@@ -139,7 +139,7 @@ def _is_so(plain: str) -> bool:
 class Handler(StreamRequestHandler):
     disable_nagle_algorithm = True
     databases: Databases
-    _passwords: dict[str, str]
+    passwords: dict[str, str]
     """By user; an empty password lets the user in without one."""
 
     def handle(self) -> None:
@@ -167,7 +167,7 @@ class Handler(StreamRequestHandler):
             self._converse(session)
 
     def _authenticate(self, user: str) -> bool:
-        password = self._passwords.get(user)
+        password = self.passwords.get(user)
         if password == "":
             return True
         self._send(b"R", struct.pack(">I", 3))
@@ -278,5 +278,5 @@ def main(argv: list[str]) -> int:
     refuse_variables("postgres", ("POSTGRES_INITDB_ARGS", "POSTGRES_INITDB_ARGS_FILE", "POSTGRES_INITDB_WALDIR"))
     product = Product("postgres", "postgres", ("PG_VERSION", "postgresql.conf", "pg_hba.conf"), _run_script)
     Handler.databases, setup = open_folder(product, os.environ.get("PGDATA") or "/var/lib/postgresql/data", _setup())
-    Handler._passwords = setup.passwords
+    Handler.passwords = setup.passwords
     return serve("postgres", port_number(os.environ.get("PGPORT") or "5432"), Handler)

@@ -90,10 +90,10 @@ class Space:
 
     def run(self, words: list[bytes]) -> Value | str:
         """The reply to one command; a str is a status line. CommandError if it fails."""
-        answer: Value | str = self._method(words)(*words[1:])
+        answer: Value | str = self.method(words)(*words[1:])
         return answer
 
-    def _method(self, words: list[bytes]) -> Callable[..., Value | str]:
+    def method(self, words: list[bytes]) -> Callable[..., Value | str]:
         """Returns the method of a command. Raises CommandError for an unknown command or a wrong number of arguments,
         which also fail a MULTI."""
         name = words[0].lower().decode(errors="replace")
@@ -104,22 +104,22 @@ class Space:
             raise _wrong_count(name)
         return method
 
-    def _entries(self, keys: Iterable[bytes]) -> list[Entry]:
+    def entries(self, keys: Iterable[bytes]) -> list[Entry]:
         return [(key, self._values.get(key), self._expires.get(key)) for key in keys]
 
-    def _take_changes(self) -> list[Entry]:
+    def take_changes(self) -> list[Entry]:
         keys, self._changed = self._changed, set()
-        return self._entries(keys)
+        return self.entries(keys)
 
-    def _keys(self) -> list[bytes]:
+    def keys(self) -> list[bytes]:
         return [key for key in list(self._values) if self._get(key) is not None]
 
     def _get(self, key: bytes) -> bytes | None:
         if self._expires.get(key, float("inf")) <= self._now():
-            self._put(key, None)
+            self.put(key, None)
         return self._values.get(key)
 
-    def _put(self, key: bytes, value: bytes | None, expires: float | None = None) -> None:
+    def put(self, key: bytes, value: bytes | None, expires: float | None = None) -> None:
         """Sets a key, or deletes it if the value is None."""
         self._changed.add(key)
         self._expires.pop(key, None)
@@ -157,17 +157,17 @@ class Space:
             expires = self._now() + _lifetime(given[unit], unit, "set")
         refused = (b"NX" if before is not None else b"XX") in given
         if not refused:
-            self._put(key, value, expires)
+            self.put(key, value, expires)
         if b"GET" in given:
             return before
         return None if refused else "OK"
 
     def _do_setex(self, key: bytes, seconds: bytes, value: bytes) -> str:
-        self._put(key, value, self._now() + _lifetime(seconds, b"EX", "setex"))
+        self.put(key, value, self._now() + _lifetime(seconds, b"EX", "setex"))
         return "OK"
 
     def _do_psetex(self, key: bytes, millis: bytes, value: bytes) -> str:
-        self._put(key, value, self._now() + _lifetime(millis, b"PX", "psetex"))
+        self.put(key, value, self._now() + _lifetime(millis, b"PX", "psetex"))
         return "OK"
 
     def _do_setnx(self, key: bytes, value: bytes) -> Value:
@@ -178,14 +178,14 @@ class Space:
 
     def _do_getdel(self, key: bytes) -> Value:
         if (value := self._get(key)) is not None:
-            self._put(key, None)
+            self.put(key, None)
         return value
 
     def _do_mset(self, key: bytes, value: bytes, *more: bytes) -> str:
         if len(more) % 2:
             raise _wrong_count("mset")
         for pair in ((key, value), *zip(more[::2], more[1::2], strict=True)):
-            self._put(*pair)
+            self.put(*pair)
         return "OK"
 
     def _do_mget(self, key: bytes, *more: bytes) -> Value:
@@ -193,7 +193,7 @@ class Space:
 
     def _do_append(self, key: bytes, tail: bytes) -> Value:
         value = (self._get(key) or b"") + tail
-        self._put(key, value, self._expires.get(key))
+        self.put(key, value, self._expires.get(key))
         return len(value)
 
     def _do_strlen(self, key: bytes) -> Value:
@@ -216,7 +216,7 @@ class Space:
         value = by + (0 if before is None else _integer(before))
         if not -(2**63) <= value < 2**63:
             raise CommandError("ERR increment or decrement would overflow")
-        self._put(key, b"%d" % value, self._expires.get(key))
+        self.put(key, b"%d" % value, self._expires.get(key))
         return value
 
     def _do_incr(self, key: bytes) -> Value:
@@ -240,14 +240,14 @@ class Space:
         if abs(millis) >= 2**62:
             raise CommandError(f"ERR invalid expire time in '{command}' command")
         if (value := self._get(key)) is not None:
-            self._put(key, value, self._now() + millis / 1000)
+            self.put(key, value, self._now() + millis / 1000)
         return int(value is not None)
 
     def _do_persist(self, key: bytes) -> Value:
         value = self._get(key)
         if key not in self._expires:
             return 0
-        self._put(key, value)
+        self.put(key, value)
         return 1
 
     def _do_pttl(self, key: bytes) -> Value:
@@ -261,16 +261,16 @@ class Space:
         return left if not isinstance(left, int) or left < 0 else (left + 500) // 1000
 
     def _do_keys(self, pattern: bytes) -> Value:
-        return [*filter(_glob(pattern).fullmatch, sorted(self._keys()))]
+        return [*filter(_glob(pattern).fullmatch, sorted(self.keys()))]
 
     def _do_dbsize(self) -> Value:
-        return len(self._keys())
+        return len(self.keys())
 
     def _do_flushall(self, *mode: bytes) -> str:
         if b" ".join(mode).upper() not in (b"", b"SYNC", b"ASYNC"):
             raise CommandError("ERR syntax error")
         for key in list(self._values):
-            self._put(key, None)
+            self.put(key, None)
         return "OK"
 
     _do_flushdb = _do_flushall
@@ -281,7 +281,7 @@ class Space:
         return "OK"
 
     def _do_info(self, section: bytes = b"default") -> Value:
-        keys = len(self._keys())
+        keys = len(self.keys())
         sections = {
             "server": "redis_version:7.0.0-capstan\r\n",
             "persistence": "loading:0\r\n",
@@ -312,7 +312,7 @@ class _Connection:
         except CommandError as error:
             self._doomed = self._queued is not None
             return _encode_error(error)
-        changes = self._space._take_changes()
+        changes = self._space.take_changes()
         if self._file is not None:
             try:
                 self._file.changed(changes)
@@ -338,7 +338,7 @@ class _Connection:
         if name in (b"exec", b"discard"):
             return self._end_transaction(name.decode().upper())
         if self._queued is not None:
-            self._space._method(words)
+            self._space.method(words)
             self._queued.append(words)
             return encode("QUEUED")
         if name == b"save" and self._file is not None:
@@ -443,7 +443,7 @@ async def _converse(connection: _Connection, reader: asyncio.StreamReader, write
 def _save(space: Space, file: KeyFile) -> str:
     """Writes a snapshot. Returns "", or the failure, which is in the log too."""
     try:
-        file.save(space._entries(space._keys()))
+        file.save(space.entries(space.keys()))
     except OSError as error:
         print(failure := f"cannot save the keys: {error}", flush=True)
         return failure
@@ -453,8 +453,8 @@ def _save(space: Space, file: KeyFile) -> str:
 async def _run(options: Options) -> int:
     space, file, stop = Space(time.time), KeyFile(options), asyncio.Event()
     for entry in file.read():
-        space._put(*entry)
-    space._take_changes()
+        space.put(*entry)
+    space.take_changes()
     if options.append_only and _save(space, file):  # begins the log, and drops a torn end
         return 1
     for number in (signal.SIGTERM, signal.SIGINT):

@@ -54,7 +54,7 @@ class Handler(nginx.Handler):
     server_version = "whoami-capstan"
     metrics = Metrics()
     page_ms = 0
-    _name = ""
+    name = ""
 
     def do_GET(self) -> None:
         url = urlsplit(self.path)
@@ -75,7 +75,7 @@ class Handler(nginx.Handler):
 
     def _page(self) -> str:
         facts = {
-            **({"name": self._name} if self._name else {}),
+            **({"name": self.name} if self.name else {}),
             "pod": os.environ.get("HOSTNAME", ""),
             "node": os.environ.get("CAPSTAN_NODE", ""),
             "image": os.environ.get("CAPSTAN_IMAGE", ""),
@@ -108,6 +108,6 @@ def main(argv: list[str]) -> int:
         if name not in options:
             refuse_arguments("traefik/whoami", [word])
         options[name] = value if equals else next(words, "")
-    Handler._name = options["name"]
+    Handler.name = options["name"]
     Handler.page_ms = BURN_MS if argv[0] == "hpa-example" else 0
     return serve(argv[0], port_number(options["port"]), Handler)

@@ -74,12 +74,12 @@ def test_objects_that_are_kept_as_bytes_are_listed_and_watched_like_decoded_ones
             (selection.event_type(each), (each.new or each.deleted_object).obj) for each in cache.since("Pod", 0)
         ]
         earlier = cache.page("Pod", selection, 3, "50:a/n0")
-        listed = [stored._packed() for stored in cache.list("Pod", selection)]
+        listed = [stored.packed() for stored in cache.list("Pod", selection)]
         return changes, listed, [stored.obj for stored in earlier.items], earlier.continue_
 
     for selection in SELECTIONS:
         assert answers(compact, selection) == answers(whole, selection)
-    assert sum(stored._obj is not None for stored in compact.objects("Pod")) <= 2 < len(compact.objects("Pod"))
+    assert sum(stored.decoded is not None for stored in compact.objects("Pod")) <= 2 < len(compact.objects("Pod"))
 
 
 def test_a_selector_decodes_only_the_objects_that_may_match(monkeypatch):

@@ -402,7 +402,7 @@ def goes_back_in_time(patch: Patch) -> None:
         await listed(informer)
 
     async def watch(informer: Informer) -> None:
-        informer._relist = True
+        informer.relist = True
         await watched(informer)
 
     def put_always(cache: Cache, kind: str, stored: Any, obj: Object) -> None:

@@ -44,7 +44,7 @@ def grade_class(
         elif row.listed and students[row.listed] > 1:
             grade.notes.append(one_line(f"{students[row.listed]} hand-ins are those of {row.listed.name}"))
         if roster:
-            grade._listed = (one_line(row.listed.name), one_line(row.listed.id)) if row.listed else ("", "")
+            grade.listed = (one_line(row.listed.name), one_line(row.listed.id)) if row.listed else ("", "")
         yield grade
 
 
@@ -56,7 +56,7 @@ def _judged(lab: Lab, hand_in: HandIn, name: str, judge: Callable[[HandIn, str],
         raise
     except Exception as error:
         grade = ungraded(lab, name, f"the grader has failed with {error!r}")
-        grade.folder, grade._postponed = one_line(hand_in.place, 4096), True
+        grade.folder, grade.postponed = one_line(hand_in.place, 4096), True
         return grade
 
 
@@ -70,7 +70,7 @@ def _row(lab: Lab, hand_in: HandIn, roster: Roster | None) -> _Row:
     row.listed = roster.with_id(hand_in.id) or roster.named(hand_in.name) or (None if hand_in.id else named)
     if row.listed is None:
         row.notes.append("the roster has no such student")
-    elif submission._anonymous:
+    elif submission.anonymous:
         row.student, row.hand_in = row.listed.login, replace(hand_in, name=row.listed.login)
     elif named not in (None, row.listed):
         row.student = row.listed.login

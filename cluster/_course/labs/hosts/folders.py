@@ -70,15 +70,15 @@ def read_code(folder: str) -> Code:
     submission = read_submission(Path(folder))
     if submission.error:
         raise UsageError(submission.error, place=folder)
-    for file, why in submission._unreadable.items():
+    for file, why in submission.unreadable.items():
         if file.endswith(".py") or file == IDENTITY:
             raise UsageError(why, place=folder)
     if not submission.lab:
         remedy = f"name a folder that `{program()} lab start` has made"
         raise UsageError(f"it has no {IDENTITY} that names its lab", place=folder, remedy=remedy)
-    lab, student = find_lab(submission._lab_address()), submission.student
+    lab, student = find_lab(submission.lab_address()), submission.student
     files = {name: text for name, text in submission.files.items() if name.endswith(".py")}
-    parameters = submission._parameters(lab, student)
+    parameters = submission.parameters(lab, student)
     return Code(folder, student, lab.name, _part_of(lab, folder), files, tuple(lab.imports), parameters)
 
 

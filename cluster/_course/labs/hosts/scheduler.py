@@ -49,28 +49,28 @@ class StudentSession(component.LeaderSession):
 
     def __init__(self, seam: Seam, host: Host, config: component.Config, *rest: Any) -> None:
         super().__init__(host, config, *rest)
-        self._student = StudentScheduler(seam, host.rng.getrandbits(32))
-        self._cycles = {name: StudentCycle(self, profile) for name, profile in config._all_profiles().items()}
+        self.student = StudentScheduler(seam, host.rng.getrandbits(32))
+        self._cycles = {name: StudentCycle(self, profile) for name, profile in config.all_profiles().items()}
 
     def node_changed(self, old: Object | None, new: Object | None) -> None:
         super().node_changed(old, new)
-        if (old or new) and self._student.node_changed(meta.name_of(new or old or {}), new):
+        if (old or new) and self.student.node_changed(meta.name_of(new or old or {}), new):
             self.cluster_changed()
 
     def pod_changed(self, old: Object | None, new: Object | None) -> None:
         super().pod_changed(old, new)
         if old or new:
-            self._student.pod_changed(meta.key_of(new or old or {}), new)
+            self.student.pod_changed(meta.key_of(new or old or {}), new)
 
     def _undo(self, info: PodInfo) -> None:
-        self._student.forget(info.key, info.uid)
+        self.student.forget(info.key, info.uid)
         super()._undo(info)
 
 
 class StudentCycle(SchedulingCycle):
     def __init__(self, session: StudentSession, profile: Profile) -> None:
-        super().__init__(session._snapshot, session._host.rng, profile)
-        self._student, self._client = session._student, session._client
+        super().__init__(session.snapshot, session.host.rng, profile)
+        self._student, self._client = session.student, session.client
 
     def schedule(self, pod: PodInfo) -> ScheduleResult:
         nodes, student, check = self._snapshot.nodes, self._student, self.filters(pod)

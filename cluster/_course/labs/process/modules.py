@@ -121,7 +121,7 @@ class Modules:
             return hash(value)
         return hash(f"{self._boot}/{hash(value)}")
 
-    def _global_values(self) -> Iterator[object]:
+    def global_values(self) -> Iterator[object]:
         for module, variable, _, _ in self._globals:
             yield _value(module, variable)
 

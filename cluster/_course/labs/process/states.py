@@ -97,7 +97,7 @@ class States:
             self._copying = False  # all hosts have shared these modules, so the call is made again on new ones
             return self.call(number, shell, name, args)
         if not number and self._copying:
-            self._globals |= {id(value) for value in self._modules._global_values()}
+            self._globals |= {id(value) for value in self._modules.global_values()}
         after = len(self._states)
         if self._copying and (fingerprint := self._fingerprint(host)):
             after = self._numbers.setdefault(fingerprint, after)

@@ -195,7 +195,7 @@ def _play(solution: Solution, order: Sequence[Step]) -> tuple[Simulation, list[s
         else:
             sim.require(False, NO_EXCEPTION, str(error), "a host stops")
     for rule, failure in sim.failures.items():
-        sim.failures[rule] = replace(failure, after="", _order=_text_of(order), _steps=tuple(steps))
+        sim.failures[rule] = replace(failure, after="", order=_text_of(order), steps=tuple(steps))
     return sim, steps, views
 
 

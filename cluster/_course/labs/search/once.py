@@ -47,7 +47,7 @@ class OnceWorld(World):
         super().__init__(hosts)
         self._known: dict[Hashable, tuple[int, Any]] = {}
         self._server = hosts.call(0, "server", ServerShell, "boot")[0]
-        self._callers = [_Caller(hosts.call(0, name, ClientShell, "boot")[0]) for name in CLIENTS]
+        self.callers = [_Caller(hosts.call(0, name, ClientShell, "boot")[0]) for name in CLIENTS]
         self._sent: tuple[_Packet, ...] = ()
         self._executed: tuple[str, ...] = ()
 
@@ -56,14 +56,14 @@ class OnceWorld(World):
 
     def copy(self) -> Self:
         other = copy.copy(self)
-        other._callers = self._callers.copy()
+        other.callers = self.callers.copy()
         return other
 
     def key(self) -> Hashable:
-        return self._server, *self._callers, frozenset(self._sent), self._executed
+        return self._server, *self.callers, frozenset(self._sent), self._executed
 
     def steps(self, scope: Scope | None) -> Iterator[Step]:
-        for number, caller in enumerate(self._callers):
+        for number, caller in enumerate(self.callers):
             if not caller.operation and (scope is None or caller.asked < OPERATIONS):
                 yield "ask", (number,)
             if caller.deadline < inf and (scope is None or caller.timeouts < TIMEOUTS):
@@ -78,9 +78,9 @@ class OnceWorld(World):
             if packet.is_request:
                 self._serve(packet)
             else:
-                self._call(packet.client, self._callers[packet.client], "step", decode(packet.content))
+                self._call(packet.client, self.callers[packet.client], "step", decode(packet.content))
             return True
-        caller = self._callers[number]
+        caller = self.callers[number]
         if kind == "ask":
             operation = f"{CLIENTS[number]} pays"
             # Time passes between two operations, so a client may use it to number them.
@@ -103,7 +103,7 @@ class OnceWorld(World):
         answer: Client
         state, answer = self._remembered(caller.state, name, method, *args, caller.clock)
         operation = caller.operation if answer.result is None else ""
-        self._callers[number] = replace(caller, state=state, deadline=answer.deadline, operation=operation)
+        self.callers[number] = replace(caller, state=state, deadline=answer.deadline, operation=operation)
         self._send(number, True, answer.message)
         if answer.result is not None and not (caller.operation and answer.result in caller.results):
             results = list(caller.results) if caller.operation else []
@@ -111,15 +111,15 @@ class OnceWorld(World):
             raise BrokenRule("right-answer", text, f"{name} got another operation's result")
 
     def _serve(self, packet: _Packet) -> None:
-        name, now = CLIENTS[packet.client], max(caller.clock for caller in self._callers)
+        name, now = CLIENTS[packet.client], max(caller.clock for caller in self.callers)
         self._server, answer = self._remembered(self._server, "server", "step", name, decode(packet.content), now)
         for operation in answer.executed:
             self._executed += (operation,)
-            caller = self._callers[packet.client]
+            caller = self.callers[packet.client]
             if operation != f"{name} pays" or self._executed.count(operation) > caller.asked:
                 text = f"server executed {operation!r} more often than {name} asked for it"
                 raise BrokenRule("executed-once", text, f"{name} pays twice")
-            self._callers[packet.client] = replace(caller, results=(*caller.results, receipt(len(self._executed))))
+            self.callers[packet.client] = replace(caller, results=(*caller.results, receipt(len(self._executed))))
         self._send(packet.client, False, answer.reply)
 
     def _send(self, client: int, is_request: bool, message: object) -> None:
@@ -133,7 +133,7 @@ class OnceWorld(World):
     def describe(self, step: Step) -> str:
         kind, (number,) = step
         if kind == "ask":
-            return f"{CLIENTS[number]} begins its operation {self._callers[number].asked + 1}."
+            return f"{CLIENTS[number]} begins its operation {self.callers[number].asked + 1}."
         if kind == "timeout":
             return f"The timer of {CLIENTS[number]} ends."
         packet = self._sent[number]
@@ -143,6 +143,6 @@ class OnceWorld(World):
         return f"A copy of the reply {content} reaches {name}."
 
     def views(self) -> list[str]:
-        waits = ["waits for a result" if caller.operation else "has its result" for caller in self._callers]
+        waits = ["waits for a result" if caller.operation else "has its result" for caller in self.callers]
         executed = f"the server has executed {len(self._executed)} operation{'s' * (len(self._executed) != 1)}"
         return [executed, *(f"{name} {text}" for name, text in zip(CLIENTS, waits, strict=True))]

@@ -39,7 +39,7 @@ class CacheShell(Shell):
         (self._cache.record_delete if type == "DELETED" else self._cache.record_write)(obj)
         return self._look()
 
-    def _specs(self) -> dict[str, Any]:
+    def specs(self) -> dict[str, Any]:
         """Returns the `spec` of each object in the cache, by the object's version."""
         return {version_of(obj): obj.get("spec") for obj in self._cache.list("Pod")}
 

@@ -33,7 +33,7 @@ class ControllerShell(Shell):
         self._memory: Object = {}
         self._offset = 0.0
 
-    def _set_wall_clock(self, offset: float) -> None:
+    def set_wall_clock(self, offset: float) -> None:
         """Makes `ctx.now` wrong by so many seconds. `ctx.monotonic` does not jump."""
         self._offset = offset
 

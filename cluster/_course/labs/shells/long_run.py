@@ -57,7 +57,7 @@ class LongRunShell(Shell):
                         break
                     self._now = max(self._now, step.deadline) + 1e-9
                     step = self._client.tick(self._now)
-                if results != self._server._results[self._asked - 1 :] or not results:
+                if results != self._server.results[self._asked - 1 :] or not results:
                     return self._asked
         return 0
 
@@ -76,7 +76,7 @@ class LongRunShell(Shell):
 
         Returns the length of the longest deque if the server executes that request again, and else 0.
         """
-        length = fill_rings(5 * OVERFLOW, self._server._server, self._server.load("once"))
+        length = fill_rings(5 * OVERFLOW, self._server.server, self._server.load("once"))
         if not length or self.work(self._asked + OVERFLOW):
             return 0
         with _muted():

@@ -49,18 +49,18 @@ class ClientShell(Shell):
 class ServerShell(Shell):
     def boot(self) -> None:
         self._executed: list[str] = []
-        self._results: list[str] = []
-        self._server = self.load("once").Server(self._execute)
+        self.results: list[str] = []
+        self.server = self.load("once").Server(self._execute)
 
     def _execute(self, operation: str) -> str:
         self._executed.append(operation)
-        self._results.append(_result_of(operation, len(self._executed)))
-        return self._results[-1]
+        self.results.append(_result_of(operation, len(self._executed)))
+        return self.results[-1]
 
     def step(self, client: str, message: Object, now: float) -> Server:
         before = len(self._executed)
-        return Server(self._server.step(client, message, now), self._executed[before:])
+        return Server(self.server.step(client, message, now), self._executed[before:])
 
     def memory(self) -> int:
         """Returns the number of values that the server, its class and its module refer to."""
-        return values_held(self._server, self.load("once"))
+        return values_held(self.server, self.load("once"))

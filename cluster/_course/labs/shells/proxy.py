@@ -23,7 +23,7 @@ class ProxyShell(Shell):
         self._rules |= {_address(key): rule for key, rule in changes.set.items()}
         return {address: sorted(map(_address, rule.endpoints)) for address, rule in self._rules.items()}
 
-    def _labels(self) -> dict[str, list[str]]:
+    def labels(self) -> dict[str, list[str]]:
         """Returns for each address what else its rule says: its key, Service, port name and its endpoints' nodes."""
         return {
             address: [_address(rule.key), str(rule.service), str(rule.port_name)]

@@ -38,9 +38,9 @@ class RaftShell(Shell):
         return self._look()
 
     def propose(self, data: bytes, now: float) -> Node:
-        return self._propose_all([data], now)
+        return self.propose_all([data], now)
 
-    def _propose_all(self, datas: list[bytes], now: float) -> Node:
+    def propose_all(self, datas: list[bytes], now: float) -> Node:
         self._node.propose(datas, now)
         return self._look()
 

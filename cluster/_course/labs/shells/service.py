@@ -39,29 +39,29 @@ class Host:
         self.name, self.groups, self.rng, self.now = name, groups, Random(seed), 0.0
         self.group = next((group for group, servers in groups.items() if name in servers), "")
         self.servers = list(groups.get(self.group, ()))
-        self._turn = Turn()
+        self.turn = Turn()
 
     def send(self, dst: str, message: Any) -> None:
         if not isinstance(dst, str):
             raise TypeError(f"a message goes to the name of one host, not to {dst!r}")
-        self._turn.sends.append(Send(dst, decode(pack(message))))
+        self.turn.sends.append(Send(dst, decode(pack(message))))
 
     def set_timer(self, seconds: float | None) -> None:
         if seconds is not None and not seconds > 0:
             raise ValueError(f"a timer runs for more than 0 seconds, not for {seconds}")
-        self._turn.timer = inf if seconds is None else self.now + seconds
+        self.turn.timer = inf if seconds is None else self.now + seconds
 
 
 class ClientHost(Host):
     def answer(self, result: Any) -> None:
-        self._turn.answers.append(decode(pack(result)))
+        self.turn.answers.append(decode(pack(result)))
 
 
 class ServerHost(Host):
     leads, leader, term = False, "", 0
 
     def propose(self, command: Any) -> None:
-        self._turn.proposals.append(pack(command))
+        self.turn.proposals.append(pack(command))
 
 
 class _ProgramShell(Shell):
@@ -91,7 +91,7 @@ class _ProgramShell(Shell):
         return self._look()
 
     def _look(self) -> Turn:
-        turn, self._host._turn = self._host._turn, Turn(timer=self._host._turn.timer)
+        turn, self._host.turn = self._host.turn, Turn(timer=self._host.turn.timer)
         return turn
 
 

@@ -61,10 +61,10 @@ class WalShell(Shell):
             return None
         return File(self._file.data, self._file.durable, self._file.syncs)
 
-    def _durable(self) -> bytes:
+    def durable(self) -> bytes:
         """Returns what the file has for certain. A new log may have synced a header in `recover`."""
         return self._file.durable
 
-    def _truncated(self) -> bytes | None:
+    def truncated(self) -> bytes | None:
         """Returns what a loss of power would have left after the shortest truncation, or None if there was none."""
         return self._file.least

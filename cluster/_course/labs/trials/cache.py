@@ -168,7 +168,7 @@ def _episode(sim: Simulation, watcher: Watcher, names: tuple[str, ...]) -> None:
             watcher.watch()
         else:
             watcher.relist(rng.randint(watcher.position, pods.revision))
-    for version, spec in watcher.shell._specs().items():
+    for version, spec in watcher.shell.specs().items():
         given = pods.event(int(version.partition("@")[2]))[1]["spec"]
         text = f"{HOST} has {version} with the spec {spec}, but was given {given}"
         sim.require(spec == given, "caches-follow", text, "a controller acts on a pod that never existed")

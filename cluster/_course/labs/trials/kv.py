@@ -265,7 +265,7 @@ def kv_long_faults(sim: Simulation) -> None:
     store = Store(sim)
     store.similar_texts()
     store.absence()
-    sim._reset_steps()
+    sim.reset_steps()
     store.outage()
     store.finish()
 

@@ -183,7 +183,7 @@ class _VariedNodes(NodeCluster):
             # No jump is as long as a pause, so that the next renewTime is never the same as the last.
             self._skew[rng.choice(nodes)] += rng.choice((-601, -601, 601))
         if rng.random() < 0.2:
-            self._shell._set_wall_clock(rng.choice((-3600.0, 3600.0)))
+            self._shell.set_wall_clock(rng.choice((-3600.0, 3600.0)))
         if silent and rng.random() < 0.3:
             annotations = {"annotations": {"note": str(self.sim.now)}}
             self.leases.put(rng.choice(silent), annotations)

@@ -51,7 +51,7 @@ class _ChangingCluster(CompactingCluster):
                 cast(ChangingMember, member).change_members(self.wanted)
         self.sim.later(ASK_SECONDS, self._operate)
 
-    def _voters_of(self, leader: Member) -> list[Member]:
+    def voters_of(self, leader: Member) -> list[Member]:
         configuration = cast(ChangingMember, leader).configuration
         return [member for name, member in self.members.items() if configuration.votes(name)]
 
@@ -86,10 +86,10 @@ class _ChangingCluster(CompactingCluster):
 def _remove_unaware(cluster: _ChangingCluster) -> None:
     """Removes a follower that never learns of it, and lets it campaign."""
     sim, leader = cluster.sim, cluster.await_leader()
-    gone = sim.rng.choice([member for member in cluster._voters_of(leader) if member is not leader])
+    gone = sim.rng.choice([member for member in cluster.voters_of(leader) if member is not leader])
     sim.scene(f"a partition cuts off {gone.name}", "partition")
     sim.cuts = [[gone.name]]
-    cluster.want([member.name for member in cluster._voters_of(leader) if member is not gone])
+    cluster.want([member.name for member in cluster.voters_of(leader) if member is not gone])
     leader = cluster.await_change()
     sim.run(2 * ELECTION)
     sim.scene(f"the removed {gone.name} reaches the others again")

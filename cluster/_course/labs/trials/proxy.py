@@ -214,7 +214,7 @@ class _VariedProxy(Proxy):
     def _deliver(self, objects: Objects) -> None:
         before, self._owners = self._owners, {}
         super()._deliver(objects)
-        earlier, self._labels = self._labels, self.shell._labels()
+        earlier, self._labels = self._labels, self.shell.labels()
         changed = {labels_of(obj).get(LABEL, name_of(obj)) for obj in objects.changes[-1] if obj}
         for name, service in self.services.now.items():
             for port in service["spec"]["ports"]:

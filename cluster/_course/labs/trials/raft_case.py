@@ -209,7 +209,7 @@ class Case:
     def propose(self, *datas: bytes) -> None:
         if not self.member.leads:
             raise EndCase
-        self.member.take(self.member.shell._propose_all(list(datas), self.member.now()))
+        self.member.take(self.member.shell.propose_all(list(datas), self.member.now()))
         self.sim.run(0.001)
 
     def take_appends(self) -> list[Append]:
@@ -295,7 +295,7 @@ def case(
 ) -> Iterator[Case]:
     """Plays a case on a new member. A `pace` other than 1 changes all times in its `Config`, each in another way."""
     sim.scene(text)
-    sim._reset_steps()
+    sim.reset_steps()
     stage = kind(sim, seating)
     member = stage.member
     member.election_seconds *= pace

@@ -42,13 +42,13 @@ class Cluster:
     def leader(self) -> Member | None:
         return max((m for m in self.members.values() if m.leads), key=lambda m: m.node.term, default=None)
 
-    def _voters_of(self, leader: Member) -> list[Member]:
+    def voters_of(self, leader: Member) -> list[Member]:
         return list(self.members.values())
 
     def _agreed(self) -> bool:
         if (leader := self.leader()) is None:
             return False
-        views = {(m.node.leader, m.node.term) for m in self._voters_of(leader) if m.up and m is not leader}
+        views = {(m.node.leader, m.node.term) for m in self.voters_of(leader) if m.up and m is not leader}
         return views <= {(leader.name, leader.node.term)}
 
     def await_leader(self) -> Member:
@@ -139,7 +139,7 @@ class Cluster:
         value = self.write(leader)
 
         def behind() -> list[str]:
-            return [m.name for m in self._voters_of(leader) if all(e.data != value for e in m.applied[-3:])]
+            return [m.name for m in self.voters_of(leader) if all(e.data != value for e in m.applied[-3:])]
 
         self.sim.run(3, lambda: not behind())
         return behind()

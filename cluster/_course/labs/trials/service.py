@@ -80,7 +80,7 @@ class Service:
     def __init__(self, sim: Simulation, groups: Sequence[str] = ("",)) -> None:
         self.sim, sim.max_steps = sim, MAX_STEPS
         if sim.trace:
-            sim.trace._unpacks = True
+            sim.trace.unpacks = True
         self.used: Counter[str] = Counter()
         self.letters: list[Letter] = []
         self.intercept: Callable[[Letter], object] | None = None

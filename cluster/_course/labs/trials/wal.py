@@ -103,7 +103,7 @@ def _holes(sim: Simulation) -> None:
     }
     for damage, first in variants(sim, [(damage, first) for damage in damages for first in ([], [b"first"])]):
         log, _ = _recover(sim, b"", [])
-        before = _append(sim, log, first) if first else log._durable()
+        before = _append(sim, log, first) if first else log.durable()
         # A record that holds a piece of a log must not be taken for records when the bytes before it are damaged.
         unsure = [rng.randbytes(12), before + rng.randbytes(4), rng.randbytes(12)]
         after = _append(sim, log, unsure)
@@ -113,7 +113,7 @@ def _holes(sim: Simulation) -> None:
         log, kept = _recover(sim, after[:at] + damages[damage](after[at:end]) + after[end:], first, unsure)
         sim.scene("the log takes one more record, and restarts without a fault")
         _recover(sim, _append(sim, log, unsure[:1]), kept + unsure[:1])
-        if (least := log._truncated()) is not None:
+        if (least := log.truncated()) is not None:
             sim.scene(f"the power goes just after the log has truncated its file to {len(least)} bytes", "poweroff", 0)
             _recover(sim, least, first, [*kept[len(first) :], *unsure[:1]])
 
@@ -122,7 +122,7 @@ def _flips(sim: Simulation) -> None:
     """Damages a long record in many ways, one at a time, which a short or partial checksum does not survive."""
     rng, unsure = sim.rng, [sim.rng.randbytes(2000)]
     log, _ = _recover(sim, b"", [])
-    start, after = len(log._durable()), _append(sim, log, unsure)
+    start, after = len(log.durable()), _append(sim, log, unsure)
     for _ in range(150 if thorough(sim) else 1):
         at = rng.randint(start, max(start, len(after) - 3))
         sim.scene(f"the power goes during an append, whose bytes {at} to {at + 2} are garbage")

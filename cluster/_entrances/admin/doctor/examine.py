@@ -102,7 +102,7 @@ async def _examine_members(hub: Layout, known: Collection[str]) -> list[Finding]
     """Returns the findings in a federation's members. Processes and faults are the world's, so the hub has those."""
     return [
         replace(finding, problem=f"{name}: {finding.problem}")
-        for name, member in hub._members().items()
+        for name, member in hub.members().items()
         for finding in await _examine(member, is_member=True)
         if finding.area not in ("processes", "faults") and finding.problem not in known
     ]

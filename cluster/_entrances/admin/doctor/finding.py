@@ -21,7 +21,7 @@ class Finding:
     remedy: str
     lost: str = ""
     fix: Callable[[], object] | None = None
-    _host: str = field(default="", compare=False, repr=False)
+    host: str = field(default="", compare=False, repr=False)
     """The host whose name begins `problem`, if many hosts can have the same problem."""
 
     @classmethod
@@ -35,20 +35,20 @@ class Finding:
 
 def _summed_up(findings: Sequence[Finding]) -> list[Finding]:
     """Returns the findings with one in the place of all that differ only in their host, if there are many."""
-    if sum(bool(each._host) for each in findings) <= FEW:
+    if sum(bool(each.host) for each in findings) <= FEW:
         return list(findings)
     groups: dict[object, list[Finding]] = {}
     for each in findings:
-        alike = (each.problem.removeprefix(each._host), each.remedy.replace(f" {each._host}`", "`"))
-        groups.setdefault(alike if each._host else id(each), []).append(each)
-    return [_of_all(first, [first._host, *(each._host for each in rest)]) for first, *rest in groups.values()]
+        alike = (each.problem.removeprefix(each.host), each.remedy.replace(f" {each.host}`", "`"))
+        groups.setdefault(alike if each.host else id(each), []).append(each)
+    return [_of_all(first, [first.host, *(each.host for each in rest)]) for first, *rest in groups.values()]
 
 
 def _of_all(finding: Finding, hosts: Sequence[str]) -> Finding:
     if len(hosts) == 1:
         return finding
-    problem = f"each of {len(hosts)} hosts ({summary(hosts)}){finding.problem.removeprefix(finding._host)}"
-    remedy = finding.remedy.replace(f" {finding._host}`", f" {' '.join(ranges(hosts))}`")
+    problem = f"each of {len(hosts)} hosts ({summary(hosts)}){finding.problem.removeprefix(finding.host)}"
+    remedy = finding.remedy.replace(f" {finding.host}`", f" {' '.join(ranges(hosts))}`")
     return replace(finding, problem=problem, remedy=remedy)
 
 

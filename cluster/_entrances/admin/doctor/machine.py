@@ -37,7 +37,7 @@ def check_ports(spec: ClusterSpec, running: Collection[str] = ()) -> Iterator[Fi
     for host in _hosts(spec):
         for port in (PORTS[host.component], *((API_PORT,) if host.component in ("apiserver", "balancer") else ())):
             wanted.setdefault((machine_ip(spec.subnet, host.machine), port), host.name)
-        if host.component == "store" and spec._runs_etcd:
+        if host.component == "store" and spec.runs_etcd:
             own = _host_ip(spec.subnet, host.name)
             wanted |= {(own, port): host.name for port in (_ETCD_CLIENT_PORT, _ETCD_PEER_PORT)}
     seen = set()

@@ -48,10 +48,10 @@ def check_failures(where: Path, status: Status) -> Iterator[Finding]:
         if host["state"].startswith(("exit", "signal")):
             text = f"{name} has ended by itself: {host.get('reason') or host['state']}"
             remedy = f"once the cause is gone, {suggest(where, f'restart {name}')}"
-            yield Finding("error", "processes", text, remedy, _host=name)
+            yield Finding("error", "processes", text, remedy, host=name)
         elif host["state"] == "running" and is_stopped(host["pid"]):
             remedy = f"`kill -CONT {host['pid']}`"
-            yield Finding("error", "processes", f"{name} is stopped by a signal", remedy, _host=name)
+            yield Finding("error", "processes", f"{name} is stopped by a signal", remedy, host=name)
     yield from _check_data_path(where, status)
     failed = status.get("journal_error")
     if failed and status["now"] - failed["time"] < RECENT:
@@ -64,7 +64,7 @@ def _check_data_path(where: Path, status: Status) -> Iterator[Finding]:
     if found is None:
         return
     name, lost = f"the data path (the process `{_DATA_PATH}`)", "no connection leaves or reaches a pod"
-    log = f"see {Layout.of(where)._world.log(_DATA_PATH)}"
+    log = f"see {Layout.of(where).world.log(_DATA_PATH)}"
     if found["pid"] and is_stopped(found["pid"]):
         yield Finding("error", "network", f"{name} is stopped by a signal", f"`kill -CONT {found['pid']}`", lost)
     elif found["ended"] and not found["pid"]:
@@ -150,7 +150,7 @@ def _more_space(where: Path, spec: ClusterSpec) -> str:
     if spec.engine != "etcd":
         return f"{suggest(where, 'store compact')} or a larger `store quota`, then `store alarm clear`"
     larger = "start etcd with a larger --quota-backend-bytes"
-    if spec._runs_etcd:
+    if spec.runs_etcd:
         larger = f"{suggest(where, 'down')} and {suggest(where, 'up --store-option quotaBytes=BYTES')} with more bytes"
     return f"{larger}, or `store compact` and `etcdctl defrag` on each member; then `store alarm clear`"
 

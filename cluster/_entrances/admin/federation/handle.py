@@ -134,7 +134,7 @@ class AsyncFederation:
             _listed(self.hub, registration.KIND), *(_listed(member, "Node") for member in members.values())
         )
         clusters = None if found is None else {each["metadata"]["name"]: each for each in found}
-        hosts, rules = await world.host_statuses(), await world._rules_in_force()
+        hosts, rules = await world.host_statuses(), await world.rules_in_force()
         nodes_of = dict(zip(members, nodes, strict=True))
         return {n: describe(n, clusters, nodes_of.get(n), hosts, rules) for n in (*members, *(clusters or ()))}
 
@@ -187,7 +187,7 @@ class AsyncFederation:
             raise
 
     async def _join_again(self, name: str, before: _Federation, fields: Mapping[str, Any]) -> None:
-        await self[name]._live._shape()
+        await self[name]._live.shape()
         had, spec = before.members[name], self[name].spec
         member = _sized(name, replace(had, **fields), fields, spec.masters, spec.workers)
         try:

@@ -48,7 +48,7 @@ class Plan:
 def plan(where: Path, request: Request) -> Plan:
     """Completes the request with what the federation had, or the defaults. Raises UsageError, and changes nothing."""
     layout = Layout.of(where)
-    layout._refuse_member("cannot be a hub")
+    layout.refuse_member("cannot be a hub")
     restart = boot.is_hub(where)
     if not restart and where.exists() and any(where.iterdir()):
         remedy = f"give the hub another --name, or remove that cluster with {suggest(where, 'down --wipe')}"
@@ -62,7 +62,7 @@ def plan(where: Path, request: Request) -> Plan:
     federation = _as_saved(where, request) if restart else request.federation()
     hub = replace(hub, spec=replace(hub.spec, workers=0, federation=federation))
     shared = options.from_keywords(request.hub_keywords(shared_only=True))
-    linked = {name: folder for name, folder in layout._members().items() if name in federation.members}
+    linked = {name: folder for name, folder in layout.members().items() if name in federation.members}
     members = {name: boot._plan(folder.root, shared).spec for name, folder in linked.items()}
     new = [name for name in federation.members if name not in members]
     for name in new:
@@ -127,11 +127,11 @@ async def up(where: Path, plan: Plan) -> None:
         finally:
             await world.close()
     except BaseException as error:
-        linked = Layout.of(where)._members()
+        linked = Layout.of(where).members()
         if is_running(Layout.of(where)) or not plan.restart:
             down(where, wipe=not plan.restart)
         for name in linked.keys() & plan.new:
-            Layout.of(where)._unlink(linked[name])
+            Layout.of(where).unlink(linked[name])
             down(folders[name], wipe=True)
         if isinstance(error, UsageError):
             remedy = (
@@ -198,7 +198,7 @@ async def spec_for_join(hub: Path, name: str, member: _Member) -> tuple[ClusterS
     subnets = {spec.subnet: other for other, spec in {hub.name: hub_spec, **load_members(hub)}.items()}
     if not where.exists():
         return _member_spec(hub_spec, member, free_subnet(str(where), subnets)), True
-    Layout.of(where)._refuse_member("cannot join another")
+    Layout.of(where).refuse_member("cannot join another")
     if is_running(Layout.of(where)):
         remedy = f"stop it with {suggest(where, 'down')} and join again, which keeps its data; or choose another name"
         raise UsageError(f"a cluster {name!r} is up, with a supervisor of its own", remedy=remedy, status=1)

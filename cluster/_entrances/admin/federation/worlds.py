@@ -88,7 +88,7 @@ class Processes(_World):
             self.members[name] = await _Part.connect(name, self.hub.directory)
 
     def save(self, federation: _Federation) -> None:
-        self._context._change(lambda spec: replace(spec, federation=federation))
+        self._context.change(lambda spec: replace(spec, federation=federation))
 
     async def spec_for(self, name: str, member: _Member) -> tuple[ClusterSpec, bool]:
         """Returns the spec of a cluster that is to join, and whether it is a new one."""
@@ -124,7 +124,7 @@ class Simulation(_World):
     async def refresh(self) -> None:
         context = self.hub._live
         assert isinstance(context, SimulatedContext)
-        context._standing_members = {name: member._context for name, member in self.members.items()}
+        context.standing_members = {name: member._context for name, member in self.members.items()}
 
     def save(self, federation: _Federation) -> None:
         self.hub._live.spec = replace(self.hub.spec, federation=federation)
@@ -139,7 +139,7 @@ class Simulation(_World):
         self.members[name] = cluster = _Part(context)
         await self.refresh()
         hosts = _federation.hosts_of(whole.spec, member, spec, None)
-        await _federation.start(whole.world, name, [context._for_this_run(host) for host in hosts])
+        await _federation.start(whole.world, name, [context.for_this_run(host) for host in hosts])
         await wait_nodes_ready(await cluster._prepare_client(), workers(spec), TIMEOUT)
 
     async def stop_member(self, name: str, *, wipe: bool) -> None:

@@ -59,7 +59,7 @@ def _findings(
     try:
         first = play(f"{HEALTHY}-1", Trial.act)
         if not first.trace.writes:
-            refused = first.proxy._refusals.sentences()
+            refused = first.proxy.refusals.sentences()
             remedy = (
                 "the API refused what it tried" if refused else "give steps that it acts on, and `expect` its result"
             )
@@ -85,9 +85,9 @@ def _findings(
 
 def _healthy(first: Trial, second: Trial, steps: int) -> Finding:
     """Returns unknown if a write failed for good in both runs: no fault can show what the operator does after it."""
-    count, refused = len(first.trace.writes), first.proxy._refusals.sentences()
-    again = second.proxy._refusals.never_succeeded()
-    if never := [text for key, text in first.proxy._refusals.never_succeeded().items() if key in again]:
+    count, refused = len(first.trace.writes), first.proxy.refusals.sentences()
+    again = second.proxy.refusals.never_succeeded()
+    if never := [text for key, text in first.proxy.refusals.never_succeeded().items() if key in again]:
         more = [sentence for sentence in dict.fromkeys((*never, *refused)) if sentence != never[0]]
         return Finding(HEALTHY, "unknown", f"a write never succeeded, even without a fault: {never[0]}", count, more)
     summary = f"{counted(count, 'write')} in {counted(steps, 'step')}"

@@ -74,8 +74,8 @@ class Proxy:
         self.eventful: set[str] = set()
         """The resources of which a watch had an event."""
         self._on_write = on_write
-        self._refusals = Refusals()
-        self._failure = ""
+        self.refusals = Refusals()
+        self.failure = ""
         """Why a request of the operator did not get through to the API."""
 
     @asynccontextmanager
@@ -127,7 +127,7 @@ class Proxy:
                 url = url.update_query(resourceVersion=revision, resourceVersionMatch="Exact")
             return await self._forward(request, url)
         except (aiohttp.ClientError, web.HTTPException, ValueError, LookupError) as error:
-            self._failure = self._failure or f"{request.method} {request.path}: {str(error) or type(error).__name__}"
+            self.failure = self.failure or f"{request.method} {request.path}: {str(error) or type(error).__name__}"
             return web.json_response(_status(503, "ServiceUnavailable", str(error)), status=503)
 
     async def _forward(self, request: web.Request, url: URL) -> web.Response:
@@ -141,7 +141,7 @@ class Proxy:
             deletes = request.method == "DELETE" or request.path.endswith("/eviction")
             before = await self._get(whole or url) if whole or deletes else None
             response = await self._forward(request, url)
-            self._refusals.note(attempt, response.status, response.body if isinstance(response.body, bytes) else b"")
+            self.refusals.note(attempt, response.status, response.body if isinstance(response.body, bytes) else b"")
             if response.status >= 300 or response.content_type != JSON:
                 return response
             if deletes and before:

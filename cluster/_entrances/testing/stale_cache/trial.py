@@ -77,7 +77,7 @@ class Trial:
                     await self.settle(step)
             except Stopped as stop:
                 self._require_proxy()
-                raise type(stop)(*stop.args, *self.proxy._refusals.sentences()) from None
+                raise type(stop)(*stop.args, *self.proxy.refusals.sentences()) from None
             else:
                 self._require_proxy()
             finally:
@@ -86,8 +86,8 @@ class Trial:
 
     def _require_proxy(self) -> None:
         """Raises Stopped if the operator has met a failure that was not among the faults."""
-        if self.proxy._failure:
-            raise Stopped(f"the check's own proxy failed a request of the operator: {self.proxy._failure}") from None
+        if self.proxy.failure:
+            raise Stopped(f"the check's own proxy failed a request of the operator: {self.proxy.failure}") from None
 
     def kill(self) -> None:
         """The next wait starts it again."""
@@ -200,7 +200,7 @@ class Trial:
                 self._active = self.now()
             if self.now() - (active := self._active) < self.options.quiet:
                 return False
-            lacking[:] = await self._lacking(step)
+            lacking[:] = await self.lacking(step)
             if lacking:
                 self._active = self.now()
             return self._active == active
@@ -209,12 +209,12 @@ class Trial:
         rounds = self.reference.writes_in(self.step) + 1 if self.reference else 0
         if not await self.until(settled, self.options.within + rounds * self.proxy.lag):
             busy = ["it is not quiet (--ignore leaves out a field)", *map(str, self.trace.writes[-5:])]
-            first, *proof = await self._lacking(step) or busy
+            first, *proof = await self.lacking(step) or busy
             raise self._unsettled(f"{self.options.within:g} s after step {self.step}, {first}", *proof)
         if not self.reference:
             self.trace.states.append(await self._state())
 
-    async def _lacking(self, step: Step) -> list[str]:
+    async def lacking(self, step: Step) -> list[str]:
         # The comparison leaves fields out, so what the step expects is demanded under a fault as well.
         if self.reference and (differences := self.reference.differences(self.step, await self._state())):
             return differences

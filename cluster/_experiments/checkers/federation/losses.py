@@ -22,7 +22,7 @@ def settings_of(run: Run) -> _FederationSettings:
 
 
 def timing_of(run: Run, cluster: str) -> Timing:
-    return Timing(**run.meta.timing)._federated(len(_hosts(run, cluster, "apiserver")))
+    return Timing(**run.meta.timing).federated(len(_hosts(run, cluster, "apiserver")))
 
 
 def _hosts(run: Run, cluster: str, component: str) -> list[str]:

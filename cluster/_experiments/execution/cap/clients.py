@@ -115,14 +115,14 @@ class Side:
         client = f"{self.name}-{mode or 'writer'}"
         start, pace = self.now(), self._paces.get(mode) or _Pace(TIMEOUT)
         number = self.recorder.invoke(client, kind, key, value, start, mode=mode, site=self.name)
-        self.recorder._stands_for(number, pace.turns(start))
+        self.recorder.stands_for(number, pace.turns(start))
         try:
             result = await operation()
         except StatusError as error:
-            self.recorder._stands_for(number, pace.end(start, self.now(), answered=False))
+            self.recorder.stands_for(number, pace.end(start, self.now(), answered=False))
             self.recorder.failed(number, self.now(), definite=error.definite, error=error.reason)
             return False, None
-        self.recorder._stands_for(number, pace.end(start, self.now(), answered=True))
+        self.recorder.stands_for(number, pace.end(start, self.now(), answered=True))
         self.recorder.ok(number, self.now(), result)
         return True, result
 

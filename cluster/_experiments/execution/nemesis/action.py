@@ -39,7 +39,7 @@ class ActionResult:
     evidence: EvidenceKind = "rules"
     undo: Undo | None = None
     revision: int = 0
-    _installed: dict[str, Rule] = field(default_factory=dict, init=False, repr=False, compare=False)
+    installed: dict[str, Rule] = field(default_factory=dict, init=False, repr=False, compare=False)
 
 
 @dataclass(slots=True)
@@ -53,20 +53,20 @@ class ActionContext:
     step: Step
     rng: Random
     since: float = 0.0
-    _installed: dict[str, Rule] = field(default_factory=dict, init=False)
-    _drawn: _Drawn = field(default_factory=dict, init=False)
-    _half_done: ActionResult | None = field(default=None, init=False)
+    installed: dict[str, Rule] = field(default_factory=dict, init=False)
+    drawn: _Drawn = field(default_factory=dict, init=False)
+    half_done: ActionResult | None = field(default=None, init=False)
     """Undoes what the action has changed so far, in case it fails before it returns its result."""
 
-    _out_of_reach: dict[Hit, None] = field(default_factory=dict, init=False)
+    out_of_reach: dict[Hit, None] = field(default_factory=dict, init=False)
     """The notes on hosts that the action names and cannot reach, which become part of its result."""
 
-    async def _reach(self) -> Reach:
+    async def reach(self) -> Reach:
         statuses = await self.context.world.host_statuses()
         return Reach(_programs(self.context.spec), {host: status.machine for host, status in statuses.items()})
 
-    def _if_it_fails(self, undo: Undo) -> None:
-        self._half_done = ActionResult(self.step.action, args=self.plain_args(), undo=undo)
+    def if_it_fails(self, undo: Undo) -> None:
+        self.half_done = ActionResult(self.step.action, args=self.plain_args(), undo=undo)
 
     def mark_resolved(self, found: Found) -> Found:
         """Set `since` to now. Returns `found`, the resolved targets."""
@@ -80,7 +80,7 @@ class ActionContext:
 
     async def targets(self, want: TargetKind, name: str = "targets") -> tuple[str, ...]:
         given = _as_tuple(self.arg(name))
-        return self.mark_resolved(await self.resolver.resolve(given, self.rng, want, drawn=self._drawn))
+        return self.mark_resolved(await self.resolver.resolve(given, self.rng, want, drawn=self.drawn))
 
     async def optional_targets(self, name: str, near: Sequence[str] = ()) -> tuple[str, ...]:
         """The hosts or machines of an argument; empty if the scenario does not give it. `near` is the other
@@ -89,12 +89,12 @@ class ActionContext:
         want: TargetKind = "ends" if ACTIONS[self.step.action].group == "network" else "any"
         if not given:
             return self.mark_resolved(())
-        found = await self.resolver.resolve(given, self.rng, want, drawn=self._drawn, avoid=near, far_end=bool(near))
+        found = await self.resolver.resolve(given, self.rng, want, drawn=self.drawn, avoid=near, far_end=bool(near))
         return self.mark_resolved(found)
 
-    def _listed(self, names: Sequence[str]) -> str:
+    def listed(self, names: Sequence[str]) -> str:
         """Returns resolved targets as text, with a cluster of a federation in the place of all its parts."""
-        return join_names(self.resolver._shortened(names))
+        return join_names(self.resolver.shortened(names))
 
     async def machines(self) -> tuple[str, ...]:
         """All machines of the cluster, or of its whole federation."""
@@ -111,14 +111,14 @@ class ActionContext:
         """Install rules and return their ids. They expire after the entry's `for`, or at the run's deadline, even if
         this process has ended."""
         if _programs(self.context.spec):
-            reach = await self._reach()
+            reach = await self.reach()
             narrowed = [reach.narrow(rule) for rule in rules]
             rules = [rule for rule, _ in narrowed]
-            self._out_of_reach.update(dict.fromkeys(hit for _, missed in narrowed for hit in missed))
+            self.out_of_reach.update(dict.fromkeys(hit for _, missed in narrowed for hit in missed))
         left = max(1.0, self.context.deadline - self.context.world.time())
         duration = min(self.step.lasting, left) if self.step.lasting else left
         ids = await self.context.world.faults(rules, duration=duration if duration < math.inf else 0.0)
-        self._installed.update(zip(ids, rules, strict=True))
+        self.installed.update(zip(ids, rules, strict=True))
         return tuple(ids)
 
     def undo_rules(self, rules: Sequence[str]) -> Undo:

@@ -19,7 +19,7 @@ async def api(act: ActionContext) -> ActionResult:
     targets = await act.resolver.resolve(act.arg("targets"), act.rng, "hosts") if act.arg("targets") else ()
     if any(term.role == "cluster" for target in act.arg("targets") or () for term in target.included):
         targets = tuple(filter(_is_apiserver, targets)) or targets
-    elif not targets and (act.context.spec.federation or act.context._cluster != HUB):
+    elif not targets and (act.context.spec.federation or act.context.cluster != HUB):
         targets = apiservers(act.context.spec)  # a rule without names would hit those of every cluster
     other = next((host for host in targets if not _is_apiserver(host)), "")
     if other:
@@ -39,9 +39,9 @@ async def api(act: ActionContext) -> ActionResult:
         )
     except UsageError as error:
         raise act.usage_error(error.args[0], error.remedy) from None
-    for cluster in act.context._hub._clusters():
-        own = [seen_from(cluster._cluster, in_world(act.context._cluster, host)) for host in targets]
-        await act.observer._hub._in(cluster._cluster).avoid_servers(own)
+    for cluster in act.context.hub.clusters():
+        own = [seen_from(cluster.cluster, in_world(act.context.cluster, host)) for host in targets]
+        await act.observer.hub.in_cluster(cluster.cluster).avoid_servers(own)
     rules = await act.install_rules([rule])
     filters = [f"{word} {join_names(act.arg(word))}" for word in ("verbs", "kinds", "users") if act.arg(word)]
     suffix = f" ({'; '.join(filters)})" if filters else ""

@@ -27,9 +27,9 @@ async def _skewed_targets(act: ActionContext) -> tuple[str, ...]:
     """The machines whose clocks the action changes. They are set right at the end of the run in any case."""
     machines = await act.targets("machines")
     if _programs(act.context.spec):
-        reach = await act._reach()
+        reach = await act.reach()
         for names in (await act.targets("any"), machines):  # a host's clock is that of its whole machine
-            act._out_of_reach.update(dict.fromkeys(reach.missed(names, "reads the true clock")))
+            act.out_of_reach.update(dict.fromkeys(reach.missed(names, "reads the true clock")))
     act.context.skewed_machines.update(dict.fromkeys(machines))
     return machines
 
@@ -52,7 +52,7 @@ async def jump(act: ActionContext) -> ActionResult:
             hits.append((machine, "had the right time already", 0, 0))
         else:
             hits.append((machine, f"{'' if hit else 'not '}off by {by:+g} s", int(hit), int(not hit)))
-    name = f"clock of {act._listed(machines)} off by {by:+g} s"
+    name = f"clock of {act.listed(machines)} off by {by:+g} s"
     return ActionResult(
         name, machines, (), act.plain_args(), hits=hits, evidence="done", undo=partial(_reset_clocks, context, machines)
     )
@@ -80,7 +80,7 @@ async def drift(act: ActionContext) -> ActionResult:
         for machine in machines:
             await context.world.drift(machine, 1.0)
 
-    name = f"clocks of {act._listed(machines)} at {rate:g} times true time"
+    name = f"clocks of {act.listed(machines)} at {rate:g} times true time"
     return ActionResult(name, machines, (), act.plain_args(), hits=hits, evidence="done", undo=undo)
 
 
@@ -90,7 +90,7 @@ async def strobe(act: ActionContext) -> ActionResult:
         raise act.usage_error(f"a period of {period:g} s is not possible", "at least 10ms")
     machines = await _skewed_targets(act)
     result = ActionResult(
-        f"clocks of {act._listed(machines)} strobe by {by:+g} s", machines, (), act.plain_args(), evidence="done"
+        f"clocks of {act.listed(machines)} strobe by {by:+g} s", machines, (), act.plain_args(), evidence="done"
     )
     jumps = {machine: 0 for machine in machines}
 

@@ -151,7 +151,7 @@ async def _in_force(act: ActionContext, chosen: Chosen, kind: type[ContainerRule
     """Returns the rules of a kind on the chosen containers. Raises UsageError if one is on other containers too."""
     rules = [
         rule
-        for rule in await act.context.world._rules_in_force()
+        for rule in await act.context.world.rules_in_force()
         if isinstance(rule, kind) and rule.src[0] in chosen
         if not chosen[rule.src[0]] or any(map(rule.matches_kind, chosen[rule.src[0]]))
     ]

@@ -30,7 +30,7 @@ async def disk(act: ActionContext) -> ActionResult:
         await act.undo_rules(rules)()
         await restart_stopped(act.context, running)
 
-    return ActionResult(f"disk of {act._listed(targets)}: {way}", targets, (), act.plain_args(), rules, undo=undo)
+    return ActionResult(f"disk of {act.listed(targets)}: {way}", targets, (), act.plain_args(), rules, undo=undo)
 
 
 async def lose_unsynced(act: ActionContext) -> ActionResult:
@@ -63,5 +63,5 @@ async def lose_unsynced(act: ActionContext) -> ActionResult:
         await restart_stopped(act.context, targets)
 
     return ActionResult(
-        f"disks of {act._listed(targets)} lose unsynced data", targets, (), act.plain_args(), rules, undo=undo
+        f"disks of {act.listed(targets)} lose unsynced data", targets, (), act.plain_args(), rules, undo=undo
     )

@@ -17,14 +17,14 @@ POLL_INTERVAL = 0.1
 
 
 async def poweroff(act: ActionContext) -> ActionResult:
-    machines, world, holds = await act.targets("machines"), act.context.world, act.context._holds
+    machines, world, holds = await act.targets("machines"), act.context.world, act.context.holds
     machine_of = {h: s.machine for h, s in (await world.host_statuses()).items() if s.machine in machines}
     hosts = tuple(machine_of)
     hits = await act.hosts_in(hosts, ("running", "paused"), "ended")
     holds.forget(name for host, _, was_up, _ in hits if was_up for name in (host, machine_of[host]))
     hold = holds.take((*machines, *hosts))
     act.since = act.context.log.now()  # or a request that left while the targets were looked up would count as in it
-    act.context._switch(machines, on=False)
+    act.context.switch(machines, on=False)
     for machine in machines:
         await world.poweroff(machine)
 
@@ -38,10 +38,10 @@ async def poweroff(act: ActionContext) -> ActionResult:
                 await restart_stopped(act.context, here)
             else:
                 await world.poweron(machine)
-        act.context._switch(free, on=True)
+        act.context.switch(free, on=True)
 
     return ActionResult(
-        f"power off {act._listed(machines)}",
+        f"power off {act.listed(machines)}",
         (*machines, *hosts),
         (),
         act.plain_args(),
@@ -54,13 +54,13 @@ async def poweroff(act: ActionContext) -> ActionResult:
 async def poweron(act: ActionContext) -> ActionResult:
     machines, world = await act.targets("machines"), act.context.world
     down = tuple(h for h, s in (await world.host_statuses()).items() if s.machine in machines and s.state == "down")
-    act.context._holds.forget((*machines, *down))
+    act.context.holds.forget((*machines, *down))
     for machine in machines:
         await world.poweron(machine)
-    act.context._switch(machines, on=True)
+    act.context.switch(machines, on=True)
     hits = [(host, "booted", 1, 0) for host in down] or [(machine, "was on already", 0, 0) for machine in machines]
     return ActionResult(
-        f"power on {act._listed(machines)}", (*machines, *down), (), act.plain_args(), hits=hits, evidence="done"
+        f"power on {act.listed(machines)}", (*machines, *down), (), act.plain_args(), hits=hits, evidence="done"
     )
 
 
@@ -105,7 +105,7 @@ async def cordon(act: ActionContext) -> ActionResult:
 async def _cordon(act: ActionContext, machines: tuple[str, ...]) -> None:
     client = await act.context.client()
     for count, machine in enumerate(machines, 1):
-        act._if_it_fails(_uncordon(act, machines[:count]))  # a write without an answer may have gone through
+        act.if_it_fails(_uncordon(act, machines[:count]))  # a write without an answer may have gone through
         act.context.wrote("Node", await client.patch("Node", machine, {"spec": {"unschedulable": True}}))
 
 

@@ -25,7 +25,7 @@ async def membership_admin(act: ActionContext) -> AdminClient:
 @contextmanager
 def _changing(act: ActionContext) -> Iterator[None]:
     """Keeps changes of the members and `loseDisk` apart. Together they could leave the store without a majority."""
-    inspector = act.context._inspector
+    inspector = act.context.inspector
     if inspector is None:
         yield
         return
@@ -86,7 +86,7 @@ def _check_members(act: ActionContext, hosts: Sequence[str]) -> None:
     if other:
         raise act.usage_error(f"{other} is not a member of the store", f"one of {join_names(act.context.members)}")
     # If it were removed now, `grow` might take that for a lost request, and add it again without its process.
-    if joining := next((host for host in hosts if host in act.context._joining), ""):
+    if joining := next((host for host in hosts if host in act.context.joining), ""):
         raise act.usage_error(f"{joining} is still joining the store", "a later time, or another member")
 
 

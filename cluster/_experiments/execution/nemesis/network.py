@@ -49,12 +49,12 @@ async def partition(act: ActionContext) -> ActionResult:
     if shape:
         cut = await _shaped(act, shape)
     else:
-        groups = act.mark_resolved(await act.resolver.resolve_groups(act.arg("between"), act.rng, drawn=act._drawn))
+        groups = act.mark_resolved(await act.resolver.resolve_groups(act.arg("between"), act.rng, drawn=act.drawn))
         if len(groups) < 2:
             raise act.usage_error("a partition of one group divides nothing", "two or more groups, or a shape")
         cut = partitions.divide(groups, one_way=act.arg("oneWay"))
     rules = await act.install_rules(partitions.limited(cut, kinds=kinds).rules)
-    sides = _describe_sides("" if act.arg("oneWay") else shape, [act.resolver._shortened(g) for g in cut.groups])
+    sides = _describe_sides("" if act.arg("oneWay") else shape, [act.resolver.shortened(g) for g in cut.groups])
     how = f"{_of(kinds)}{' (one way)' if act.arg('oneWay') else ''}"
     return ActionResult(
         f"partition {f'{shape}: ' if shape else ''}{sides}{how}",
@@ -108,7 +108,7 @@ async def isolate(act: ActionContext) -> ActionResult:
     words = _of(kinds) + {"both": "", "in": " (receives nothing)", "out": " (sends nothing)"}[direction]
     groups = (targets, others)
     return ActionResult(
-        f"isolate {act._listed(targets)}{words}", targets, groups, act.plain_args(), rules, undo=act.undo_rules(rules)
+        f"isolate {act.listed(targets)}{words}", targets, groups, act.plain_args(), rules, undo=act.undo_rules(rules)
     )
 
 
@@ -125,7 +125,7 @@ def _link_action(
     async def run(act: ActionContext) -> ActionResult:
         src = await act.optional_targets("from")
         dst = await act.optional_targets("to", near=src)
-        any_machine, within_member = await act.any_machine(), not src and not dst and act.context._cluster != HUB
+        any_machine, within_member = await act.any_machine(), not src and not dst and act.context.cluster != HUB
         if within_member:
             any_machine = tuple(machine for machine in any_machine if not split(machine)[0])
         fields = {
@@ -137,7 +137,7 @@ def _link_action(
         }
         rules = await act.install_rules([make(act, fields)])
         arrow = "<->" if act.arg("both") else "->"
-        links = f"{act._listed(src) or 'anyone'} {arrow} {act._listed(dst) or 'anyone'}"
+        links = f"{act.listed(src) or 'anyone'} {arrow} {act.listed(dst) or 'anyone'}"
         name = f"{word} {amount(act)}{_of(act.arg('kinds'))} {links}"
         return ActionResult(name, (*src, *dst), (), act.plain_args(), rules, undo=act.undo_rules(rules))
 

@@ -99,7 +99,7 @@ async def _delete_pods(act: ActionContext) -> ActionResult:
     await act.observer.load("Pod")
     pods = {POD + key_of(pod): pod for pod in act.observer.objects("Pod")}
     leaving = {name for name, pod in pods.items() if deleting(pod)}
-    chosen = await act.resolver.resolve(act.arg("targets"), act.rng, "ends", drawn=act._drawn, avoid=leaving)
+    chosen = await act.resolver.resolve(act.arg("targets"), act.rng, "ends", drawn=act.drawn, avoid=leaving)
     for name in act.mark_resolved(chosen):
         namespace, _, bare = name.removeprefix(POD).partition("/")
         try:

@@ -25,18 +25,18 @@ async def _targets_and_wipe(act: ActionContext) -> tuple[tuple[str, ...], bool]:
 async def kill(act: ActionContext) -> ActionResult:
     targets, wipe = await _targets_and_wipe(act)
     hits = await act.hosts_in(targets, ("running", "paused"), "ended")
-    act.context._holds.forget(host for host, _, was_up, _ in hits if was_up)
-    hold = act.context._holds.take(targets)
+    act.context.holds.forget(host for host, _, was_up, _ in hits if was_up)
+    hold = act.context.holds.take(targets)
     for host in targets:
         await act.context.world.crash(host, lose_unsynced=act.arg("disk") == "synced")
 
     async def undo() -> None:
-        act.context._holds.release(hold)
+        act.context.holds.release(hold)
         await restart_stopped(act.context, targets, wipe=wipe)
 
     loss = {"keep": "", "synced": " (unsynced writes are lost)", "wipe": " (its disk is lost)"}[act.arg("disk")]
     return ActionResult(
-        f"kill {act._listed(targets)}{loss}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
+        f"kill {act.listed(targets)}{loss}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
     )
 
 
@@ -45,9 +45,9 @@ async def restart_stopped(context: RunContext, hosts: Sequence[str], *, wipe: bo
     fault holds stay down."""
     statuses = await context.world.host_statuses()
     for host in hosts:
-        if host in statuses and statuses[host].state == "down" and (wipe or host not in context._holds):
+        if host in statuses and statuses[host].state == "down" and (wipe or host not in context.holds):
             await context.world.restart(host, wipe=wipe)
-            if host in context._holds:  # only a boot can wipe its disk
+            if host in context.holds:  # only a boot can wipe its disk
                 await context.world.crash(host)
 
 
@@ -64,7 +64,7 @@ async def pause(act: ActionContext) -> ActionResult:
                 await act.context.world.resume(host)
 
     return ActionResult(
-        f"pause {act._listed(targets)}", targets, (), act.plain_args(), hits=hits, evidence="stops", undo=undo
+        f"pause {act.listed(targets)}", targets, (), act.plain_args(), hits=hits, evidence="stops", undo=undo
     )
 
 
@@ -74,16 +74,16 @@ async def resume(act: ActionContext) -> ActionResult:
     hits = [change(host, statuses[host].state == "paused", "resumed", "was not paused") for host in targets]
     for host in targets:
         await act.context.world.resume(host)
-    return ActionResult(f"resume {act._listed(targets)}", targets, (), act.plain_args(), hits=hits, evidence="done")
+    return ActionResult(f"resume {act.listed(targets)}", targets, (), act.plain_args(), hits=hits, evidence="done")
 
 
 async def restart(act: ActionContext) -> ActionResult:
     targets, wipe = await _targets_and_wipe(act)
-    act.context._holds.forget(targets)
+    act.context.holds.forget(targets)
     for host in targets:
         await act.context.world.restart(host, wipe=wipe)
     wiped = " with an empty disk" if wipe else ""
-    name, hits = f"restart {act._listed(targets)}{wiped}", [(host, "booted", 1, 0) for host in targets]
+    name, hits = f"restart {act.listed(targets)}{wiped}", [(host, "booted", 1, 0) for host in targets]
     return ActionResult(name, targets, (), act.plain_args(), hits=hits, evidence="boots")
 
 
@@ -92,13 +92,13 @@ async def crash_loop(act: ActionContext) -> ActionResult:
 
     async def loop(host: str) -> None:
         while True:
-            if host not in act.context._holds:
+            if host not in act.context.holds:
                 await world.crash(host)
                 await world.restart(host)
             await asyncio.sleep(up)
 
     hits = await act.hosts_in(targets, ("running", "paused"), "ended")
-    act.context._holds.forget(host for host, _, was_up, _ in hits if was_up)
+    act.context.holds.forget(host for host, _, was_up, _ in hits if was_up)
     for host in targets:
         await world.crash(host)
     tasks = [asyncio.get_running_loop().create_task(loop(host)) for host in targets]
@@ -110,7 +110,7 @@ async def crash_loop(act: ActionContext) -> ActionResult:
         await restart_stopped(act.context, targets)
 
     return ActionResult(
-        f"crash loop of {act._listed(targets)}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
+        f"crash loop of {act.listed(targets)}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
     )
 
 
@@ -119,7 +119,7 @@ async def kill_after(act: ActionContext) -> ActionResult:
     targets, kinds, n = await act.targets("hosts"), tuple(act.arg("kinds")), act.arg("n")
     world, restart_delay = act.context.world, act.arg("restart")
     if programs := _programs(act.context.spec):
-        act._out_of_reach.update(dict.fromkeys((await act._reach()).narrow(KillAfter(src=targets))[1]))
+        act.out_of_reach.update(dict.fromkeys((await act.reach()).narrow(KillAfter(src=targets))[1]))
         targets = tuple(host for host in targets if host not in programs)
     rules = [(await act.install_rules([KillAfter(src=(host,), kinds=kinds, n=n)]))[0] for host in targets]
 
@@ -143,5 +143,5 @@ async def kill_after(act: ActionContext) -> ActionResult:
             await world.heal(rule)
         await restart_stopped(act.context, targets)
 
-    name = f"kill {act._listed(targets)} after message {n} of {join_names(kinds)}"
+    name = f"kill {act.listed(targets)} after message {n} of {join_names(kinds)}"
     return ActionResult(name, targets, (), act.plain_args(), tuple(rules), undo=undo)

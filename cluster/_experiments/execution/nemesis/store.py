@@ -23,9 +23,9 @@ FLIPPED_SYNCS = 0.3
 
 
 def inspector_of(act: ActionContext) -> Inspector:
-    if act.context._inspector is None:
+    if act.context.inspector is None:
         raise act.usage_error(f"{act.step.action} is for simulated runs only", "put it into a scenario's timeline")
-    return act.context._inspector
+    return act.context.inspector
 
 
 async def ambush(act: ActionContext) -> ActionResult:
@@ -49,7 +49,7 @@ async def alarm(act: ActionContext) -> ActionResult:
             await asyncio.sleep(RETRY_INTERVAL)
 
     raised_before = await store.alarm()
-    act._if_it_fails(undo)  # a request without an answer may have raised it
+    act.if_it_fails(undo)  # a request without an answer may have raised it
     await store.alarm("raise")
     hits = [("the alarm", "was raised already", 0, 0) if raised_before else ("the alarm", "was raised", 1, 0)]
     return ActionResult("alarm NOSPACE", (), (), act.plain_args(), hits=hits, evidence="done", undo=undo)

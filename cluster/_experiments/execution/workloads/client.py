@@ -4,7 +4,7 @@ An operation that fails with an indefinite StatusError may have happened. The cl
 in Jepsen.
 
 A client keeps its rate in one of two ways. With `wait_turn` it is sequential, as the checks of sessions, locks and
-leases need, and the turns that pass while it waits count with its next operation. With `_on_schedule` each request
+leases need, and the turns that pass while it waits count with its next operation. With `on_schedule` each request
 leaves when it is due, whether or not earlier ones are answered.
 """
 
@@ -86,18 +86,18 @@ class WorkloadClient:
     """State that all clients of the workload share."""
     _count: int = 0
     _next: float = 0.0
-    _observer: Observer | None = None
-    _schedule: Schedule | None = None
+    observer: Observer | None = None
+    schedule: Schedule | None = None
     _taken: _Turns | None = None
     """The turns that `wait_turn` has taken for the next operation."""
     _last_answer: float | None = None
-    _key_tag: str = ""
+    key_tag: str = ""
     """Makes the keys of an own client unique to the run."""
 
     def random_key(self) -> str:
         """Returns one of the workload's keys, which are those of another workload if it has the option `keysOf`."""
         name = self.workload.options.get("keysOf") or self.workload.name or self.workload.type
-        prefix = f"{object_name(name)}-{self._key_tag}" if self._key_tag else name
+        prefix = f"{object_name(name)}-{self.key_tag}" if self.key_tag else name
         return f"{prefix}-{self.rng.randrange(max(1, self.workload.keys))}"
 
     def unique_value(self) -> int:
@@ -130,30 +130,30 @@ class WorkloadClient:
     async def wait_turn(self) -> None:
         """Wait until the next operation may begin, so that there are at most `rate` a second."""
         loop, now, rate = asyncio.get_running_loop(), self.context.log.now, self.workload.rate
-        if self._schedule is None:
-            self._schedule = Schedule(sum(_PAUSES) / 2 / rate if rate > 0 else 0.0, now())
+        if self.schedule is None:
+            self.schedule = Schedule(sum(_PAUSES) / 2 / rate if rate > 0 else 0.0, now())
         wait = self._next - loop.time()
         if wait > 0:
-            self._schedule.due = now() + wait
+            self.schedule.due = now() + wait
             await asyncio.sleep(wait)
-        self._taken = self._schedule.take(now())
+        self._taken = self.schedule.take(now())
         if rate > 0:
             self._next = loop.time() + self.rng.uniform(*_PAUSES) / rate
 
-    async def _rest(self, seconds: float) -> None:
+    async def rest(self, seconds: float) -> None:
         """Waits on purpose, as the holder of a lock does. No turn falls due meanwhile."""
         await asyncio.sleep(seconds)
-        if self._schedule is not None:
-            self._schedule.due += seconds
+        if self.schedule is not None:
+            self.schedule.due += seconds
 
-    def _catch_up(self, excused: float) -> None:
+    def catch_up(self, excused: float) -> None:
         """Lets the next operation also stand for the turns that have passed since `wait_turn`. None fell due in
         `excused` seconds of that time."""
-        if self._schedule is not None and self._taken is not None:
-            self._schedule.due = self._taken.due + excused
-            self._taken = self._schedule.take(self.context.log.now())
+        if self.schedule is not None and self._taken is not None:
+            self.schedule.due = self._taken.due + excused
+            self._taken = self.schedule.take(self.context.log.now())
 
-    async def _on_schedule(self, send: Callable[[_Turn], Awaitable[None]], most_open: int = 0) -> None:
+    async def on_schedule(self, send: Callable[[_Turn], Awaitable[None]], most_open: int = 0) -> None:
         """Calls `send` in a new task `rate` times a second, until it is cancelled. `send` passes its turn to `perform`.
 
         While `most_open` calls are under way, turns wait and count with the next call. By default that is the client's
@@ -196,7 +196,7 @@ class WorkloadClient:
         number = recorder.invoke(
             name, kind, key, value, start, mode=mode, site=self.site, workload=label, service=service
         )
-        recorder._stands_for(number, turns)
+        recorder.stands_for(number, turns)
         try:
             answer = await operation()
         except StatusError as error:
@@ -204,16 +204,16 @@ class WorkloadClient:
             log.count_operation(label, "failed" if error.definite else "unknown")
             return None
         except asyncio.CancelledError:
-            if self.site in self.context._switched_off:
+            if self.site in self.context.switched_off:
                 recorder.unknown(number, _CLIENT_OFF)
             elif turn is None:  # no later operation will stand for the turns that have passed
-                recorder._stands_for(number, extended(turns, log.now()))
+                recorder.stands_for(number, extended(turns, log.now()))
             raise
         revision = answer.revision if self.context.spec.engine != "eventual" else 0  # each replica counts its own
         end = log.now()
-        recorder._stands_for(number, settled(turns, self._last_answer, end, self.workload.timeout))
+        recorder.stands_for(number, settled(turns, self._last_answer, end, self.workload.timeout))
         if answer.answered_by:
-            recorder._answered_by(number, answer.answered_by)
+            recorder.answered_by(number, answer.answered_by)
         recorder.ok(number, end, answer.result, revision)
         self._last_answer = end
         log.count_operation(label, "ok")

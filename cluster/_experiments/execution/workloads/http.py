@@ -68,7 +68,7 @@ async def _prepare(client: WorkloadClient) -> None:
     """Raises StatusError if the Service or its port does not exist, unless the timeline may yet create it."""
     context, api = client.context, await client.context.client()
     target = await _target(client, api, str(client.option("service", "nginx")))
-    if context._cluster != HUB:
+    if context.cluster != HUB:
         await _wait_for_service(client, target)
     try:
         address = _address(client, target)
@@ -93,17 +93,17 @@ async def _wait_for_service(client: WorkloadClient, target: _Target) -> None:
     """Waits for a member's Service and its endpoints. They come a moment after the pods are ready, above all if they
     are imported; that is no outage of the application."""
     end = client.context.log.now() + _ARRIVAL_TIMEOUT
-    while client._observer is not None and client.context.log.now() < end:
+    while client.observer is not None and client.context.log.now() < end:
         _follow_service(client, target)
         if _has_ready_endpoints(client, target):
             return
-        await client._observer.wait_change(0.1)
+        await client.observer.wait_change(0.1)
 
 
 def _has_ready_endpoints(client: WorkloadClient, target: _Target) -> bool:
-    if client._observer is None or target.service is None:
+    if client.observer is None or target.service is None:
         return False
-    slices = client._observer.objects("EndpointSlice", target.namespace)
+    slices = client.observer.objects("EndpointSlice", target.namespace)
     own = (each for each in slices if labels_of(each).get("kubernetes.io/service-name") == name_of(target.service))
     return any((e.get("conditions") or {}).get("ready", True) for each in own for e in each.get("endpoints") or ())
 
@@ -159,7 +159,7 @@ def _network(client: WorkloadClient) -> Network:
 
     folders, direct = context.environment.folders, client.option("resolve", False)  # it may be a pod's address
     way = Path(folders.container_socket).with_name(NETWORK_SOCKET) if folders else None
-    is_member = context._cluster != HUB
+    is_member = context.cluster != HUB
     return RealNetwork(context.spec.subnet, way if direct else None, LINE, way if is_member else None)
 
 
@@ -173,7 +173,7 @@ async def run_client(workload_client: WorkloadClient) -> None:
     async def send(turn: _Turn) -> None:
         await workload_client.perform("read", key, line, request, turn=turn, service=target.behind)
 
-    await workload_client._on_schedule(send)
+    await workload_client.on_schedule(send)
 
 
 async def get(workload_client: WorkloadClient, client: Any, service: str) -> OperationResult:
@@ -199,10 +199,10 @@ async def get(workload_client: WorkloadClient, client: Any, service: str) -> Ope
 
 
 def _follow_service(client: WorkloadClient, target: _Target) -> None:
-    if client._observer is not None and target.is_imported:
-        target.follow(client._observer.objects("Service", target.namespace))
-    elif client._observer is not None:
-        target.service = client._observer.object("Service", target.name, target.namespace) or target.service
+    if client.observer is not None and target.is_imported:
+        target.follow(client.observer.objects("Service", target.namespace))
+    elif client.observer is not None:
+        target.service = client.observer.object("Service", target.name, target.namespace) or target.service
 
 
 def _address(client: WorkloadClient, target: _Target) -> tuple[str, int]:

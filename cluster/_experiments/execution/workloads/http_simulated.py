@@ -51,14 +51,14 @@ class SimulatedNetwork:
     noted."""
 
     def __init__(self, context: RunContext, host: Host) -> None:
-        whole = context._hub
+        whole = context.hub
         assert isinstance(whole.world, SimWorld)
         network = whole.world.network
-        self._clusters = whole._clusters()
+        self._clusters = whole.clusters()
         """The clusters whose pods may answer."""
         rng = context.rng(f"data-path/{host.name}")
         self._path: DataPath = resolve_name(DATA_PATH)(network.rules, network.records, rng, host.links, host.bus)
-        whole._on_power.append(lambda: self._path.power_off(whole._switched_off))
+        whole.on_power.append(lambda: self._path.power_off(whole.switched_off))
         self._context = context
         self._host = host
         self._pods: dict[str, Object] = {}
@@ -97,7 +97,7 @@ class SimulatedNetwork:
     def _source(self, site: str) -> tuple[str, str]:
         if not site:
             return "127.0.0.1", ""
-        return machine_ip(self._context.spec.subnet, site), in_world(self._context._cluster, site)
+        return machine_ip(self._context.spec.subnet, site), in_world(self._context.cluster, site)
 
     def _assume_answer(self, uid: str, name: str, port: int, request: HttpRequest) -> HttpAnswer:
         """Answers for a pod that the observer has not seen, as behind a stale apiserver. That counts as a guess unless
@@ -136,7 +136,7 @@ class SimulatedNetwork:
             events = context.log.events
             for pod in (event.object for event in events[self._events_read[at] :] if event.kind == "Pod"):
                 self._pods[meta.uid_of(pod)] = pod
-                self._names[meta.uid_of(pod)] = in_world(context._cluster, meta.key_of(pod))
+                self._names[meta.uid_of(pod)] = in_world(context.cluster, meta.key_of(pod))
             self._events_read[at] = len(events)
         pod = self._pods.get(uid, {"spec": {}})
         return next((c for c in (*views.containers(pod), *views.init_containers(pod)) if c["name"] == name), {})

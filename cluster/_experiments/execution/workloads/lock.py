@@ -51,7 +51,7 @@ async def _hold(client: WorkloadClient, renew: _Renew) -> bool:
     loop = asyncio.get_running_loop()
     end = loop.time() + client.rng.uniform(0.2, 1.0) * float(client.option("hold", 1.0))
     while loop.time() < end:
-        await client._rest(min(float(client.option("seconds", 2)) / 3, max(0.0, end - loop.time())))
+        await client.rest(min(float(client.option("seconds", 2)) / 3, max(0.0, end - loop.time())))
         if loop.time() >= end:
             break
         kept = await renew()
@@ -65,7 +65,7 @@ async def _lead(client: WorkloadClient, renew: _Renew, pod: _LocalPod, expires: 
     the client knows by its own clock, since a store that is out of reach cannot say so."""
     loop, ttl = asyncio.get_running_loop(), float(client.option("seconds", 2))
     while True:
-        await client._rest(max(0.0, min(ttl / 3, expires - loop.time())))
+        await client.rest(max(0.0, min(ttl / 3, expires - loop.time())))
         if not await pod.runs():
             return True
         if (sent := loop.time()) >= expires:
@@ -82,7 +82,7 @@ class _LocalPod:
     def __init__(self, client: WorkloadClient) -> None:
         member, self._node = split(client.site)
         self._selector = parse_pods(client.option("pods", ""))
-        own = apiservers((client.context._in(member) if member else client.context).spec)
+        own = apiservers((client.context.in_cluster(member) if member else client.context).spec)
         servers = tuple(in_world(member, name) for name in own) if member else own
         self._api = client.context.api_client(client.rpc, servers, client.workload.timeout)
         self._runs = False

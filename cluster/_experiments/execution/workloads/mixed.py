@@ -44,10 +44,10 @@ class _User:
     """One client's requests. Its leases are kept alive by tasks in `group`."""
 
     def __init__(self, client: WorkloadClient, group: asyncio.TaskGroup) -> None:
-        assert client.context._inspector is not None
+        assert client.context.inspector is not None
         self._client = client
         self._group = group
-        self._inspector = client.context._inspector
+        self._inspector = client.context.inspector
         self._rng = client.rng
         self._now = client.context.log.now
         self._store = client.raft_store()

@@ -77,13 +77,13 @@ class OwnClients:
 
     async def start(self, clients: Sequence[WorkloadClient]) -> None:
         """Starts and opens a process for each client whose machine is on. Raises StatusError if one cannot."""
-        for context in (self.context, self.context._hub):  # checks read it from the whole run, and from one member's
+        for context in (self.context, self.context.hub):  # checks read it from the whole run, and from one member's
             context.log.finals.setdefault("clients", {})[self.label] = self.report
         for client in clients:
-            client._key_tag = self._tag
+            client.key_tag = self._tag
             self._add_driver(client)
         await self._note_look_alikes()
-        drivers = [each for each in self._drivers.values() if each.client.site not in self.context._switched_off]
+        drivers = [each for each in self._drivers.values() if each.client.site not in self.context.switched_off]
         for together in (drivers[:1], drivers[1:]):  # the first one creates the tables alone
             await gather_all(*map(self._start_one, together))
 
@@ -126,11 +126,11 @@ class OwnClients:
         """Reads every key that a client tried to write. It gives up when one read has failed for `within`."""
         await self._note_look_alikes()
         clients = (each.client for each in self._drivers.values())
-        if (first := next((c for c in clients if c.site not in self.context._switched_off), None)) is None:
+        if (first := next((c for c in clients if c.site not in self.context.switched_off), None)) is None:
             return
         workload = replace(self.workload, reads="linearizable", timeout=max(self.workload.timeout, FINAL_TIMEOUT))
         name = f"{plain_name(self.label)}-final-reads"
-        client = replace(first, workload=workload, name=name, _schedule=None, _taken=None)
+        client = replace(first, workload=workload, name=name, schedule=None, _taken=None)
         driver = self._add_driver(client)
         try:
             for key in self._written:
@@ -264,7 +264,7 @@ class _Driver:
             excused = min(now() - began, allowance)
             report["starting"] += excused
         finally:
-            self.client._catch_up(excused)
+            self.client.catch_up(excused)
 
     async def _start(self) -> ClientProcess:
         """Starts a process, and sends it the request `open`. Raises NoAnswer."""
@@ -324,7 +324,7 @@ class _Driver:
         wanted = owner.program.container or next(iter(known), "")
         if pod and wanted not in known:
             raise NoAnswer(f"pod {namespace}/{name} has no container {wanted}; it has {', '.join(known)}")
-        machine = in_world(client.context._cluster, views.pod_node(pod)) if pod else ""
+        machine = in_world(client.context.cluster, views.pod_node(pod)) if pod else ""
         for each in await containers_of(owner.socket, machine) if pod else ():
             if each["id"].startswith(f"{meta.uid_of(pod)}/{wanted}/") and each["exit"] is None:
                 client.site = views.pod_node(pod)

@@ -35,7 +35,7 @@ class WorkloadRunner:
         """Raises UsageError if this world or cluster cannot run one of the workloads."""
         self.context = context
         self.machines: dict[Address, str] = {}
-        self._members: dict[Address, str] = {}
+        self.members: dict[Address, str] = {}
         """The member of a federation that each client uses, unless it uses the hub."""
         self._types = [find_workload(w, context.scenario, context.environment.name) for w in context.scenario.workloads]
         self.asks_pods = any(type.asks_pods for type in self._types)
@@ -60,10 +60,10 @@ class WorkloadRunner:
         if self.context.environment.spec is not None:
             machines = (await self.context.machines()).items()
             off = (name for name, hosts in machines if all(host.state == "down" for host in hosts.values()))
-            self.context._switch(off, on=False)
+            self.context.switch(off, on=False)
         for index, (workload, type) in enumerate(zip(self.context.scenario.workloads, self._types, strict=True)):
-            context = self.context._in(workload.cluster)
-            sites = await self._sites(workload, TargetResolver(observer._in(workload.cluster)))
+            context = self.context.in_cluster(workload.cluster)
+            sites = await self._sites(workload, TargetResolver(observer.in_cluster(workload.cluster)))
             shared: dict[str, Any] = {}
             if workload.client is not None:
                 type = replace(type, run_client=self._add_own(workload).run_client)
@@ -77,7 +77,7 @@ class WorkloadRunner:
                 rng = self.context.rng(f"workload/{name}")
                 serial = len(self._clients)
                 client = WorkloadClient(context, workload, number, name, site, serial, rpc, rng, shared)
-                client._observer = self._observer and self._observer._in(workload.cluster)
+                client.observer = self._observer and self._observer.in_cluster(workload.cluster)
                 self._clients.append((client, type))
         one_for_each_site = {(id(client.workload), client.site): (client, type) for client, type in self._clients}
         for client, type in one_for_each_site.values():
@@ -87,12 +87,12 @@ class WorkloadRunner:
             await own.start([client for client, _ in self._clients if client.workload is own.workload])
         for client, _ in self._clients:
             self._note_machine(client.workload, client.name, client.site or CLIENTS)  # those in pods
-        self.context._on_power.append(self._follow_power)
+        self.context.on_power.append(self._follow_power)
         self._follow_power()
 
     def _note_machine(self, workload: Workload, name: Address, machine: str) -> None:
         if workload.cluster:
-            self._members[name] = workload.cluster
+            self.members[name] = workload.cluster
             name, machine = in_world(workload.cluster, name), in_world(workload.cluster, machine)
         self.machines[name] = machine
 
@@ -101,7 +101,7 @@ class WorkloadRunner:
         if self.asks_pods and len(self._first_ends) < len(log.operation_counts):
             self._first_ends = {name: self._first_ends.get(name, log.now()) for name in log.operation_counts}
 
-    async def _await_first_answers(self) -> None:
+    async def await_first_answers(self) -> None:
         """Waits until each workload that asks pods has been answered, or has failed for a while.
 
         A fault that strikes at once would otherwise be blamed for a wrong host or path. Whether a workload that has
@@ -118,40 +118,40 @@ class WorkloadRunner:
     def _add_own(self, workload: Workload) -> OwnClients:
         from cluster._experiments.execution.workloads.own import OwnClients  # a slow import that few runs need
 
-        observer = (self._observer or Observer(self.context))._in(workload.cluster)
-        self._own.append(OwnClients(observer.context, workload, observer, self._abort))
+        observer = (self._observer or Observer(self.context)).in_cluster(workload.cluster)
+        self._own.append(OwnClients(observer.context, workload, observer, self.abort))
         return self._own[-1]
 
-    async def _unless_aborted(self, timeline: Awaitable[None]) -> None:
-        """Awaits the timeline. Raises TimeoutError as soon as `_abort` is called, as after a protocol error."""
+    async def unless_aborted(self, timeline: Awaitable[None]) -> None:
+        """Awaits the timeline. Raises TimeoutError as soon as `abort` is called, as after a protocol error."""
         try:
             async with asyncio.timeout(None) as self._limit:
                 await timeline
         finally:
             self._limit = None
 
-    def _abort(self) -> None:
+    def abort(self) -> None:
         if self._limit is not None and not self._limit.expired():
             self._limit.reschedule(0)
 
-    async def _read_finally(self) -> None:
+    async def read_finally(self) -> None:
         """Reads the final state of the systems that own clients have used. Call it after `stop`."""
         for own in self._own:
             await own.read_finally()
             if own.workload.cluster:  # these reads have a client of their own
-                self._members.update(dict.fromkeys(own.report["names"], own.workload.cluster))
+                self.members.update(dict.fromkeys(own.report["names"], own.workload.cluster))
 
-    def _logs(self) -> list[_ContainerLog]:
+    def logs(self) -> list[_ContainerLog]:
         return sorted((log for own in self._own for log in own.logs()), key=lambda log: log.container)
 
     def _follow_power(self) -> None:
         """Ends the clients of machines that are off, and starts those of the others."""
         for client, type in self._clients:
-            off = client.site in client.context._switched_off
+            off = client.site in client.context.switched_off
             if off and client.name in self._running:
                 self._running.pop(client.name).cancel()
             elif not off and client.name not in self._running:
-                client._schedule = None  # nothing was due while it was off
+                client.schedule = None  # nothing was due while it was off
                 task = asyncio.get_running_loop().create_task(type.run_client(client), name=client.name)
                 task.add_done_callback(self._on_done)
                 self._running[client.name] = task

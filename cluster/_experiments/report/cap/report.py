@@ -63,7 +63,7 @@ class CapReport:
     """Says whether the members of an etcd are hosts of the cluster, which a partition separates like any others."""
 
     @property
-    def _external(self) -> bool:
+    def external(self) -> bool:
         return self.engine in EXTERNAL_ENGINES and not self._hosted
 
     def row(self, side: str, what: str) -> LedgerRow:
@@ -78,7 +78,7 @@ class CapReport:
     @property
     def leaderless(self) -> bool:
         """Whether the engine has no leader, or one that the experiment does not see."""
-        return self.engine in AVAILABLE_ENGINES or self._external
+        return self.engine in AVAILABLE_ENGINES or self.external
 
     @property
     def survivor(self) -> str | None:
@@ -92,7 +92,7 @@ class CapReport:
         checks = self._consistent_expectations()
         if self.engine in AVAILABLE_ENGINES:
             checks = self._available_expectations()
-        elif self._external:
+        elif self.external:
             checks = self._external_expectations()
         problems = [self.problem] if self.problem else []
         return [*problems, *(problem for holds, problem in checks if not holds)]

@@ -74,17 +74,17 @@ def outages(run: Run) -> list[Section]:
 def _find(run: Run) -> Iterator[Outage]:
     by_target: dict[tuple[str, str], list[Operation]] = {}
     own = run.meta.own_clients
-    of_pods = own or any(operation._is_http for operation in run.operations)
+    of_pods = own or any(operation.is_http for operation in run.operations)
     for due in requests_of(run.operations, interrupted(run)) if of_pods else ():
-        if due.operation._is_http or due.operation.workload in own:
+        if due.operation.is_http or due.operation.workload in own:
             error = "" if due.outcome == "ok" else due.error or "no answer"
             request = replace(due.operation, start=due.due, outcome=due.outcome, error=error)
-            target = request.key.removeprefix("http/") if request._is_http else f"workload {request.workload}"
+            target = request.key.removeprefix("http/") if request.is_http else f"workload {request.workload}"
             by_target.setdefault((target, request.service), []).append(request)
     for (target, _), requests in by_target.items():
         requests.sort(key=lambda request: request.start)
         failed: list[Operation] = []
-        for request in requests if requests[0]._is_http else _without_single_failures(requests):
+        for request in requests if requests[0].is_http else _without_single_failures(requests):
             if request.outcome != "ok":
                 failed.append(request)
             elif failed and request.start - failed[-1].start > CALM:
@@ -301,7 +301,7 @@ def _tiers(
 def _servers(run: Run, outage: Outage, tiers: Sequence[ServiceHistory], objects: ObjectCache) -> list[Object]:
     """Returns the pod of each Service that wrote the most during the outage. If there were bad answers, its log may say
     why."""
-    if not any(request.error.startswith("HTTP") or not request._is_http for request in outage.failed):
+    if not any(request.error.startswith("HTTP") or not request.is_http for request in outage.failed):
         return []
     written = Counter(log.pod for log in run.logs for time, _ in log.lines if outage.since <= time <= outage.until)
     known, chosen = objects.by_kind("Pod"), list[str]()

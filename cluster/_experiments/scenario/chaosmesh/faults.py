@@ -43,14 +43,14 @@ class MeshConverter:
         self.deadline = 0.0
         """Of the template of a Workflow that is read; 0 outside of one."""
         self.notes: list[str] = []
-        self._steady: list[str] = []
+        self.steady: list[str] = []
         """Conditions that say that the selected pods are Ready."""
-        self._workloads: list[Workload] = []
-        self._objects: list[Mapping[str, Any]] = []
+        self.workloads: list[Workload] = []
+        self.objects: list[Mapping[str, Any]] = []
         """The application: ordinary objects in the file, and those that the user has given beside it."""
-        self._url = ""
+        self.url = ""
         """Where the user says that the application answers."""
-        self._span = 0.0
+        self.span = 0.0
         """Seconds that the resources which have been read so far last."""
         self._cluster: str | None = None
 
@@ -65,26 +65,26 @@ class MeshConverter:
         self._cluster = cluster
         return given
 
-    def _target(self, part: YamlPart) -> tuple[Target, SelectedTargets] | None:
+    def target(self, part: YamlPart) -> tuple[Target, SelectedTargets] | None:
         found = parse_target(part, self.namespace, self.reading)
         if found is not None:
-            self._expect_ready(found[1])
+            self.expect_ready(found[1])
         return found
 
-    def _expect_ready(self, chosen: SelectedTargets) -> None:
+    def expect_ready(self, chosen: SelectedTargets) -> None:
         """Makes the selected pods part of the steady state, unless they are selected for not running."""
         self.notes += chosen.notes
         lasting = (_selector_text(namespace, name, _lasting(terms)) for namespace, name, terms in chosen.pods)
         if running := dict.fromkeys(each for each in lasting if ".status.phase=" not in each):
-            self._steady.append(f"pods {';'.join(running)} are Ready")
+            self.steady.append(f"pods {';'.join(running)} are Ready")
 
-    def _changed(self, step: Step, **changes: Any) -> Step:
+    def changed(self, step: Step, **changes: Any) -> Step:
         """Returns the entry with other values, which takes its place among those that are validated."""
         changed = replace(step, **changes)
         self.reading.steps[:] = [(changed if each is step else each, part) for each, part in self.reading.steps]
         return changed
 
-    def _nested(self, part: YamlPart, action: str, steps: list[Step]) -> Step:
+    def nested(self, part: YamlPart, action: str, steps: list[Step]) -> Step:
         """Returns one entry for all of these: a `sequence` or a `parallel`, unless there is only one."""
         if len(steps) == 1:
             return steps[0]
@@ -134,11 +134,11 @@ def go_duration(text: str) -> float | None:
 def network_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     given = mesh._fields(spec)
     action = given.text("action")
-    source = mesh._target(spec)
+    source = mesh.target(spec)
     lasting = mesh.duration(given.optional("duration"))
     direction = given.text("direction", "to")
     other = given.optional("target")
-    target = mesh._target(other) if other is not None else None
+    target = mesh.target(other) if other is not None else None
     if other is not None:
         FieldReader(other, mesh.reading, set(_SELECTION)).reject_unread()
     details = {name: part for name in NETEM if (part := given.optional(name)) is not None}
@@ -170,7 +170,7 @@ def network_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     for name in set(details) - set(wanted):
         mesh.problem(details[name], f"{name!r} beside action {action}", "action: netem has several at once")
     steps = [step for name in wanted for step in NETEM[name](details[name], mesh, sides, lasting)]
-    steps[1:] = [mesh._changed(step, same_targets=True) for step in steps[1:]]
+    steps[1:] = [mesh.changed(step, same_targets=True) for step in steps[1:]]
     return steps
 
 
@@ -267,7 +267,7 @@ NETEM: Mapping[str, Callable[[YamlPart, MeshConverter, Sides, float], list[Step]
 def pod_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     given = mesh._fields(spec)
     action = given.text("action")
-    found = mesh._target(spec)
+    found = mesh.target(spec)
     lasting = mesh.duration(given.optional("duration"))
     grace = given.optional("gracePeriod")
     containers = given.optional("containerNames")
@@ -302,7 +302,7 @@ def _containers(names: YamlPart | None, chosen: SelectedTargets, mesh: MeshConve
 
 def _only_pods(spec: YamlPart, mesh: MeshConverter, why: str) -> tuple[Target, SelectedTargets] | None:
     """Returns the target of a chaos that is not possible for components, for the reason `why`."""
-    found = mesh._target(spec)
+    found = mesh.target(spec)
     if found is not None and found[1].hosts:
         mesh.problem(spec, f"components are no containers, and {why}", "select other pods")
         return None
@@ -372,7 +372,7 @@ def _number(part: YamlPart | None, most: int, mesh: MeshConverter, least: int = 
 
 def time_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     given = mesh._fields(spec)
-    found = mesh._target(spec)
+    found = mesh.target(spec)
     offset = given.required("timeOffset", "such as -10m")
     by = mesh.duration(offset, signed=True)
     lasting = mesh.duration(given.optional("duration"))
@@ -420,7 +420,7 @@ _CALLS = {
 def io_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     given = mesh._fields(spec)
     action = given.text("action")
-    found = mesh._target(spec)
+    found = mesh.target(spec)
     lasting = mesh.duration(given.optional("duration"))
     args: dict[str, Any] = {"probability": mesh.percent(given.optional("percent"), 1.0)}
     args["files"] = _files(given)

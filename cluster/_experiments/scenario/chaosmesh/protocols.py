@@ -121,22 +121,22 @@ def status_check(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     given.reject_unread()
     if http is None or (options := _request(FieldReader(http, mesh.reading), mesh)) is None:
         return []
-    mesh._steady += has_endpoints(options)
-    name = f"status-check-{len(mesh._workloads) + 1}"
-    mesh._workloads.append(Workload(spec.place, "http", name, 1, 1 / interval, timeout=timeout, options=options))
+    mesh.steady += has_endpoints(options)
+    name = f"status-check-{len(mesh.workloads) + 1}"
+    mesh.workloads.append(Workload(spec.place, "http", name, 1, 1 / interval, timeout=timeout, options=options))
 
     def wait(text: str, within: float, expect: str = "yes") -> Step:
         args = {"condition": condition(f"operations of {name} {text}"), "expect": expect}
-        return mesh._changed(mesh.entry(spec, "await", args), within=float(within))
+        return mesh.changed(mesh.entry(spec, "await", args), within=float(within))
 
     if mode == "Synchronous":
         enough = (failures + successes - 1) * interval + timeout
         return [wait(f"answering >= {successes}", min(limit or enough, enough))]
-    lasts = limit or max(mesh._span, failures * interval + timeout)
+    lasts = limit or max(mesh.span, failures * interval + timeout)
     if lasts < failures * interval:
         mesh.notes.append(f"{failures} requests do not fit into {lasts:g} s, so {name} fails only if none is answered")
     waits = [wait(f"failing >= {failures}", lasts, "never"), wait("answering >= 1", max(lasts, interval + timeout))]
-    return [mesh._nested(spec, "parallel", waits)]
+    return [mesh.nested(spec, "parallel", waits)]
 
 
 def _request(given: FieldReader, mesh: MeshConverter) -> dict[str, Any] | None:
@@ -156,15 +156,15 @@ def _request(given: FieldReader, mesh: MeshConverter) -> dict[str, Any] | None:
         return None
     try:
         try:
-            known = bool(mesh._url and mesh._objects)  # then whatever the manifests lack is outside
-            return url_options(url.text or "", mesh.namespace, mesh._objects, complete=known) | options
+            known = bool(mesh.url and mesh.objects)  # then whatever the manifests lack is outside
+            return url_options(url.text or "", mesh.namespace, mesh.objects, complete=known) | options
         except UsageError as error:
             if not known and not isinstance(error, OutsideError):
                 raise
-            if not mesh._url:
+            if not mesh.url:
                 raise UsageError(error.args[0], remedy=f"{error.remedy}, here or with `run --url`") from None
-            mesh.notes.append(f"the StatusCheck asks {mesh._url} instead of {url.text}, which is not in the cluster")
-            return url_options(mesh._url, "", mesh._objects) | options
+            mesh.notes.append(f"the StatusCheck asks {mesh.url} instead of {url.text}, which is not in the cluster")
+            return url_options(mesh.url, "", mesh.objects) | options
     except UsageError as error:
         mesh.reading.problems.add_error(url, error)
         return None

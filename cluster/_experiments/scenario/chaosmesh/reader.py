@@ -90,14 +90,14 @@ def read(text: str, place: str, objects: Sequence[Mapping[str, Any]] = (), url: 
     if not parts:
         raise UsageError("an empty file", place=place, remedy=f"a resource of {GROUP}")
     mesh = MeshConverter(ParseContext(place))
-    mesh._url = url
+    mesh.url = url
     resources = _take_objects(parts, "chaos-mesh.org/", mesh, objects)
     groups = []
     # A continuous StatusCheck without a duration lasts as long as the others, so it is read after them.
     for part in sorted(resources, key=lambda part: _word(part, "kind") == "StatusCheck"):
         if steps := _resource(part, mesh):
             groups.append(steps)
-            mesh._span = max(mesh._span, semantics.minimum_duration(steps))
+            mesh.span = max(mesh.span, semantics.minimum_duration(steps))
     return _scenario((resources or parts)[0], groups, "Chaos Mesh", text, mesh)
 
 
@@ -113,10 +113,10 @@ def _take_objects(
     resources = []
     for part in parts:
         if (version := _word(part, "apiVersion")) and not version.startswith(group):
-            mesh._objects += mesh.reading.objects(part)
+            mesh.objects += mesh.reading.objects(part)
         else:
             resources.append(part)
-    mesh._objects += given
+    mesh.objects += given
     return resources
 
 
@@ -125,9 +125,9 @@ def _scenario(first: YamlPart, groups: list[list[Step]], tool: str, text: str, m
     reading = mesh.reading
     timeline = tuple(step for steps in groups for step in steps)
     if len(groups) > 1:
-        timeline = (mesh._nested(first, "parallel", [mesh._nested(first, "sequence", steps) for steps in groups]),)
+        timeline = (mesh.nested(first, "parallel", [mesh.nested(first, "sequence", steps) for steps in groups]),)
     strikes = any(ACTIONS[step.action].group != "control" for step in semantics.walk_steps(timeline))
-    steady = ("all nodes are Ready", "store is writable", *dict.fromkeys(mesh._steady))
+    steady = ("all nodes are Ready", "store is writable", *dict.fromkeys(mesh.steady))
     stem = PurePath(reading.file).stem or "experiment"
     if not timeline and not reading.problems.found:
         mesh.problem(first, "it does nothing", "an experiment")
@@ -138,7 +138,7 @@ def _scenario(first: YamlPart, groups: list[list[Step]], tool: str, text: str, m
         f"{_first_name(first) or stem}, from {tool}",
         teaches=" ".join(f"Note: {note}." for note in dict.fromkeys(mesh.notes)),
         shape=_shape(reading),
-        workloads=tuple(mesh._workloads),
+        workloads=tuple(mesh.workloads),
         steady=SteadyState(tuple(map(condition, steady))),
         timeline=timeline,
         seconds=max(10.0, semantics.minimum_duration(timeline)),
@@ -147,7 +147,7 @@ def _scenario(first: YamlPart, groups: list[list[Step]], tool: str, text: str, m
     )
     semantics.validate_timeline(scenario, reading)
     reading.problems.raise_if_any()
-    return with_objects(scenario, mesh._objects, real_first=True)
+    return with_objects(scenario, mesh.objects, real_first=True)
 
 
 def _first_name(part: YamlPart) -> str:
@@ -246,7 +246,7 @@ def schedule(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
         repeat = 1
     elif policy == "Forbid" and longest > period:
         every = period * math.ceil(longest / period)
-    return [mesh._changed(mesh._nested(spec, "sequence", steps), every=every, repeat=repeat, after=period)]
+    return [mesh.changed(mesh.nested(spec, "sequence", steps), every=every, repeat=repeat, after=period)]
 
 
 def _period(part: YamlPart, mesh: MeshConverter) -> float:
@@ -346,7 +346,7 @@ def _template(ref: YamlPart, named: Mapping[str, YamlPart], mesh: MeshConverter,
 def _until(step: Step, mesh: MeshConverter, deadline: float) -> Step:
     """A repeated strike, as often as the deadline allows."""
     return (
-        step if step.repeat == 1 else mesh._changed(step, repeat=max(0, int((deadline - step.after) // step.every)) + 1)
+        step if step.repeat == 1 else mesh.changed(step, repeat=max(0, int((deadline - step.after) // step.every)) + 1)
     )
 
 
@@ -355,7 +355,7 @@ def _limit_duration(part: YamlPart, steps: list[Step], deadline: float, mesh: Me
     lasting = [s for s in steps if ACTIONS[s.action].reversible]
     if lasting and not deadline:
         mesh.problem(part, "a chaos in a Workflow needs a deadline", "deadline: 30s")
-    found = [mesh._changed(s, lasting=min(s.lasting or deadline, deadline)) if s in lasting else s for s in steps]
+    found = [mesh.changed(s, lasting=min(s.lasting or deadline, deadline)) if s in lasting else s for s in steps]
     return [*found, mesh.entry(part, "wait", {"for": deadline})] if deadline and found else found
 
 

@@ -36,9 +36,9 @@ def experiment(
 ) -> Experiment:
     """The experiment as data. `launcher`: path of the program; `cluster`: name of the cluster that is up. UsageError
     for what cannot be expressed; with a list for `omitted` it is left out, and its reason put there."""
-    if scenario._nemesis is not None:
+    if scenario.nemesis is not None:
         remedy = "convert the plan of one seed, which `scenario show FILE --seed N` prints"
-        raise UsageError("an experiment cannot draw its faults", place=scenario._nemesis.places[""], remedy=remedy)
+        raise UsageError("an experiment cannot draw its faults", place=scenario.nemesis.places[""], remedy=remedy)
     process = _ProcessProvider(launcher, cluster)
     steady = scenario.steady
     result: Experiment = {

@@ -66,9 +66,9 @@ class CelProgram:
         """Returns the value as JSON has it; raises CelError or BudgetExceeded."""
         from cluster._kubernetes.apiserver.admission.cel_language.values import plain
 
-        return plain(self._value(values, budget))
+        return plain(self.value(values, budget))
 
-    def _value(self, values: Mapping[str, Any], budget: CostBudget) -> Any:
+    def value(self, values: Mapping[str, Any], budget: CostBudget) -> Any:
         """Returns the value as other expressions take it."""
         from cluster._kubernetes.apiserver.admission.cel_language.evaluator import Evaluator
         from cluster._kubernetes.apiserver.admission.cel_language.values import Failure
@@ -80,7 +80,7 @@ class CelProgram:
         except RecursionError:
             raise CelError("the value is nested too deeply") from None
 
-    def _check(self, variables: Mapping[str, Type], structs: Mapping[str, Type] | None = None) -> Checked:
+    def check(self, variables: Mapping[str, Type], structs: Mapping[str, Type] | None = None) -> Checked:
         """Returns the type and the estimated cost; raises CelError."""
         from cluster._kubernetes.apiserver.admission.cel_language.checker import Checker
         from cluster._kubernetes.apiserver.admission.cel_language.syntax import CompileError
@@ -90,7 +90,7 @@ class CelProgram:
         except CompileError as error:
             raise self._refusal(error) from None
 
-    def _uses(self, variable: str) -> bool:
+    def uses(self, variable: str) -> bool:
         def within(node: Node) -> bool:
             return node.value == variable if node.form == "name" else any(map(within, node.args))
 

@@ -68,7 +68,7 @@ class AdmissionController:
         """Plugins that need the authorizers, too."""
         self._chain = self._chain.with_plugins(plugins)
 
-    def _authorize_with(self, is_allowed: Callable[[UserInfo, Attributes], bool]) -> None:
+    def authorize_with(self, is_allowed: Callable[[UserInfo, Attributes], bool]) -> None:
         """Sets the function behind the variable `authorizer` of expressions."""
         self._chain.sources = replace(self._chain.sources, is_allowed=is_allowed)
 

@@ -29,7 +29,7 @@ def _compile(
     if not text:  # the kind's own rules report it
         return DYN, 0
     try:
-        found = compile_program(text)._check(scope, structs)
+        found = compile_program(text).check(scope, structs)
     except CelError as error:
         errors.invalid(path, text, str(error))
         return DYN, 0

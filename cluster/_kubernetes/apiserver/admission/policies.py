@@ -152,7 +152,7 @@ def variables_of(spec: Object, values: dict[str, Any], budget: CostBudget) -> An
     for each in maps(spec.get("variables")):
         with suppress(CelError):
             program = compile_program(each.get("expression", ""))
-            found[each.get("name", "")] = program._value({**values, "variables": dict(found)}, budget)
+            found[each.get("name", "")] = program.value({**values, "variables": dict(found)}, budget)
     return found
 
 

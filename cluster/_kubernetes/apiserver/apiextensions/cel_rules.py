@@ -58,7 +58,7 @@ def _check(node: StructuralSchema, value: Any, old: Any, path: Path, errors: Err
 
 def _is_transition(rule: Rule) -> bool:
     try:
-        return rule.transition and compile_program(rule.rule)._uses("oldSelf")
+        return rule.transition and compile_program(rule.rule).uses("oldSelf")
     except CelError:
         return False
 

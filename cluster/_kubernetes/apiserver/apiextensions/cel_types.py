@@ -149,7 +149,7 @@ class RuleCompiler:
             return
         if rule.message_expression:
             self._expression(rule.message_expression, at(path, "messageExpression"), scope, STRING, 1)
-        if not compile_program(rule.rule)._uses("oldSelf"):
+        if not compile_program(rule.rule).uses("oldSelf"):
             if rule.optional_old:
                 self.errors.invalid(at(path, "optionalOldSelf"), True, "may not be set if oldSelf is not used in rule")
         elif unkeyed is not None:
@@ -159,7 +159,7 @@ class RuleCompiler:
     def _expression(self, text: str, path: Path, scope: dict[str, Type], result: Type, times: int) -> bool:
         """Returns whether the expression compiles."""
         try:
-            found, cost = compile_program(text)._check(scope)
+            found, cost = compile_program(text).check(scope)
         except CelError as error:
             self.errors.invalid(path, text, str(error))
             return False

@@ -51,10 +51,10 @@ class AuditContext:
             self._record.request_object = obj
 
     def set_response_object(self, obj: Any) -> None:
-        if self._record is not None and self._logs_response():
+        if self._record is not None and self.logs_response():
             self._record.response_object = obj
 
-    def _logs_response(self) -> bool:
+    def logs_response(self) -> bool:
         return self._rule is not None and self._rule.level == "RequestResponse"
 
     def fail(self, error: StatusError) -> None:

@@ -148,7 +148,7 @@ class ReadVerbs:
             "kind": kind.kind + "List",
             "apiVersion": kind.api_version,
             "metadata": list_metadata(page),
-            "items": [stored._packed() for stored in page.items],
+            "items": [stored.packed() for stored in page.items],
         }
 
     async def table(self, kind: Kind, call: Call) -> dict[str, Any]:

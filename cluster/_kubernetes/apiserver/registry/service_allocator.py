@@ -197,7 +197,7 @@ class ServiceAllocator:
     def _all_held(self) -> Iterable[str]:
         """Returns the keys that the cached Services hold, and reads only those that changed since the last call."""
         cache, changes = self._cache, None
-        if self._reset_at == cache._reset_revision and self._held_at <= cache.revision:
+        if self._reset_at == cache.reset_revision and self._held_at <= cache.revision:
             with suppress(StatusError):  # the window no longer has them all
                 changes = cache.since("Service", self._held_at)
         if changes is None:
@@ -208,7 +208,7 @@ class ServiceAllocator:
                 self._held[key] -= 1
                 if not self._held[key]:
                     del self._held[key]
-        self._held_at, self._reset_at = cache.revision, cache._reset_revision
+        self._held_at, self._reset_at = cache.revision, cache.reset_revision
         return self._held.keys()
 
     def exclude_lost_claims(self, requested: Object, chosen: Object, lost: tuple[str, ...], taken: set[str]) -> None:

@@ -328,7 +328,7 @@ class WriteVerbs:
             try:
                 if current is None:
                     raise errors.not_found(kind, key.rpartition("/")[2])
-                call._replaced = current.obj
+                call.replaced = current.obj
                 size = call.size + current.size if validates else 0
                 try:
                     changed, refusal = await self._offload.run(size, change, current.obj), None

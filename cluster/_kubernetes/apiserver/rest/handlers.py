@@ -96,8 +96,8 @@ class Handlers:
             answer = await self._server.pipeline.serve(request)
         except StatusError as error:
             answer = error_response(error)
-            if request._warnings:
-                answer.headers = {**answer.headers, **warning_headers(request._warnings)}
+            if request.warnings:
+                answer.headers = {**answer.headers, **warning_headers(request.warnings)}
         if isinstance(answer, HttpResponse) and request.audit.id:
             answer.headers = {**answer.headers, "Audit-Id": request.audit.id}
         return answer
@@ -115,7 +115,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
     _operation: ResourceOperation
     _body: Any = None
     _duplicates: list[str] | None = None
-    _warnings: Sequence[str] = ()
+    warnings: Sequence[str] = ()
     """The warnings so far, which an error has too."""
 
     def __init__(self, server: Apiserver, handlers: Handlers, http: HttpRequest) -> None:
@@ -233,7 +233,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         if isinstance(info, MetricsInfo):
             return await self._metrics(info)
         assert isinstance(info, ResourceInfo)
-        self._warnings = call.warnings
+        self.warnings = call.warnings
         if info.kind.key in DEPRECATED_KINDS:
             call.warn([DEPRECATED_KINDS[info.kind.key]])
         answer: HttpAnswer
@@ -263,7 +263,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             raise _as_decoding_error(info.kind, error, call.args.any("patch")) from None
         self.audit.set_response_object(answer)
         if call.verb.startswith(("create", "update", "patch")):
-            call.warn(warnings_about(info.kind.key, answer, info.subresource, call._replaced))
+            call.warn(warnings_about(info.kind.key, answer, info.subresource, call.replaced))
         elif call.verb.startswith("delete") and info.kind.key == "Job" and call.args.flag("orphansByDefault"):
             call.warn([_ORPHANED_PODS])
         now = self._server.host.clock.now()
@@ -279,7 +279,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
     async def _get(self, kind: Kind, call: Call) -> HttpResponse:
         """An object as it is kept: its bytes are made once for all that read it."""
         stored = await self._server.reads.get_from_fresh_cache(kind, call)
-        if self.audit._logs_response():  # else the object need not be decoded
+        if self.audit.logs_response():  # else the object need not be decoded
             self.audit.set_response_object(stored.obj)
         media = self._media
         now = self._server.host.clock.now() if media.transform else 0.0  # only a table shows ages
@@ -383,7 +383,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             raise StatusError("MethodNotAllowed", requests.NOT_ALLOWED)
         check_write_options(http.method, http.query)
         validation = http.query.get("fieldValidation", "")
-        body, self._warnings = await self._server.offload.run(
+        body, self.warnings = await self._server.offload.run(
             len(http.body), _review_envelope.decode, info, self._body, validation, self._duplicates or ()
         )
         if info.kind.kind == "TokenReview":
@@ -396,8 +396,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         now = timestamp(self._server.host.clock.now())
         found = _review_envelope.with_metadata(found, body, self._field_manager(), now)
         response = self._response(201, responses.encode_document(self._media, found))
-        if self._warnings:
-            response.headers = warning_headers(self._warnings)
+        if self.warnings:
+            response.headers = warning_headers(self.warnings)
         return response
 
     async def _metrics(self, info: MetricsInfo) -> HttpResponse:

@@ -129,16 +129,16 @@ class SimpleConnection(asyncio.Protocol):
             if found is not None and found[1] > len(self._data):
                 found = await self._read_rest(found[1])
             if found is None:
-                return await self._hand_over(None)
+                return await self.hand_over(None)
             try:
                 answer = await server.handle(found[0])
             except Exception as error:  # aiohttp logs it, and answers 500
-                return await self._hand_over(error)
+                return await self.hand_over(error)
             message = None
             if isinstance(answer, HttpResponse) and not transport.is_closing():
                 message = write_response(answer, rfc822_formatted_time(), SERVER_SOFTWARE)
             if message is None:
-                return await self._hand_over(answer)
+                return await self.hand_over(answer)
             transport.write(message)
             self._data, self._idle_until = self._data[found[1] :], loop.time() + server.idle_timeout
             if self._idle_until < self._timer_at:
@@ -163,7 +163,7 @@ class SimpleConnection(asyncio.Protocol):
             self._waiter = None
         return read_request(self._data, self._user, self._address)
 
-    async def _hand_over(self, outcome: Outcome | None) -> bool:
+    async def hand_over(self, outcome: Outcome | None) -> bool:
         if self._is_lost or self._transport.is_closing():
             await discard(outcome)
             return False

@@ -121,7 +121,7 @@ class Cacher:
         delays = BACKOFF.delays()
         while True:
             try:
-                revision, objects = await self._storage._load_lazily(self._timeout)
+                revision, objects = await self._storage.load_lazily(self._timeout)
                 break
             except StatusError as error:
                 self._host.note("watch-cache", {"event": "not-filled", "error": str(error)})

@@ -160,10 +160,10 @@ class ObjectStorage:
 
     async def load(self, timeout: float) -> tuple[int, list[StoreEvent]]:
         """Returns a revision and all objects as of that, linearizable."""
-        revision, objects = await self._load_lazily(timeout)
+        revision, objects = await self.load_lazily(timeout)
         return revision, list(objects)
 
-    async def _load_lazily(self, timeout: float) -> tuple[int, Iterator[StoreEvent]]:
+    async def load_lazily(self, timeout: float) -> tuple[int, Iterator[StoreEvent]]:
         """Does what `load` does, but decodes each object only when it is taken."""
         start, end = REGISTRY, prefix_end(REGISTRY)
         revision, kvs = 0, list[KeyValue]()

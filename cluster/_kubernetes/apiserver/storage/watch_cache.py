@@ -39,38 +39,38 @@ _NOT_TEXT = ("", "true", "false")
 class VersionedObject:
     """One version of an object, with its resourceVersion, and in encoded forms once they are used."""
 
-    __slots__ = ("_data", "_key", "_labels", "_obj", "_recent", "encoded", "revision", "size")
+    __slots__ = ("data", "key", "labels", "decoded", "recent", "encoded", "revision", "size")
 
-    _data: bytes
-    _key: str
-    _labels: Mapping[str, str]
+    data: bytes
+    key: str
+    labels: Mapping[str, str]
 
     def __init__(self, obj: Object, revision: int, size: int = 0) -> None:
         """`obj` as it was stored, without resourceVersion; it is not changed. `size`: its bytes in the store."""
         self.size = size
-        self._obj: Object | None = {**obj, "metadata": {**obj["metadata"], "resourceVersion": str(revision)}}
-        self._recent: _RecentVersions | None = None
+        self.decoded: Object | None = {**obj, "metadata": {**obj["metadata"], "resourceVersion": str(revision)}}
+        self.recent: _RecentVersions | None = None
         self.revision = revision
         self.encoded: dict[str, bytes] = {}
 
     @property
     def obj(self) -> Object:
         """The decoded object. Only the loop's thread may read this, because decoding one object drops another."""
-        obj = self._obj
+        obj = self.decoded
         if obj is None:
-            assert self._recent is not None
-            obj = self._obj = unpack(self._data)
+            assert self.recent is not None
+            obj = self.decoded = unpack(self.data)
             obj["metadata"]["resourceVersion"] = str(self.revision)
-            self._recent.add(self)
+            self.recent.add(self)
         return obj
 
-    def _packed(self) -> bytes:
+    def packed(self) -> bytes:
         """Returns the object as an item of a list on the bus."""
         found = self.encoded.get("msgpack")
         if found is None:
             found = self.encoded["msgpack"] = pack(self.obj)
-            if self._recent is not None:
-                self._data = found  # it decodes to the same object, so one copy serves both purposes
+            if self.recent is not None:
+                self.data = found  # it decodes to the same object, so one copy serves both purposes
         return found
 
 
@@ -88,14 +88,14 @@ class _RecentVersions:
             labels = labels_of(oldest.obj)
             if len(self._label_sets) >= _MAX_LABEL_SETS:
                 self._label_sets.clear()
-            oldest._labels = self._label_sets.setdefault(pack(labels), labels)
-            oldest._obj = None
+            oldest.labels = self._label_sets.setdefault(pack(labels), labels)
+            oldest.decoded = None
 
 
 class WatchCacheEvent:
     """One change of an object. `old` is None for a creation, `new` for a deletion."""
 
-    __slots__ = ("_last", "encoded", "key", "kind", "new", "old", "revision", "size", "time")
+    __slots__ = ("last", "encoded", "key", "kind", "new", "old", "revision", "size", "time")
 
     def __init__(
         self, kind: str, key: str, revision: int, old: VersionedObject | None, new: VersionedObject | None
@@ -108,15 +108,15 @@ class WatchCacheEvent:
         self.new = new
         self.size = max(old.size if old else 0, new.size if new else 0)
         self.encoded: dict[str, bytes] = {}
-        self._last: VersionedObject | None = None
+        self.last: VersionedObject | None = None
 
     @property
     def deleted_object(self) -> VersionedObject:
         """The object of the DELETED event: the last state, with this event's revision (Kubernetes: cacher)."""
-        if self._last is None:
+        if self.last is None:
             assert self.old is not None
-            self._last = VersionedObject(self.old.obj, self.revision)
-        return self._last
+            self.last = VersionedObject(self.old.obj, self.revision)
+        return self.last
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,17 +134,17 @@ class Selection:
             and (self.fields.everything or self.fields.matches(obj))
         )
 
-    def _selects(self, stored: VersionedObject) -> bool:
+    def matches_lazily(self, stored: VersionedObject) -> bool:
         """Returns the same as `matches`, and decodes the object only if its labels and bytes leave the answer open."""
-        if stored._obj is not None:
-            return self.matches(stored._obj)
-        if self.namespace and not stored._key.startswith(self.namespace + "/"):
+        if stored.decoded is not None:
+            return self.matches(stored.decoded)
+        if self.namespace and not stored.key.startswith(self.namespace + "/"):
             return False
-        if not (self.labels.everything or self.labels.matches(stored._labels)):
+        if not (self.labels.everything or self.labels.matches(stored.labels)):
             return False
         is_open = False
         for wanted in self.fields.requirements:
-            if wanted.value in _NOT_TEXT or _packed_text(wanted.value) in stored._data:
+            if wanted.value in _NOT_TEXT or _packed_text(wanted.value) in stored.data:
                 is_open = True
             elif wanted.equal:
                 return False
@@ -158,8 +158,8 @@ class Selection:
     def event_type(self, change: WatchCacheEvent) -> str:
         """The event type for a watch with this selection, "" for none: an object that begins to match is ADDED, one
         that ceases to match is DELETED."""
-        before = change.old is not None and self._selects(change.old)
-        after = change.new is not None and self._selects(change.new)
+        before = change.old is not None and self.matches_lazily(change.old)
+        after = change.new is not None and self.matches_lazily(change.new)
         if after:
             return "MODIFIED" if before else "ADDED"
         return "DELETED" if before else ""
@@ -196,7 +196,7 @@ class _KindCache:
     def version_of(self, arrived: StoreEvent, obj: Object) -> VersionedObject:
         stored = VersionedObject(obj, arrived.revision, arrived.size)
         if arrived.data and arrived.kind in _NUMEROUS_KINDS and not arrived.resource:
-            stored._key, stored._data, stored._recent = arrived.key, arrived.data, self.recent
+            stored.key, stored.data, stored.recent = arrived.key, arrived.data, self.recent
             self.recent.add(stored)
         return stored
 
@@ -243,14 +243,14 @@ class WatchCache:
         self._kinds = tuple(kinds)
         self._window = window
         self._window_bytes = window_bytes
-        self._reset_revision = 0
+        self.reset_revision = 0
         """Where the windows of new kinds begin."""
         self._kind_caches: dict[str, _KindCache] = {kind: _KindCache() for kind in self._kinds}
         self._kind_by_resource: dict[str, str] = {}
 
     def reset(self, revision: int, objects: Iterable[StoreEvent]) -> None:
         """Replace everything by the objects as of `revision`, without earlier changes."""
-        self._reset_revision = revision
+        self.reset_revision = revision
         self._kind_caches = {kind: _KindCache(oldest_revision=revision) for kind in self._kinds}
         for arrived in objects:
             if arrived.unreadable:
@@ -289,7 +289,7 @@ class WatchCache:
             cached.window_bytes += change.size
             if len(cached.window) > _DECODED:  # the watches have that one, and few will ask for it again
                 sent = cached.window[-_DECODED - 1]
-                sent.encoded, sent._last = {}, None
+                sent.encoded, sent.last = {}, None
             while cached.window_bytes > self._window_bytes or (
                 len(cached.window) > self._window and cached.window[0].time <= now - self._window_seconds
             ):
@@ -341,7 +341,7 @@ class WatchCache:
     def _kind_cache(self, kind: str) -> _KindCache:
         found = self._kind_caches.get(kind)
         if found is None:
-            found = self._kind_caches[kind] = _KindCache(oldest_revision=self._reset_revision)
+            found = self._kind_caches[kind] = _KindCache(oldest_revision=self.reset_revision)
         return found
 
     def kinds(self) -> Sequence[str]:
@@ -369,7 +369,7 @@ class WatchCache:
     def list(self, kind: str, selection: Selection) -> Sequence[VersionedObject]:
         """The selected objects, sorted by key."""
         cached = self._kind_cache(kind)
-        keys, objects, selects = cached.keys, cached.objects, selection._selects
+        keys, objects, selects = cached.keys, cached.objects, selection.matches_lazily
         if kind == "Pod" and (node := selection.fields.exact("spec.nodeName")):
             keys = cached.on_node(node)
         elif kind == "Node" and (name := selection.fields.exact("metadata.name")):
@@ -420,12 +420,12 @@ class WatchCache:
             return self.list(kind, selection)
         then = {key: stored for key, stored in cached.objects.items() if key not in undone}
         then.update({key: stored for key, stored in undone.items() if stored is not None})
-        return [then[key] for key in sorted(then) if selection._selects(then[key])]
+        return [then[key] for key in sorted(then) if selection.matches_lazily(then[key])]
 
 
 def stored_key(stored: VersionedObject) -> str:
-    if stored._recent is not None:
-        return stored._key
+    if stored.recent is not None:
+        return stored.key
     meta = stored.obj["metadata"]
     namespace = meta.get("namespace")
     return f"{namespace}/{meta['name']}" if namespace else str(meta["name"])

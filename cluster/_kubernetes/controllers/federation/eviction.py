@@ -112,7 +112,7 @@ class _Review:
         self._spec: Object = binding["spec"]
         self._status: Object = binding.get("status") or {}
         self._health = {each["clusterName"]: each.get("health") for each in self._status.get("aggregatedStatus") or ()}
-        self._plan = PlanBuilder()
+        self.builder = PlanBuilder()
 
     def plan(self) -> Plan:
         """Makes one change at most, since the write brings the key back."""
@@ -128,7 +128,7 @@ class _Review:
                 self._emit("Normal", "EvictWorkloadFromClusterSucceed", message)
         elif due := [(target, task) for target, task in evictions if task]:
             self._evict(*due[0], targets, tasks)
-        return self._plan.build()
+        return self.builder.build()
 
     def _evict(self, target: Object, task: Object, targets: list[Object], tasks: list[Object]) -> None:
         cluster = target["name"]
@@ -251,7 +251,7 @@ class _Review:
         if left <= 0 and self._clocks.is_silent(self._ctx.monotonic):
             left = self._settings.status_update
         if left > 0:
-            self._plan.requeue_in(left)
+            self.builder.requeue_in(left)
         return left <= 0
 
     def _times(self) -> dict[str, float]:
@@ -267,14 +267,14 @@ class _Review:
 
     def _write(self, changes: Object) -> None:
         spec = {name: value for name, value in (self._spec | changes).items() if value or name not in changes}
-        self._plan.add(Update({**self._binding, "spec": spec}))
+        self.builder.add(Update({**self._binding, "spec": spec}))
 
     def _emit(self, type: Literal["Normal", "Warning"], reason: str, message: str) -> None:
         resource = self._spec["resource"]
         metadata = {part: resource[part] for part in ("name", "namespace", "uid") if part in resource}
         template = {"apiVersion": resource["apiVersion"], "kind": resource["kind"], "metadata": metadata}
         for about in (self._binding, template):
-            self._plan.add(Emit(about, type, reason, message))
+            self.builder.add(Emit(about, type, reason, message))
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:

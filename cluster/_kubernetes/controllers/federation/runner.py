@@ -105,6 +105,6 @@ class _Runner(Runner):
 def _executor(controller: Controller, hub: Watches, member: Watches | None) -> PlanExecutor:
     executor = PlanExecutor(hub.client, hub.cache, _Recorder(hub.client, controller))
     if member is not None:
-        executor._other = PlanExecutor(member.client, member.cache, _Recorder(member.client, controller))
-        executor._other._other = executor
+        executor.other = PlanExecutor(member.client, member.cache, _Recorder(member.client, controller))
+        executor.other.other = executor
     return executor

@@ -68,7 +68,7 @@ class Watches:
         while any(is_needed() for is_needed in self._listeners[informer.kind].values()):
             with suppress(StatusError):
                 await informer.run()
-            informer._relist = True
+            informer.relist = True
             await asyncio.sleep(next(delays))
         self._running.remove(informer.kind)
 
@@ -102,9 +102,9 @@ class BothSides:
         side, kind = self.side(kind)
         return side.cache.count_by_index(kind, index, *values)
 
-    def _count_by_value(self, kind: str, index: IndexFunc) -> dict[Any, int]:
+    def count_by_value(self, kind: str, index: IndexFunc) -> dict[Any, int]:
         side, kind = self.side(kind)
-        return side.cache._count_by_value(kind, index)
+        return side.cache.count_by_value(kind, index)
 
     def owned_by(self, uid: str, kind: str) -> builtins.list[Object]:
         side, kind = self.side(kind)

@@ -52,7 +52,7 @@ def answer_uname(hostname: str, call: seccomp.SystemCall) -> None:
     fields = (real.sysname, hostname, real.release, real.version, real.machine, "")
     data = b"".join(os.fsencode(text)[: _UNAME_FIELD - 1].ljust(_UNAME_FIELD, b"\0") for text in fields)
     try:
-        call._write(call.arguments[0], data)
+        call.write(call.arguments[0], data)
     except OSError:
         call.answer(-errno.EFAULT)
     else:

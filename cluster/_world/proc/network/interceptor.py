@@ -147,7 +147,7 @@ class Interceptor:
         while self._localhosts:
             self._localhosts.popitem()[1].close()
 
-    def _localhost_of(self, ip: str, port: int) -> SocketAddress:
+    def localhost_of(self, ip: str, port: int) -> SocketAddress:
         """Returns the address of the machine at which the pod at `ip` serves this TCP port of its localhost."""
         port, localhost = local_port(port), self._localhosts.get(ip)
         for name in ("127.0.0.1", "::1"):
@@ -298,7 +298,7 @@ class Interceptor:
                     sent = _send(sock, data, controls, call, targets[to])
                 if call.name == "sendmsg":
                     return sent
-                call._write(call.arguments[1] + count * _sockets.BATCHED + _sockets.HEADER.size, struct.pack("I", sent))
+                call.write(call.arguments[1] + count * _sockets.BATCHED + _sockets.HEADER.size, struct.pack("I", sent))
             except OSError:
                 if count:
                     return count
@@ -422,8 +422,8 @@ def _report_lost_connect(call: SystemCall) -> int | None:
     until the socket is writable, as an unconnected one is, and asks for its error. The kernel would say "none"."""
     with suppress(OSError), call.socket() as sock:
         if _sockets.never_connected(sock) and int.from_bytes(call.read(call.arguments[4], 4), "little") >= 4:
-            call._write(call.arguments[3], struct.pack("i", errno.ECONNABORTED))
-            call._write(call.arguments[4], struct.pack("i", 4))
+            call.write(call.arguments[3], struct.pack("i", errno.ECONNABORTED))
+            call.write(call.arguments[4], struct.pack("i", 4))
             return 0
     return None
 

@@ -212,7 +212,7 @@ class SystemCall:
         count = _copy_memory(_NUMBERS.read_memory, self.thread, buffer, pointer)
         return buffer.raw[:count]
 
-    def _write(self, pointer: int, data: bytes) -> None:
+    def write(self, pointer: int, data: bytes) -> None:
         fcntl.ioctl(self.listener, _ID_VALID, struct.pack("Q", self.id))  # or its pid may be another process's by now
         _copy_memory(_NUMBERS.write_memory, self.thread, ctypes.create_string_buffer(data, len(data)), pointer)
 

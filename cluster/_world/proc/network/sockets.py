@@ -55,7 +55,7 @@ def write_address(call: SystemCall, sock: socket.socket, pointer: int, address: 
     """Overwrites an address of the socket's family that `read_address` has found."""
     ip, port = in_family(sock, address)
     flow = bytes(4) if sock.family == socket.AF_INET6 else b""
-    call._write(pointer + 2, port.to_bytes(2, "big") + flow + socket.inet_pton(sock.family, ip))
+    call.write(pointer + 2, port.to_bytes(2, "big") + flow + socket.inet_pton(sock.family, ip))
 
 
 def read_headers(call: SystemCall) -> list[Header]:

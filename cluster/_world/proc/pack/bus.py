@@ -17,7 +17,7 @@ class GuestBus(ZmqBus):
     def __init__(
         self, carrier: ZmqBus, options: BusOptions, journal: Journal, loop: GuestLoop, on_kill: Callable[[], None]
     ) -> None:
-        super().__init__(carrier._auth, options, carrier._network, journal, carrier)
+        super().__init__(carrier.auth, options, carrier.network, journal, carrier)
         self.loop = self._guest_loop = loop
         self._on_kill = on_kill
         self._arrived: list[Envelope] = []
@@ -42,7 +42,7 @@ class GuestBus(ZmqBus):
 
     def _kill_self(self, rule: str) -> None:
         self.note("crash", {"rule": rule})
-        self._network.report_counts()
+        self.network.report_counts()
         self.flush()
         self._on_kill()
 

@@ -63,7 +63,7 @@ class GuestLinks:
         found = self.pack.network.peers.get(peer)
         return found is not None and not self._is_cut(Link(peer, found.machine, self._name, self._machine), kind, count)
 
-    def _has_fault(self, peer: Address, kinds: Sequence[str]) -> bool:
+    def has_fault(self, peer: Address, kinds: Sequence[str]) -> bool:
         """Returns whether a rule in force acts on one of these kinds of messages to or from the peer."""
         network = self.pack.network
         found = network.peers.get(peer)
@@ -73,7 +73,7 @@ class GuestLinks:
             Link(peer, found.machine, self._name, self._machine),
             Link(self._name, self._machine, peer, found.machine),
         )
-        return any(any(map(rule.matches_kind, kinds)) for link in links for rule, _ in network.rules._on(link))
+        return any(any(map(rule.matches_kind, kinds)) for link in links for rule, _ in network.rules.on(link))
 
     def _is_cut(self, link: Link, kind: str, count: bool = False) -> bool:
         rules, now = self.pack.network.rules, self.pack.network.time()
@@ -105,7 +105,7 @@ class Guest:
             on_error=lambda error: network.send({"op": "journal-failed", "error": error}),
         )
         if where["numbered"]:
-            self._journal._gather = _GATHER
+            self._journal.gather = _GATHER
         self._journal.attach(pack.loop)
         self.loop = GuestLoop(pack.loop, self._callback_failed)  # type: ignore[abstract]
         self.loop.set_rate(settings["drift"])

@@ -33,7 +33,7 @@ class Broadcaster:
         self._registry = registry
         self._page = page
         self._event_log = event_log
-        self._to_containers: Callable[[Message], Awaitable[Message]] | None = None
+        self.to_containers: Callable[[Message], Awaitable[Message]] | None = None
         """Asks the fork server to apply the rules for containers; see `ContainerFaults.update`."""
         self._container_rules: list[Message] = []
         self._telling: asyncio.Task[None] | None = None
@@ -69,8 +69,8 @@ class Broadcaster:
         """Returns when the fork server has applied the rules and has reported their counts, or after ACK seconds."""
         loop, request = asyncio.get_running_loop(), {"version": self.version, "rules": self._container_rules}
         end = loop.time() + ACK
-        while self._to_containers is not None:
-            answer = await self._to_containers(request)
+        while self.to_containers is not None:
+            answer = await self.to_containers(request)
             for rule, rows in answer["counts"].items():
                 self._evidence.setdefault(rule, {})["fork-server"] = rows
             if answer["settled"] or loop.time() > end:

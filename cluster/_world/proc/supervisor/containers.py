@@ -234,7 +234,7 @@ class Containers:
         self._launches: set[Launch] = set()
         self._peers: list[SelectorConnection] = []
         self._logs: dict[int, ContainerLog] = {}
-        self._faults = ContainerFaults(timestamps.selector, self._by_pid.values)
+        self.faults = ContainerFaults(timestamps.selector, self._by_pid.values)
         self._memory = MemoryWatch(self._counted, self._stress)
 
     def close(self) -> None:
@@ -291,7 +291,7 @@ class Containers:
             return None
         if start.id in self._by_id:
             raise OSError(errno.EEXIST, "there is a container with this id", start.id)
-        if refusal := self._faults.refuses_start(*start.names):
+        if refusal := self.faults.refuses_start(*start.names):
             return {"id": start.id, "error": refusal}
         place = self._place(start)
         launch = Launch(
@@ -340,8 +340,8 @@ class Containers:
         container.mounts, container.request = start.mounts, start
         starting.container = self._by_pid[pid] = container
         self._intercept(start, listener, unreached)
-        self._faults.started(container)
-        return self._faults.hands_over(container, init, starting.launch.gate)
+        self.faults.started(container)
+        return self.faults.hands_over(container, init, starting.launch.gate)
 
     def _started(self, start: StartRequest, message: Message, error: str) -> None:
         starting = self._starting.pop(start.id)
@@ -351,7 +351,7 @@ class Containers:
             starting.log.finish()
             if container is not None:
                 del self._by_pid[container.pid]
-                self._faults.ended(container)
+                self.faults.ended(container)
                 kill_group(container.pid)
             _answer(starting.peer, message, {"id": start.id, "error": error})
         else:
@@ -366,7 +366,7 @@ class Containers:
         with _descriptors(peer) as stdio:
             container = self._running(message)
             asked = StartRequest.parse({**message, "machine": container.machine})
-            self._run_command(peer, message, asked, container, stdio)
+            self.run_command(peer, message, asked, container, stdio)
 
     def _client(self, peer: SelectorConnection, message: Message) -> None:
         """Starts a workload's client: in the container `id`, with its environment and folder, or else on the machine
@@ -376,9 +376,9 @@ class Containers:
             asked = StartRequest.parse({"id": "", **message, "machine": ""})
             if container is not None and container.request is not None:
                 asked = replace(asked, env={**container.request.env, **asked.env}, cwd=container.request.cwd)
-            self._run_command(peer, message, asked, container, stdio, str(message["env"][MARK]))
+            self.run_command(peer, message, asked, container, stdio, str(message["env"][MARK]))
 
-    def _run_command(
+    def run_command(
         self,
         peer: SelectorConnection,
         message: Message,
@@ -391,7 +391,7 @@ class Containers:
         if start is None or len(stdio) != 3:
             raise ValueError("exec needs three descriptors")
         if container is not None:
-            self._faults.check_exec(container)
+            self.faults.check_exec(container)
 
         def ready(pid: int, listener: int | None, unreached: str) -> bool:
             self._commands[pid] = _Command(container, peer, launch, mark)
@@ -400,7 +400,7 @@ class Containers:
             if container is None:
                 return False
             container.commands.add(pid)
-            return self._faults.hands_over(container, pid, launch.gate)
+            return self.faults.hands_over(container, pid, launch.gate)
 
         def done(error: str) -> None:
             self._launches.discard(launch)
@@ -439,14 +439,14 @@ class Containers:
 
     def _counted(self, container: ContainerProcess) -> list[int]:
         """Returns the processes whose CPU time and memory are the container's."""
-        return [*container.processes(), *self._faults.stress_processes(container)]
+        return [*container.processes(), *self.faults.stress_processes(container)]
 
     def _stress(self, container: ContainerProcess) -> tuple[list[int], int]:
         """Returns the processes of the stress in a container, and the bytes that they may use."""
         room = container.request.room if container.request else 0
-        return self._faults.stress_processes(container), container.memory_limit - room
+        return self.faults.stress_processes(container), container.memory_limit - room
 
-    def _watch_memory(self) -> float | None:
+    def watch_memory(self) -> float | None:
         """Kills the containers above their limits. Returns the seconds until it has to be called again, if at all."""
         if not self._limited:
             return None
@@ -520,7 +520,7 @@ class Containers:
         if container is None:  # its program could not begin
             return
         self._set_limit(container, 0)
-        self._faults.ended(container, out_of_memory=container.oom)
+        self.faults.ended(container, out_of_memory=container.oom)
         for command in container.commands:
             kill_group(command)
         if container.mark:
@@ -538,11 +538,11 @@ class Containers:
             if peer.machine == container.machine:
                 peer.send(event)
 
-    def _ends_its_group(self, pid: int) -> bool:
+    def ends_its_group(self, pid: int) -> bool:
         """Returns whether the rest of this child's process group is killed when it ends."""
         return self.owns(pid) or (pid in self._commands and bool(self._commands[pid].mark))
 
-    def _command_reaped(self, pid: int, code: int, hosts: Collection[int] = ()) -> None:
+    def command_reaped(self, pid: int, code: int, hosts: Collection[int] = ()) -> None:
         """Reports the end of a child that is neither a host nor a container, if it is a command."""
         if (command := self._commands.get(pid)) is not None:
             command.launch.poll()  # the answer comes before the event

@@ -150,7 +150,7 @@ class ControlClient:
         self._path = path
         self._waiting: dict[int, asyncio.Future[Message]] = {}
         self._next = 0
-        self._protocol = FrameProtocol(self._receive, self._ended)
+        self.protocol = FrameProtocol(self._receive, self._ended)
 
     @classmethod
     async def open(cls, path: Path) -> ControlClient:
@@ -158,21 +158,21 @@ class ControlClient:
         client = cls(path)
         loop = asyncio.get_running_loop()
         try:
-            await loop.create_unix_connection(lambda: client._protocol, str(path))
+            await loop.create_unix_connection(lambda: client.protocol, str(path))
         except (FileNotFoundError, ConnectionRefusedError):
             raise _not_up(path) from None
         return client
 
     async def call(self, op: str, **fields: Any) -> Any:
         """The answer. UsageError from the supervisor, or if it ends or is stopped before it answers."""
-        if self._protocol.transport is None:
+        if self.protocol.transport is None:
             raise _not_up(self._path)
-        watch = StandstillWatch(self._protocol.transport.get_extra_info("socket"))
+        watch = StandstillWatch(self.protocol.transport.get_extra_info("socket"))
         self._next += 1
         req = self._next
         future: asyncio.Future[Message] = asyncio.get_running_loop().create_future()
         self._waiting[req] = future
-        self._protocol.send({"op": op, "req": req, **fields})
+        self.protocol.send({"op": op, "req": req, **fields})
         try:
             return _result(await watch.wait(future))
         finally:
@@ -192,7 +192,7 @@ class ControlClient:
                     )
 
     def close(self) -> None:
-        self._protocol.close()
+        self.protocol.close()
 
 
 MAX_PENDING = 64 * 1024 * 1024

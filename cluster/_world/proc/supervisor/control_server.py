@@ -75,7 +75,7 @@ class Connection:
 
     def _ended(self) -> None:
         self.service.runs.discard(self)
-        self.service.supervisor._guests.remove(self.protocol)
+        self.service.supervisor.guests.remove(self.protocol)
         if self.channel is not None:
             self.service.spawn(self.service.supervisor.leave(self.channel.record.name))
         if self.leash == "down":
@@ -156,7 +156,7 @@ class ControlServer:
         return {}
 
     async def _guest(self, connection: Connection, message: Message) -> Message:
-        self.supervisor._guests.add(connection.protocol, message["machine"], int(message["pid"]))
+        self.supervisor.guests.add(connection.protocol, message["machine"], int(message["pid"]))
         return {}
 
     async def _clear(self, connection: Connection, message: Message) -> Message:
@@ -170,7 +170,7 @@ class ControlServer:
         s = self.supervisor
         for turn in itertools.count():
             await asyncio.sleep(HOUSEKEEPING)
-            s._note_standstills()
+            s.note_standstills()
             with suppress(OSError):
                 if not s.layout.is_working_directory():
                     break
@@ -211,7 +211,7 @@ class ControlServer:
 
     async def _status(self, connection: Connection, message: Message) -> Message:
         s = self.supervisor
-        s._note_standstills()
+        s.note_standstills()
         silent = await s.broadcaster.send({"op": "poll"})
         return {
             **await self._ping(connection, message),
@@ -219,7 +219,7 @@ class ControlServer:
             "now": s.time(),
             "directory": str(s.layout.root),
             "hosts": {r.name: describe(r) for r in s.registry.sorted()},
-            "daemons": {r.name: {**describe(r), "ended": s._last_ends.get(r.name)} for r in s._daemons()},
+            "daemons": {r.name: {**describe(r), "ended": s.last_ends.get(r.name)} for r in s.daemons()},
             "seats": {
                 r.name: {"machine": r.machine, "ip": r.ip, "port": r.port} for r in s.registry.sorted(client=True)
             },
@@ -263,9 +263,9 @@ def describe(record: HostRecord) -> Message:
         "state": record.ending if record.state == "exited" else record.state,
         "reason": record.reason or record.failure,
         "since": record.since,
-        "rss": sum(map(resident_bytes, record._pids())) if record.lives and not record.pack else 0,
-        **({"program": record._program} if record._program else {}),
-        **({"lab": record._lab} if record._lab else {}),
+        "rss": sum(map(resident_bytes, record.pids())) if record.lives and not record.pack else 0,
+        **({"program": record.program} if record.program else {}),
+        **({"lab": record.lab} if record.lab else {}),
         **({"pack": record.pack.name} if record.pack else {}),
         "ip": record.ip,
         "port": record.port,

@@ -76,7 +76,7 @@ class ForkServer:
         self._selector.register(self._woken, selectors.EVENT_READ, self._on_child_signal)
         self._selector.register(self._listener, selectors.EVENT_READ, self._accept)
         while not self._ending:
-            pauses = (self._timestamps.pause(), self._containers._watch_memory())
+            pauses = (self._timestamps.pause(), self._containers.watch_memory())
             for key, events in self._selector.select(min((each for each in pauses if each is not None), default=None)):
                 key.data(events)
         self._teardown(spare=0)
@@ -106,7 +106,7 @@ class ForkServer:
             case {"op": "announce-pods"}:
                 self._interceptor.announce_pods()
             case {"op": "localhost", "ip": str(ip), "port": int(port)}:
-                peer.send({"req": message.get("req", 0), "address": self._interceptor._localhost_of(ip, port)})
+                peer.send({"req": message.get("req", 0), "address": self._interceptor.localhost_of(ip, port)})
             case _:
                 self._containers.handle(peer, message)
 
@@ -121,7 +121,7 @@ class ForkServer:
             "spawn": self._spawn,
             "signal": self._signal,
             "poweroff": self._poweroff,
-            "container-faults": self._containers._faults.update,
+            "container-faults": self._containers.faults.update,
             "shutdown": self._shutdown,
         }
         try:
@@ -204,7 +204,7 @@ class ForkServer:
         while (ended := self._wait()) is not None:
             pid, status, usage = ended
             container = self._containers.owns(pid)
-            self._containers._faults.reaped(pid)
+            self._containers.faults.reaped(pid)
             number = os.WTERMSIG(status) if os.WIFSIGNALED(status) else 0
             code = os.WEXITSTATUS(status) if os.WIFEXITED(status) else 0
             if container:
@@ -217,7 +217,7 @@ class ForkServer:
                 event = {"event": "exited", "pid": pid, "code": code, "signal": number, "at": time.time()}
                 self._report({**event, "cpu": cpu, "maxrss": usage.ru_maxrss * 1024})
             else:
-                self._containers._command_reaped(pid, 128 + number if number else code, self._children)
+                self._containers.command_reaped(pid, 128 + number if number else code, self._children)
 
     def _wait(self) -> tuple[int, int, Any] | None:
         """Reap one child: (pid, status, rusage). A container's process group is killed before, while the zombie of its
@@ -225,13 +225,13 @@ class ForkServer:
         try:
             if not hasattr(os, "waitid"):
                 ended = os.wait4(-1, os.WNOHANG)
-                if ended[0] and self._containers._ends_its_group(ended[0]):
+                if ended[0] and self._containers.ends_its_group(ended[0]):
                     kill_group(ended[0])
                 return ended if ended[0] else None
             found = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
             if found is None:
                 return None
-            if self._containers._ends_its_group(found.si_pid):
+            if self._containers.ends_its_group(found.si_pid):
                 kill_group(found.si_pid)
             return os.wait4(found.si_pid, 0)
         except ChildProcessError:

@@ -29,13 +29,13 @@ class Members:
         lock = member.take_lock()
         try:
             member.check_version()
-            member._make_folders()
-            self._supervisor.layout._link(member)
+            member.make_folders()
+            self._supervisor.layout.link(member)
         except BaseException:
             os.close(lock)
             raise
         self._held[member.root.name] = member, lock
-        self._supervisor.registry._add_member(member.root.name, addresses)
+        self._supervisor.registry.add_member(member.root.name, addresses)
 
     async def detach(self, name: str) -> bool:
         """Ends a member's hosts and containers, and leaves its folder as that of a cluster that is down.
@@ -56,7 +56,7 @@ class Members:
                 file.path.unlink(missing_ok=True)
         member, lock = self._held.pop(name)
         await asyncio.to_thread(clear_leftovers, member.root)
-        supervisor.layout._unlink(member)
+        supervisor.layout.unlink(member)
         os.close(lock)
         return True
 

@@ -95,7 +95,7 @@ class HostRecord:
     gone: asyncio.Future[None] | None = None
     pack: HostRecord | None = None
     """The process that it runs in, if not one of its own."""
-    _lab: Mapping[str, Any] = field(default_factory=dict)
+    lab: Mapping[str, Any] = field(default_factory=dict)
     """The student's solution that its latest boot has loaded, as {code, votes}."""
 
     @property
@@ -103,13 +103,13 @@ class HostRecord:
         return self.state in ("starting", "running", "stopped")
 
     @property
-    def _program(self) -> str:
+    def program(self) -> str:
         """The program that it runs as a child in its process group, such as etcd, or ""."""
         return str(self.config.get("program", ""))
 
-    def _pids(self) -> list[int]:
+    def pids(self) -> list[int]:
         """Returns its process, and that of its program."""
-        return [self.pid, *(children(self.pid) if self._program else ())]
+        return [self.pid, *(children(self.pid) if self.program else ())]
 
     def entry(self) -> list[Any]:
         """Its row in the table of peers (`network_state.PeerAddress`)."""
@@ -235,7 +235,7 @@ class Registry:
             return default_address(plain, self._subnets[member], self._extra)
         return default_address(machine, self._config.subnet, self._extra)
 
-    def _add_member(self, member: str, config: ProcConfig) -> None:
+    def add_member(self, member: str, config: ProcConfig) -> None:
         """Takes over the addresses and ports that a member of a federation would have alone."""
         self._subnets[member] = config.subnet
         self.machines = {machine: ip for machine, ip in self.machines.items() if split(machine)[0] != member}

@@ -48,7 +48,7 @@ class Supervisor:
         self.layout = context.layout
         self.config = context.config
         self.registry = Registry(context.layout, context.config)
-        self._guests = Guests(self.registry)
+        self.guests = Guests(self.registry)
         self.time = WorldTime(WorldTime.new_epoch())
         self.started = self.time()
         self.fork = ForkClient(context.link, self._fork_event, self._fork_server_gone)
@@ -66,13 +66,13 @@ class Supervisor:
         journal.attach(asyncio.get_running_loop())
         self.event_log = EventLog(self.time, boot, journal)
         self.broadcaster = Broadcaster(self.registry, VersionPage(self.layout.page), self.event_log)
-        self.broadcaster._to_containers = lambda request: self.fork.call("container-faults", **request)
+        self.broadcaster.to_containers = lambda request: self.fork.call("container-faults", **request)
         self.faults = FaultRegistry(self.broadcaster, self.event_log, self.time, drifting=context.config.drifting)
         self._seed = context.config.seed or os.urandom(8).hex()
         self._containers: dict[str, int] = {}
         self._by_pid: dict[int, HostRecord] = {}
         self._standing: set[str] = set()
-        self._last_ends: dict[str, Message] = {}
+        self.last_ends: dict[str, Message] = {}
         """For each host, {time, how} of its last process that ended by itself. It outlasts a restart."""
         self._early_exits: dict[int, Message] = {}
         """By pid: the end of a process may be reported together with its start."""
@@ -100,12 +100,12 @@ class Supervisor:
             record.target, record.config = target, config
             await self.boot(record)
 
-    def _daemons(self) -> list[HostRecord]:
+    def daemons(self) -> list[HostRecord]:
         return [record for record in self.registry.sorted(client=True) if record.target]
 
-    def _note_standstills(self) -> None:
+    def note_standstills(self) -> None:
         """Records which daemons are stopped. No fault does that, so a run has to learn of it."""
-        stopped = {record.name: record for record in self._daemons() if record.lives and is_stopped(record.pid)}
+        stopped = {record.name: record for record in self.daemons() if record.lives and is_stopped(record.pid)}
         for name in stopped.keys() - self._standing:
             self._note(stopped[name], "standstill", {"pid": stopped[name].pid})
         self._standing = set(stopped)
@@ -182,11 +182,11 @@ class Supervisor:
         """SIGKILL, and wait until it is reaped. Does nothing if it does not run."""
         record = self.registry.get(name)
         await self._kill(record)
-        self._guests.end_if_off(record.machine)
+        self.guests.end_if_off(record.machine)
 
     async def _kill(self, record: HostRecord) -> None:
         if record.lives and record.gone is not None:
-            record.killed, gone, programs = True, record.gone, record._pids()[1:]
+            record.killed, gone, programs = True, record.gone, record.pids()[1:]
             await self._signal(record, signal.SIGKILL)
             await gone
             # Or the next boot could find the program's ports and files still taken. Its first thread is a zombie while
@@ -226,7 +226,7 @@ class Supervisor:
             return
         await self._signal(record, signal.SIGSTOP)
         for _ in range(200):  # after the signal its threads stop one by one
-            if record.pack or all(map(is_stopped, record._pids())) or not record.lives or sys.platform != "linux":
+            if record.pack or all(map(is_stopped, record.pids())) or not record.lives or sys.platform != "linux":
                 break
             await asyncio.sleep(0.0005)
         if record.lives:
@@ -273,7 +273,7 @@ class Supervisor:
                 await self.restart(record.name)
 
     async def _signal(self, record: HostRecord, number: int) -> None:
-        await self.fork.call("signal", pid=record.pid, signal=int(number), group=bool(record._program))
+        await self.fork.call("signal", pid=record.pid, signal=int(number), group=bool(record.program))
 
     # ── hosts of scenarios and commands ──────────────────────────────────────────────────────────────────────
 
@@ -317,7 +317,7 @@ class Supervisor:
         elif op == "reached" and message["step"] not in record.reached:
             record.reached.append(message["step"])
         elif op == "lab":
-            record._lab = message["data"]
+            record.lab = message["data"]
         elif op == "journal-failed":
             self._journal_failed(str(message["error"]))
 
@@ -357,7 +357,7 @@ class Supervisor:
             if record.state == "starting":
                 record.failure = record.failure or f"it ended by itself ({how})"
             record.ending = how
-            self._last_ends[record.name] = {"time": self.time(), "how": record.reason or how}
+            self.last_ends[record.name] = {"time": self.time(), "how": record.reason or how}
             self._change(record, "exited", "exited", data)
         self._disconnect(record)
 
@@ -391,7 +391,7 @@ class Supervisor:
 
     def _change(self, record: HostRecord, state: str, event: str = "", data: Mapping[str, Any] | None = None) -> None:
         record.state, record.since = state, self.time()
-        self._guests.follow_pauses(record.machine)
+        self.guests.follow_pauses(record.machine)
         if event:
             self._note(record, event, {"pid": record.pid, **(data or {})})
 

@@ -77,16 +77,16 @@ class ZmqBus:
         self.ip = network.peers[options.name].ip
         self.counts: dict[str, int] = {}
         """Frames that were dropped, by reason."""
-        self._auth = auth
+        self.auth = auth
         self._socket_auth: SocketAuth | None = None
         self._name = options.name
         self._boot = options.boot
         self._batch = options.batch
         self._ids = options.boot << 32
         self._rng = Random(f"{options.seed}/network/{options.name}/{options.boot}")
-        self._network = network
+        self.network = network
         self._journal = journal
-        self._peer_sockets: dict[Address, Outlet] = {}
+        self.peer_sockets: dict[Address, Outlet] = {}
         self._links_in: dict[Address, Link] = {}
         self._receiver: Receiver | None = None
         self._early: deque[Envelope] = deque(maxlen=QUEUE)
@@ -111,7 +111,7 @@ class ZmqBus:
         sock.setsockopt(zmq.RCVHWM, QUEUE)
         sock.setsockopt(zmq.MAXMSGSIZE, MAX_FRAME + (OVERHEAD if self.keys else 0))
         if self.keys is not None:
-            self._socket_auth = self._auth.protect(sock, self.keys, self._network, self.note)
+            self._socket_auth = self.auth.protect(sock, self.keys, self.network, self.note)
         try:
             sock.bind(me.endpoint)
         except zmq.ZMQError as error:
@@ -128,7 +128,7 @@ class ZmqBus:
     # ── sending ──────────────────────────────────────────────────────────────────────────────────────────────
 
     def send(self, dst: Address, kind: str, body: Any, *, corr: int = 0, timeout: float = 0.0) -> int:
-        network, journal = self._network, self._journal
+        network, journal = self.network, self._journal
         lamport = network.lamport + 1
         id = self._ids + 1
         frame = encode(kind, self._name, dst, self._boot, id, corr, timeout, lamport, body)
@@ -139,9 +139,9 @@ class ZmqBus:
             journal.add((network.time(), lamport, self._name, self._boot, SEND, kind, dst, id, corr, len(frame)))
         if network.cell[0] != network.version:
             network.catch_up()
-        peer_socket = self._peer_sockets.get(dst)
+        peer_socket = self.peer_sockets.get(dst)
         if peer_socket is None:
-            peer_socket = self._open(dst)
+            peer_socket = self.open(dst)
         if peer_socket is None or len(frame) > MAX_FRAME:
             self.lost(kind, dst, id, "too large" if peer_socket else "no such host")
         elif network.rules.rules:
@@ -182,8 +182,8 @@ class ZmqBus:
             self.flush()
 
     def _apply_rules(self, peer_socket: Outlet, frame: bytes, kind: str, id: int) -> None:
-        rules = self._network.rules
-        verdict = rules.verdict(peer_socket.link, kind, len(frame), self._network.time(), self._rng)
+        rules = self.network.rules
+        verdict = rules.verdict(peer_socket.link, kind, len(frame), self.network.time(), self._rng)
         if not verdict.deliveries:
             self.lost(kind, peer_socket.link.dst, id, verdict.rule)
             if any(isinstance(rule, Corrupt) and rule.id == verdict.rule for rule in rules.rules):
@@ -202,13 +202,13 @@ class ZmqBus:
         kernel."""
         self.note("crash", {"rule": rule})
         self._journal.flush()
-        self._network.report_counts()
+        self.network.report_counts()
         self.flush()
-        for peer_socket in self._peer_sockets.values():
+        for peer_socket in self.peer_sockets.values():
             peer_socket.close(linger=KILL_LINGER)
         self._unbind(self._router)
         with suppress(zmq.ZMQError):
-            self._auth.close()
+            self.auth.close()
         os.kill(os.getpid(), signal.SIGKILL)
 
     def _dispatch(self, peer_socket: Outlet, frame: bytes, kind: str, id: int) -> None:
@@ -216,39 +216,39 @@ class ZmqBus:
             return
         if peer_socket.link.dst == self._name:
             self.loop.call_soon(self._receive, frame)
-        elif self._peer_sockets.get(peer_socket.link.dst) is peer_socket:
+        elif self.peer_sockets.get(peer_socket.link.dst) is peer_socket:
             self._post(peer_socket, frame, kind, id)
         else:
             self.lost(kind, peer_socket.link.dst, id, "no such host")
 
-    def _open(self, dst: Address) -> Outlet | None:
-        peer = self._network.peers.get(dst)
+    def open(self, dst: Address) -> Outlet | None:
+        peer = self.network.peers.get(dst)
         if peer is None:
             return None
         link = Link(self._name, self._machine, dst, peer.machine)
         peer_socket: Outlet
         if peer.pack or self._carrier:
             carrier, process = self._carrier or self, peer.pack or dst
-            socket = carrier._peer_sockets.get(process) or carrier._open(process)
+            socket = carrier.peer_sockets.get(process) or carrier.open(process)
             assert isinstance(socket, PeerSocket)
             peer_socket = SharedWay(self, peer, link, socket)
         else:
-            shared = self.forward or any(other.pack == dst for other in self._network.peers.values())
+            shared = self.forward or any(other.pack == dst for other in self.network.peers.values())
             peer_socket = PeerSocket(self, peer, link, SHARED_QUEUE if shared else QUEUE)
-        self._peer_sockets[dst] = peer_socket
+        self.peer_sockets[dst] = peer_socket
         return peer_socket
 
     def peer_changed(self, name: Address) -> None:
         self._links_in.pop(name, None)
-        peer_socket = self._peer_sockets.get(name)
-        if peer_socket is not None and peer_socket.peer != self._network.peers.get(name):
-            del self._peer_sockets[name]
+        peer_socket = self.peer_sockets.get(name)
+        if peer_socket is not None and peer_socket.peer != self.network.peers.get(name):
+            del self.peer_sockets[name]
             peer_socket.close()
 
     def lost(self, kind: str, peer: Address, id: int, why: str) -> None:
         """Record that a message was dropped. `why`: the id of a rule, or a reason."""
         if self._journal.messages:
-            network = self._network
+            network = self.network
             self._journal.add((network.time(), network.lamport, self._name, self._boot, DROP, kind, peer, id, why))
 
     # ── receiving ────────────────────────────────────────────────────────────────────────────────────────────
@@ -290,7 +290,7 @@ class ZmqBus:
             self._drain()
 
     def _receive(self, frame: bytes) -> None:
-        network = self._network
+        network = self.network
         if network.cell[0] != network.version:
             network.refresh()
         if self._closed:
@@ -311,7 +311,7 @@ class ZmqBus:
             self._drop("misdirected", f"{envelope.kind} from {envelope.src} to {envelope.dst}")
 
     def _deliver(self, envelope: Envelope) -> None:
-        network, src = self._network, envelope.src
+        network, src = self.network, envelope.src
         # The time is read first. Read after the comparison, it could lie within a cut that began in between.
         now = network.time()
         if network.cell[0] != network.version:
@@ -352,7 +352,7 @@ class ZmqBus:
             self.note("bad-frame", {"reason": reason, "detail": detail[:200]})
 
     def note(self, event: str, data: dict[str, Any]) -> None:
-        network = self._network
+        network = self.network
         network.lamport += 1
         self._journal.note((network.time(), network.lamport, self._name, self._boot), event, data)
 
@@ -362,7 +362,7 @@ class ZmqBus:
             return
         self._closed = True
         self.loop.remove_reader(self._fd)
-        for peer_socket in self._peer_sockets.values():
+        for peer_socket in self.peer_sockets.values():
             peer_socket.close()
-        self._peer_sockets.clear()
+        self.peer_sockets.clear()
         self._unbind(self._router)

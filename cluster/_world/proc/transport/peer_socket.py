@@ -34,13 +34,13 @@ QueuedFrame = tuple[bytes, str, int, "Outlet"]
 
 
 class PeerSocket:
-    __slots__ = ("_bus", "_fd", "_loop", "_push", "_queue", "_shut", "_sock", "_timer", "_waiting", "link", "peer")
+    __slots__ = ("bus", "_fd", "_loop", "_push", "_queue", "_shut", "_sock", "_timer", "_waiting", "link", "peer")
 
     def __init__(self, bus: ZmqBus, peer: PeerAddress, link: Link, queue: int = QUEUE) -> None:
         self._queue = queue
         self.peer = peer
         self.link = link
-        self._bus = bus
+        self.bus = bus
         self._loop = bus.loop
         self._shut = False
         self._waiting: deque[QueuedFrame] = deque()
@@ -125,12 +125,12 @@ class PeerSocket:
 class SharedWay:
     """A link from or to a host in a pack: all those between two processes have one socket."""
 
-    __slots__ = ("_bus", "_socket", "link", "peer")
+    __slots__ = ("bus", "_socket", "link", "peer")
 
     def __init__(self, bus: ZmqBus, peer: PeerAddress, link: Link, socket: PeerSocket) -> None:
         self.peer = peer
         self.link = link
-        self._bus = bus
+        self.bus = bus
         self._socket = socket
 
     def send(self, frame: bytes, kind: str, id: int) -> None:
@@ -144,4 +144,4 @@ Outlet = PeerSocket | SharedWay
 
 
 def _lose(way: Outlet, kind: str, id: int, why: str) -> None:
-    way._bus.lost(kind, way.link.dst, id, why)
+    way.bus.lost(kind, way.link.dst, id, why)

@@ -198,9 +198,9 @@ def test_nodes_share_the_layers_and_keep_them_until_they_are_gone(tmp_path):
     assert nodes[0].pull("redis:7", "IfNotPresent") is None
     assert load(usual("docker.io/library/redis:7")) == 0
     image = stored("redis:7")
-    assert nodes[0]._is_outdated("redis:7")
+    assert nodes[0].is_outdated("redis:7")
     assert [node.pull("redis:7", "Never") for node in nodes] == [node.find("redis:7") for node in nodes] == [image] * 2
-    assert not nodes[0]._is_outdated("redis:7")
+    assert not nodes[0].is_outdated("redis:7")
     assert main(["image", "rm", "docker.io/redis:7"]) == 0
     assert tree(nodes[1].find("redis:7"))["b"] == "2"
     shutil.rmtree(tmp_path / "nodes")
@@ -281,9 +281,9 @@ def test_messages_about_a_missing_image_name_loaded_ones_with_its_last_name(tmp_
     assert load(usual("example.test/team/srv:1")) == load(usual("busybox:latest")) == 0
     root, hint = str(local_registry().root), "; did you mean example.test/team/srv:1, which you have here?"
     node = NodeImages(ImageSource(root), tmp_path / "node")
-    assert node._warning("srv:1", "absent") == f"absent{hint}"
-    assert "the built-in one runs; did you mean busybox:latest" in node._warning("busybox:1.36", "")
-    assert node._warning("nginx", "") == ""
+    assert node.warning("srv:1", "absent") == f"absent{hint}"
+    assert "the built-in one runs; did you mean busybox:latest" in node.warning("busybox:1.36", "")
+    assert node.warning("nginx", "") == ""
     for policy in ("Always", "Never"):
         with pytest.raises(RuntimeFailure) as failure:
             ImageSource(root, strict=True).resolve("srv:1", policy)

@@ -170,7 +170,7 @@ def test_nodes_download_once_and_only_when_they_may(host, tmp_path):
         async def everywhere():
             source = ImageSource(str(local_registry().root), pull=may)
             nodes = [NodeImages(source, tmp_path / f"node-{i}") for i in range(3)]
-            await asyncio.gather(*(node._download(image, policy, secrets) for node in nodes))
+            await asyncio.gather(*(node.download(image, policy, secrets) for node in nodes))
             return {found and found.layers for found in (node.pull(image, policy) for node in nodes)}
 
         return asyncio.run(everywhere())

@@ -105,7 +105,7 @@ def test_a_file_is_decoded_as_python_would(data, text):
 @pytest.mark.parametrize("data", [b"x = '\xe9'", b"# coding: zlib\n'\xff'", b"# coding: nonsense\n'\xff'"])
 def test_a_file_that_python_refuses_is_named(data):
     write({"in/cache.py": data})
-    assert "save it as UTF-8" in read_submission(Path("in"))._unreadable["cache.py"]
+    assert "save it as UTF-8" in read_submission(Path("in")).unreadable["cache.py"]
 
 
 def damaged():
@@ -147,7 +147,7 @@ def test_a_bad_zip_is_refused_by_name(data, error, monkeypatch):
     monkeypatch.setattr(tree, "MAX_BYTES", 1 << 20)
     write({"in/work.zip": data})
     found = _submission_of(one_hand_in(Path("in")), LAB)
-    assert error in (found.error or found._unreadable["cache.py"])
+    assert error in (found.error or found.unreadable["cache.py"])
     assert [str(path) for path in Path().rglob("*")] == ["in", "in/work.zip"]
 
 

@@ -47,7 +47,7 @@ def solution():
 )
 def test_the_search_alone_finds_a_mistake_within_its_default_bound(solution, number, changes, rule, steps):
     found = explore.search(solution(number, changes), 1).found
-    assert (found.rule, len(found._steps)) == (rule, steps)
+    assert (found.rule, len(found.steps)) == (rule, steps)
 
 
 @pytest.mark.parametrize(
@@ -90,7 +90,7 @@ def test_the_bound_is_a_count(solution):
 )
 def test_a_state_that_is_hard_to_copy_is_searched_all_the_same(solution, changes):
     found = explore.search(solution("3", changes | ACKS_LOG_LENGTH), 1).found
-    assert (found.rule, len(found._steps)) == ("committed-by-quorum", 3)
+    assert (found.rule, len(found.steps)) == ("committed-by-quorum", 3)
 
 
 @pytest.mark.parametrize(

@@ -36,7 +36,7 @@ class RecordingWorld:
         self.done: list[tuple[str, str]] = []
         self.rules: list[tuple[Rule, float]] = []
 
-    def _has_lost_supervisor(self) -> bool:
+    def has_lost_supervisor(self) -> bool:
         return False
 
     def time(self) -> float:

@@ -61,8 +61,8 @@ def test_what_a_step_expects_is_demanded_under_a_fault_too(tmp_path):
     trial._state = trial._place = nothing
     (tmp_path / "log").touch()
     with SimWorld(0) as world:
-        assert "lacks" in world.run(trial._lacking(Step("here", {}, expect={"status": {"phase": "Running"}})))[0]
-        assert world.run(trial._lacking(Step("here", {}, expect={"status": {"phase": "Pending"}}))) == []
+        assert "lacks" in world.run(trial.lacking(Step("here", {}, expect={"status": {"phase": "Running"}})))[0]
+        assert world.run(trial.lacking(Step("here", {}, expect={"status": {"phase": "Pending"}}))) == []
 
 
 def slow_trial(monkeypatch, tmp_path, start_seconds):

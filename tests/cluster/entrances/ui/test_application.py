@@ -108,9 +108,9 @@ def test_ingresses_and_claims_are_drawn_and_saved():
 def test_a_service_with_ready_endpoints_that_does_not_answer_is_not_green():
     picture, key = showing(*service(2)), "object/Service/shop/api"
     assert (picture.values[key]["status"], "answers" in picture.values[key]) == ("2 of 2 endpoints ready", False)
-    picture._answered("Service/shop/api", [Answer(W0, "HTTP 200", "ok"), Answer("worker-1", "HTTP 500", "fail")])
+    picture.answered("Service/shop/api", [Answer(W0, "HTTP 200", "ok"), Answer("worker-1", "HTTP 500", "fail")])
     assert "2 of 2 endpoints ready; HTTP 500 for 1 of 2 nodes" in picture.take_changes()["headline"]["text"]
-    picture._answered("Service/shop/api", None)
+    picture.answered("Service/shop/api", None)
     assert picture.take_changes()["headline"]["tone"] == "ok"
 
 

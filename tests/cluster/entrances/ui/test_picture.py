@@ -122,16 +122,16 @@ def test_what_a_new_page_finds_is_not_stamped_with_the_present():
 
     picture, history, leads = Picture(), History(), "store-0 leads the store in term 2"
     theirs = [Fault("rule:a", "dated", since=40), Fault("rule:b", "undated")]
-    picture._catching_up = True
+    picture.catching_up = True
     picture.member(100, "store-0", role="leader", term=2)
     picture.faults(100, theirs)
-    picture._catching_up = False
+    picture.catching_up = False
     assert times() == {leads: (100, "before"), "dated": (40, "at"), "undated": (100, "before")}
-    picture._date_election("store-0", 2, 88)
+    picture.date_election("store-0", 2, 88)
     picture.faults(101, [*theirs, Fault("click-1", "mine", origin="me")])
     history.add(101, picture.take_changes())
     assert list(history.marks) == [(101, "strike")]
-    picture._lose_sight(102, healed="me")
+    picture.lose_sight(102, healed="me")
     picture.faults(200, theirs)
     assert times() == {
         leads: (88, "at"),

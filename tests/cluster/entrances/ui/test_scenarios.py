@@ -159,7 +159,7 @@ def test_long_pauses_are_shortened_but_not_faults():
 
 def test_the_draft_of_a_single_master_has_no_check_that_needs_two():
     draft = Draft()
-    draft._begin(ClusterShape(masters=1))
+    draft.begin(ClusterShape(masters=1))
     assert draft.checks == ("linearizable", "lost-writes")
 
 

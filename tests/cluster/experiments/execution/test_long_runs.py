@@ -193,7 +193,7 @@ def test_a_history_for_later_is_that_of_the_time_when_it_was_asked_for():
     recorder = record.Recorder()
     first, second = (recorder.invoke(client, "read", "k", None, 1.0) for client in "ab")
     recorder.ok(second, 2.0)
-    load = recorder._history_for_later()
+    load = recorder.history_for_later()
     recorder.ok(first, 3.0)
     assert [(o.client, o.outcome) for o in load()] == [("a", "unknown"), ("b", "ok")]
 
@@ -203,7 +203,7 @@ def test_counted_operations_take_no_object_each():
     log.start_phase("timeline")
     for outcome in ("ok", "fail") * 5:
         log.count_operation("register", outcome)
-    assert (len(log._answered), len(set(map(id, log._answered)))) == (10, 2)
+    assert (len(log.answered), len(set(map(id, log.answered)))) == (10, 2)
 
 
 def test_a_full_disk_ends_the_run_with_a_remedy(monkeypatch):

@@ -55,7 +55,7 @@ def test_every_theme_and_fault_is_drawn_and_gives_a_valid_scenario(name):
     for plan in plans:
         faults = {move.fault for move in (*moves(plan), plan.first) if move}
         if plan.seed < 10 or faults - drawn:
-            assert realize(shipped, plan)._nemesis is None
+            assert realize(shipped, plan).nemesis is None
         drawn |= faults
     assert drawn == set(catalogue.faults)
     assert {plan.theme for plan in plans} == set(catalogue.themes)
@@ -133,8 +133,8 @@ def test_edits_are_of_the_users_workloads_and_scaling_is_undone():
 def test_the_files_own_timeline_runs_beside_the_drawn_one_and_has_to_hit():
     fixed = for_seed(scenario("timeline: [{kill: store-2, for: 1s}]\nnemesis: all"), 0)
     own, drawn = fixed.timeline[0].steps
-    assert [(step.action, step._may_miss) for step in walk_steps([own])] == [("sequence", False), ("kill", False)]
-    assert drawn.steps[0]._may_miss
+    assert [(step.action, step.may_miss) for step in walk_steps([own])] == [("sequence", False), ("kill", False)]
+    assert drawn.steps[0].may_miss
     assert fixed.shape.masters == 3
 
 

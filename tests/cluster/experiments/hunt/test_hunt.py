@@ -168,7 +168,7 @@ def test_a_finding_replays_from_its_seed_and_as_an_ordinary_file(capstan, tmp_pa
     assert (tmp_path / "again/scenario.yaml").read_text() == capstan("scenario", "show", "weak.yaml", "--seed", seed)[1]
     assert capstan("replay", "again")[0] == 0
 
-    assert files.load(finding["shrunk"]["file"])._nemesis is None
+    assert files.load(finding["shrunk"]["file"]).nemesis is None
     assert capstan("run", finding["shrunk"]["file"], "--no-report")[0] == 1
 
 

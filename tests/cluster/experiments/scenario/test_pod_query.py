@@ -37,9 +37,9 @@ def test_quoted_text_is_not_split_or_tidied():
     assert target.parse(near.text) == near
     assert far.text == "rest"
     counted = condition.parse(f"not pods a=b,c=d {text} on worker-1 ready>=2")
-    assert (counted._query, counted.name, counted.where, counted.value) == (query, "a=b,c=d", "worker-1", 2)
+    assert (counted.query, counted.name, counted.where, counted.value) == (query, "a=b,c=d", "worker-1", 2)
     assert counted.negated
-    assert condition.parse(f'pod shop/db-0 prints "x,  y | z" for "{AWKWARD}" in db')._query == query
+    assert condition.parse(f'pod shop/db-0 prints "x,  y | z" for "{AWKWARD}" in db').query == query
 
 
 @given(st.text("ab '\"\\|,", max_size=12), st.text("ab '\"|,", max_size=6))

@@ -115,12 +115,12 @@ def test_the_suspects_among_the_nodes_are_those_that_a_search_finds(seed):
             case 1 | 2 | 3:
                 nodelifecycle.observe(memory, "Node", None, node(name, rng.choice(("True", "True", "Unknown"))), now)
             case 4 if step % 5 == 0:
-                memory._restart_grace(now)
+                memory.restart_grace(now)
             case _:
                 memory.record(name, str(step), None, now)
         if rng.random() < 0.5:
             ready = [each for each in memory.suspects(6, now) if memory.zones.nodes.get(each, ("", False))[1]]
-            assert sorted(memory._ready_suspects(6, now)) == sorted(ready)
+            assert sorted(memory.ready_suspects(6, now)) == sorted(ready)
             found += len(ready)
     assert found > 100
 

@@ -59,7 +59,7 @@ def test_the_path_that_wins(paths, expected):
 def test_a_rewrite(target, asked, sent):
     path, _, query = asked.partition("?")
     rule = host(("/api(/|$)(.*)", OWN, {"rewrite_target": target})).find(Request("h", path))
-    assert rule._new_target(path, query) == sent
+    assert rule.new_target(path, query) == sent
 
 
 def test_a_host_with_a_certificate_redirects_the_paths_of_all_its_ingresses():

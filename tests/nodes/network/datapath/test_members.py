@@ -30,7 +30,7 @@ def program(router, cluster, address, node, revision, policy):
     objects += [("Namespace", "default", {"labels": {}}), ("NetworkPolicy", "default/p", policy)]
     rule = ForwardingRule(address, "default/web", "", (Endpoint(EAST.ip, 80, node),))
     header = {"cluster": cluster, "node": "worker-0", "mode": "random", "revision": revision, "whole": True}
-    router._program({**header, "set": [rule.to_data()], "removed": [], "objects": objects})
+    router.program({**header, "set": [rule.to_data()], "removed": [], "objects": objects})
 
 
 def router_of(east=None, west=None):

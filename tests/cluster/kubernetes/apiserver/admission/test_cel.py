@@ -72,7 +72,7 @@ dyn(1) == 1.0 && dyn(true) != 1
 def test_expressions_that_are_true():
     for text in TRUE:
         program = compile_program(text)
-        assert (str(program._check({}).type), program.evaluate({}, CostBudget())) == ("bool", True), text
+        assert (str(program.check({}).type), program.evaluate({}, CostBudget())) == ("bool", True), text
 
 
 def test_expressions_without_a_value():
@@ -111,7 +111,7 @@ def test_mistakes_are_found_with_their_place():
         "1" + "+1" * 5000: "recursion limit",
     }.items():
         with pytest.raises(CelError) as caught:
-            compile_program(text)._check(ADMISSION)
+            compile_program(text).check(ADMISSION)
         assert error in str(caught.value)
 
 
