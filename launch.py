@@ -18,11 +18,11 @@ def main() -> None:
     if root not in sys.path:  # the script of an editable installation: `bench` and `zoo` need the rest of the checkout
         sys.path.append(root)
     from cluster._base import compiled
-    from cluster._base.program import _split_folder
+    from cluster._base.program import split_folder
 
     if warning := compiled.unmet_wish():
         print(f"warning: {warning}", file=sys.stderr)
-    words = _split_folder(sys.argv[1:])[1]
+    words = split_folder(sys.argv[1:])[1]
     command = words[:1]
     if command in (["lab"], ["zoo"]):  # they patch and extend the cores
         os.environ[compiled.VARIABLE] = compiled.PLAIN

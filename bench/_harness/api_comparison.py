@@ -16,7 +16,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench._harness import kubernetes as _kubernetes
+from bench._harness import kubernetes as kubernetes_peer
 from bench._harness.api_client import Client
 from bench.api_load import ServerAddress
 from bench.boot import NAME, launch
@@ -72,7 +72,7 @@ Round = dict[str, Measurement]
 
 def compare(folder: Path, rounds: int) -> list[Row]:
     """Returns the rows of the comparison. Kubernetes keeps its files below `folder`."""
-    absent = _kubernetes.missing()
+    absent = kubernetes_peer.missing()
     ours: list[Round] = []
     peers: list[Round] = []
     for _ in range(rounds):
@@ -104,10 +104,10 @@ def capstan() -> Iterator[Side]:
 @contextmanager
 def kubernetes(folder: Path) -> Iterator[Side]:
     try:
-        with _kubernetes.ControlPlane(folder, {}, {}) as plane:
+        with kubernetes_peer.ControlPlane(folder, {}, {}) as plane:
             plane.start_manager_and_scheduler({}, {})
             plane.wait_for_path(f"{NAMESPACE}/serviceaccounts/default")
-            place = ServerAddress(_kubernetes.HOST, plane.port, str(plane.certificate), token=plane.token)
+            place = ServerAddress(kubernetes_peer.HOST, plane.port, str(plane.certificate), token=plane.token)
             yield Side(place, {process.pid: name for name, process in plane.processes.items()})
             plane.check_processes()
     except (RuntimeError, TimeoutError) as error:

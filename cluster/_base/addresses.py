@@ -24,7 +24,7 @@ from ipaddress import IPv4Address
 from cluster._base.errors import UsageError
 
 CLUSTER_DOMAIN = "cluster.local"
-_SEARCH_LIKE_A_POD = {
+SEARCH_LIKE_A_POD = {
     "LOCALDOMAIN": f"default.svc.{CLUSTER_DOMAIN} svc.{CLUSTER_DOMAIN} {CLUSTER_DOMAIN}",
     "RES_OPTIONS": "ndots:5",
 }
@@ -44,13 +44,13 @@ CLOUD, CLOUD_HOST = "cloud", "cloud-0"
 """The machine of the pretend cloud, and its one host."""
 POD_RANGES = 224
 """Third octets 16 to 239 of one second octet."""
-_MACHINE_LOCALHOST = "127.255.0.1"
+MACHINE_LOCALHOST = "127.255.0.1"
 """Where a pod reaches the 127.0.0.1 of the machine, since its own 127.0.0.1 is another."""
-_API_PORT, _ETCD_CLIENT_PORT, _ETCD_PEER_PORT = 6443, 2379, 2380
+API_PORT, ETCD_CLIENT_PORT, ETCD_PEER_PORT = 6443, 2379, 2380
 _HOSTS_WITH_ADDRESSES = ("store", "apiserver", "controller-manager", "scheduler")
 
 
-def _host_ip(subnet: int, host: str) -> str:
+def host_ip(subnet: int, host: str) -> str:
     """Returns the address from which a host of a master opens TCP connections, or "" for any other host."""
     component, _, number = host.rpartition("-")
     if component not in _HOSTS_WITH_ADDRESSES or not number.isdecimal() or int(number) >= 9:
@@ -58,7 +58,7 @@ def _host_ip(subnet: int, host: str) -> str:
     return f"127.{subnet}.13.{10 * _HOSTS_WITH_ADDRESSES.index(component) + 1 + int(number)}"
 
 
-def _host_at(ip: str) -> str:
+def host_at(ip: str) -> str:
     """Returns the host that has this address of its own, or ""."""
     octets = ip.split(".") if ".13." in ip else ()
     if len(octets) != 4 or (octets[0], octets[2]) != ("127", "13") or not octets[3].isdecimal():
@@ -67,7 +67,7 @@ def _host_at(ip: str) -> str:
     return f"{_HOSTS_WITH_ADDRESSES[component]}-{number - 1}" if number and component < 4 else ""
 
 
-def _as_pods_reach(ip: str) -> str:
+def as_pods_reach(ip: str) -> str:
     """Returns the address at which a pod reaches what the machine's own programs reach at `ip`."""
     return f"127.255.{ip.removeprefix('127.0.')}" if ip.startswith(("127.0.0.", "127.0.1.")) else ip
 

@@ -164,16 +164,16 @@ class Timing:
 
 _FAST = 20
 PROFILES: Mapping[str, Timing] = {"kubernetes": Timing(), "fast": Timing().scaled(_FAST)}
-_MAX_MEMBERS, _MAX_WORKERS = 10, 5000
+MAX_MEMBERS, _MAX_WORKERS = 10, 5000
 
 ENGINES = ("raft", "eventual", "etcd", "raftos")
 ADDONS = ("dns", "ingress", "cloud")
-_UPSTREAM = "upstream"
+UPSTREAM = "upstream"
 """The value in `ClusterSpec.replace` that stands for Kubernetes' own program."""
-_UPSTREAM_COMPONENTS = ("scheduler", "controller-manager")
-_LAB = "lab:"
+UPSTREAM_COMPONENTS = ("scheduler", "controller-manager")
+LAB = "lab:"
 """A value in `ClusterSpec.replace` that begins with this names the folder of a student's solution."""
-_LAB_PARTS = {
+LAB_PARTS = {
     "store": "store",
     "scheduler": "scheduler",
     "daemonset-controller": "controller-manager",
@@ -181,7 +181,7 @@ _LAB_PARTS = {
     "proxy": "proxy",
 }
 """Maps each part that a lab replaces to the component in which it runs."""
-_LAB_MEMBERS = 4
+LAB_MEMBERS = 4
 """The texts of the Raft labs promise so many members, and solutions may count on it."""
 _NOT_IN_LAB_RAFT = (
     "patience",
@@ -193,7 +193,7 @@ _NOT_IN_LAB_RAFT = (
     "snapshot_entries",
     "snapshot_share",
 )
-_ETCD_OPTIONS = ("heartbeat", "election", "snapshot_entries", "quota_bytes", "max_request_bytes")
+ETCD_OPTIONS = ("heartbeat", "election", "snapshot_entries", "quota_bytes", "max_request_bytes")
 """The options of the store's members that etcd has too."""
 
 
@@ -224,7 +224,7 @@ class Etcd:
 
 
 @dataclass(frozen=True, slots=True)
-class _FederationSettings:
+class FederationSettings:
     """The switch and the intervals of a federation's controllers, in seconds. The defaults are Karmada's."""
 
     failover: bool = False
@@ -247,13 +247,13 @@ class _FederationSettings:
     graceful_eviction: float = 600.0
     """An evicted copy stays for at most this long while its replacement is not healthy."""
 
-    def scaled(self, factor: float) -> _FederationSettings:
+    def scaled(self, factor: float) -> FederationSettings:
         intervals: dict[str, Any] = {k: v / factor for k, v in dataclasses.asdict(self).items() if k != "failover"}
         return dataclasses.replace(self, **intervals)
 
 
 @dataclass(frozen=True, slots=True)
-class _Member:
+class Member:
     """A member as it is created and registered. Afterwards its own spec and its Cluster in the hub are what counts."""
 
     masters: int = 1
@@ -267,31 +267,31 @@ class _Member:
 
 
 @dataclass(frozen=True, slots=True)
-class _Federation:
+class FederationMembers:
     """The clusters that run in a hub's world, by name."""
 
-    members: Mapping[str, _Member] = field(default_factory=dict)
+    members: Mapping[str, Member] = field(default_factory=dict)
     failover: bool = False
 
     def __post_init__(self) -> None:
         for name in self.members:
             check_member_name(name, "members")
-        if len(self.members) > _MAX_MEMBERS:
-            remedy = f"at most {_MAX_MEMBERS}"
+        if len(self.members) > MAX_MEMBERS:
+            remedy = f"at most {MAX_MEMBERS}"
             raise UsageError(f"{len(self.members)} members are too many", place="members", remedy=remedy)
 
-    def settings(self, profile: str) -> _FederationSettings:
-        return _FederationSettings(self.failover).scaled(_FAST if profile == "fast" else 1)
+    def settings(self, profile: str) -> FederationSettings:
+        return FederationSettings(self.failover).scaled(_FAST if profile == "fast" else 1)
 
 
-def _labs_in(replace: Mapping[str, str]) -> dict[str, str]:
+def labs_in(replace: Mapping[str, str]) -> dict[str, str]:
     """Returns the folders of students' solutions by the part that each replaces."""
-    return {part: target.removeprefix(_LAB) for part, target in replace.items() if target.startswith(_LAB)}
+    return {part: target.removeprefix(LAB) for part, target in replace.items() if target.startswith(LAB)}
 
 
-def _check_lab_options(replace: Mapping[str, str], options: Mapping[str, Any], place: str) -> None:
+def check_lab_options(replace: Mapping[str, str], options: Mapping[str, Any], place: str) -> None:
     """Raises UsageError for an option of the store's members that would have no effect on a lab's Raft."""
-    if "store" in _labs_in(replace) and (name := next((name for name in options if name in _NOT_IN_LAB_RAFT), "")):
+    if "store" in labs_in(replace) and (name := next((name for name in options if name in _NOT_IN_LAB_RAFT), "")):
         raise UsageError(f"a lab's Raft has no option {name}", place=place, remedy="leave it out")
 
 
@@ -349,7 +349,7 @@ class ClusterSpec:
     """Whether kubelets download the images that were neither loaded nor built. If not, they contact no registry."""
     scheduler_config: Mapping[str, Any] = field(default_factory=dict)
     """The schedulers' KubeSchedulerConfiguration as plain data. It is empty for the default profile."""
-    federation: _Federation | None = None
+    federation: FederationMembers | None = None
     """The members of a federation whose hub this cluster is. A member's spec is that of any other cluster."""
 
     def __post_init__(self) -> None:
@@ -383,28 +383,28 @@ class ClusterSpec:
         for holds, name, right in checks:
             if not holds:
                 raise UsageError(f"{name}={getattr(self, name)!r} is not possible", place="cluster", remedy=right)
-        for part in _labs_in(self.replace):
+        for part in labs_in(self.replace):
             self._check_lab(part)
 
     def _check_lab(self, part: str) -> None:
-        if part not in _LAB_PARTS:
-            raise UsageError(f"no lab replaces {part!r}", place="--replace", remedy=f"one of {', '.join(_LAB_PARTS)}")
-        component, raft = _LAB_PARTS[part], part == "store"
-        others = (name for name, target in self.replace.items() if not target.startswith(_LAB))
+        if part not in LAB_PARTS:
+            raise UsageError(f"no lab replaces {part!r}", place="--replace", remedy=f"one of {', '.join(LAB_PARTS)}")
+        component, raft = LAB_PARTS[part], part == "store"
+        others = (name for name, target in self.replace.items() if not target.startswith(LAB))
         twice = any(component in (name, name.rpartition("-")[0]) for name in others)
         refusals = (
             (twice, f"and --replace both name the {component}", "leave one of them out"),
             (component in self.without, f"cannot run without the {component}", "--without none"),
             (raft and self.engine != "raft", f"is a Raft, and not engine {self.engine}", "--store raft"),
             (raft and bool(self.stores), "cannot change its members", "use a cluster with our Raft for that"),
-            (raft and self.members != _LAB_MEMBERS, f"has {_LAB_MEMBERS} members", f"--masters {_LAB_MEMBERS}"),
+            (raft and self.members != LAB_MEMBERS, f"has {LAB_MEMBERS} members", f"--masters {LAB_MEMBERS}"),
             (part == "scheduler" and bool(self.scheduler_config), "has no profiles", "--scheduler-config none"),
             (part == "proxy" and self.pack > 0, "cannot run in packed workers", "--pack 0"),
         )
         for applies, what, remedy in refusals:
             if applies:
                 raise UsageError(f"a lab's {part} {what}", place="cluster", remedy=remedy)
-        _check_lab_options(self.replace, self.store_options, "--store-option")
+        check_lab_options(self.replace, self.store_options, "--store-option")
 
     @property
     def addons(self) -> tuple[str, ...]:
@@ -417,7 +417,7 @@ class ClusterSpec:
     @property
     def runs_own_code(self) -> bool:
         """Returns whether a component is replaced by Python code of the user's."""
-        return any(target != _UPSTREAM for target in self.replace.values())
+        return any(target != UPSTREAM for target in self.replace.values())
 
     @property
     def members(self) -> int:

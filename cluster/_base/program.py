@@ -37,7 +37,7 @@ def called_as(name: str) -> None:
     _name = name
 
 
-def _command_line(*words: str | Path, folder: Path | None = None) -> str:
+def command_line(*words: str | Path, folder: Path | None = None) -> str:
     """Returns a whole command line, with each word quoted and each Path made absolute.
 
     Give `folder` only if the command needs what lies in `.capstan` there, such as a cluster; it becomes `-C FOLDER`.
@@ -46,21 +46,21 @@ def _command_line(*words: str | Path, folder: Path | None = None) -> str:
     return " ".join([program(), *(shlex.quote(str(w.absolute()) if isinstance(w, Path) else w) for w in given)])
 
 
-def _install_command(extras: Sequence[str]) -> str:
+def install_command(extras: Sequence[str]) -> str:
     """Returns the command line that adds these extras to this installation.
 
     pip takes a name that is installed already from the environment, and fetches only what its extras lack."""
     return shlex.join((sys.executable, "-m", "pip", "install", f"capstan[{','.join(extras)}]"))
 
 
-def _cluster_command(where: Path, *words: str | Path) -> str:
+def cluster_command(where: Path, *words: str | Path) -> str:
     """Returns a command line for the cluster whose files are in `where`, which is FOLDER/.capstan/NAME."""
     name = () if where.name == "dev" else ("--name", where.name)
     end = words.index("--") if "--" in words else len(words)
-    return _command_line(*words[:end], *name, *words[end:], folder=where.absolute().parent.parent)
+    return command_line(*words[:end], *name, *words[end:], folder=where.absolute().parent.parent)
 
 
-def _split_folder(args: Sequence[str]) -> tuple[Path | None, list[str]]:
+def split_folder(args: Sequence[str]) -> tuple[Path | None, list[str]]:
     """Returns the folder that leading `-C DIR` options name, each relative to the one before, and the other words."""
     folder, rest = None, list(args)
     while rest and rest[0].startswith("-C") and rest != ["-C"]:

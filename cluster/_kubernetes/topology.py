@@ -11,13 +11,13 @@ from pathlib import PurePath
 from typing import Any
 
 from cluster._base.addresses import (
-    _API_PORT,
-    _ETCD_CLIENT_PORT,
+    API_PORT,
     BALANCER,
     CLOUD,
     CLOUD_HOST,
-    _host_ip,
+    ETCD_CLIENT_PORT,
     dns_ip,
+    host_ip,
     load_balancer_cidr,
     machine_ip,
     pod_cidr,
@@ -26,15 +26,15 @@ from cluster._base.addresses import (
 )
 from cluster._base.cluster_names import HUB
 from cluster._base.config import (
-    _LAB_PARTS,
-    _UPSTREAM,
-    _UPSTREAM_COMPONENTS,
+    LAB_PARTS,
     PROFILES,
+    UPSTREAM,
+    UPSTREAM_COMPONENTS,
     ClusterSpec,
     Etcd,
-    _labs_in,
-    _Member,
+    Member,
     default_pack,
+    labs_in,
 )
 from cluster._world.host import Address
 from cluster._world.interface import Spec
@@ -79,9 +79,9 @@ MODULES = (
 """Imported once by the fork server, so that each process starts with them."""
 ENGINE_MODULES = {"etcd": ("store.engines.etcd.client",), "raftos": ("store.engines.raftos.member",)}
 """Also imported when the cluster has that engine, which may need packages that are not always installed."""
-_FEDERATION = "cluster._kubernetes.controllers.federation.manager"
+FEDERATION = "cluster._kubernetes.controllers.federation.manager"
 REPLACEMENT = "cluster._world.replacement:run"
-_LAB_TARGETS = {
+LAB_TARGETS = {
     "store": "cluster._course.labs.hosts.raft:run",
     "scheduler": "cluster._course.labs.hosts.scheduler:run",
     "controller-manager": "cluster._course.labs.hosts.manager:run",
@@ -193,65 +193,61 @@ def _as_chosen(spec: ClusterSpec, hosts: list[Placement]) -> list[Placement]:
 
 
 def _replaced(spec: ClusterSpec, component: str, name: Address, ours: Spec) -> Spec:
-    if folders := {part: folder for part, folder in _labs_in(spec.replace).items() if _LAB_PARTS[part] == component}:
-        return Spec(_LAB_TARGETS[component], {"folders": folders, "config": ours.config})
+    if folders := {part: folder for part, folder in labs_in(spec.replace).items() if LAB_PARTS[part] == component}:
+        return Spec(LAB_TARGETS[component], {"folders": folders, "config": ours.config})
     target = spec.replace.get(name) or spec.replace.get(component)
-    if not target or target == _UPSTREAM:
+    if not target or target == UPSTREAM:
         return ours
     return Spec(REPLACEMENT, {"target": target, "original": ours.target, "config": ours.config})
 
 
-def _configured(spec: Spec, **more: Any) -> Spec:
+def configured(spec: Spec, **more: Any) -> Spec:
     """Returns the spec with more fields in its configuration, or in that of the component that it replaces."""
-    if spec.target in (REPLACEMENT, *_LAB_TARGETS.values()):
+    if spec.target in (REPLACEMENT, *LAB_TARGETS.values()):
         return Spec(spec.target, {**spec.config, "config": {**spec.config["config"], **more}})
     return Spec(spec.target, {**spec.config, **more})
 
 
-def _programs(spec: ClusterSpec) -> dict[Address, str]:
+def upstream_programs(spec: ClusterSpec) -> dict[Address, str]:
     """Returns the hosts that run a program of Kubernetes' own, each with the name of that program."""
     found = dict.fromkeys(store_machines(spec), "etcd") if spec.runs_etcd else {}
-    for component in (each for each in _UPSTREAM_COMPONENTS if each not in spec.without):
+    for component in (each for each in UPSTREAM_COMPONENTS if each not in spec.without):
         for name in (f"{component}-{i}" for i in range(spec.masters)):
-            if (spec.replace.get(name) or spec.replace.get(component)) == _UPSTREAM:
+            if (spec.replace.get(name) or spec.replace.get(component)) == UPSTREAM:
                 found[name] = f"kube-{component}"
     return found
 
 
 def _program_spec(spec: ClusterSpec, name: Address, folders: ClusterPaths | None, **more: Any) -> Spec:
-    program = _programs(spec)[name]
+    program = upstream_programs(spec)[name]
     config = {
         "program": program,
         "folder": str(PurePath(folders.pki).parent) if folders else "",
-        "address": _host_ip(spec.subnet, name),
+        "address": host_ip(spec.subnet, name),
         "timing": asdict(spec.timing),
     }
     return Spec(f"cluster._kubernetes.upstream.hosts:{program.removeprefix('kube-').replace('-', '_')}", config | more)
 
 
 def _etcd_member(spec: ClusterSpec, name: Address, folders: ClusterPaths | None) -> Spec:
-    addresses = {member: _host_ip(spec.subnet, member) for member in members(spec)}
+    addresses = {member: host_ip(spec.subnet, member) for member in members(spec)}
     return _program_spec(spec, name, folders, members=addresses, options=dict(spec.store_options))
 
 
-def _etcd_of(spec: ClusterSpec, pki: str) -> Etcd | None:
+def etcd_of(spec: ClusterSpec, pki: str) -> Etcd | None:
     """Returns how clients reach the cluster's etcd, or None for another engine. `pki` is its folder of certificates."""
     if not spec.runs_etcd:
         return spec.etcd
     placed = store_machines(spec).items()
-    urls = tuple(f"{machine}=https://{_host_ip(spec.subnet, name)}:{_ETCD_CLIENT_PORT}" for name, machine in placed)
+    urls = tuple(f"{machine}=https://{host_ip(spec.subnet, name)}:{ETCD_CLIENT_PORT}" for name, machine in placed)
     return Etcd(urls, f"{pki}/ca.crt", f"{pki}/etcd-client.crt", f"{pki}/etcd-client.key", hosted=True)
-
-
-API_PORT = _API_PORT
-"""HTTPS port of each apiserver, on its machine's address."""
 
 
 def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None) -> list[Placement]:
     """The hosts of a master, except its member of the store."""
     timing = asdict(spec.timing if spec.federation is None else spec.timing.federated(spec.masters))
     machine = f"master-{i}"
-    prefer, etcd = nearest(spec, i), _etcd_of(spec, folders.pki if folders else "")
+    prefer, etcd = nearest(spec, i), etcd_of(spec, folders.pki if folders else "")
     server: dict[str, Any] = {
         "store": members(spec) if spec.engine in GLOBAL_REVISION_ENGINES else (prefer,),
         "prefer": prefer,
@@ -299,7 +295,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
         Placement(f"scheduler-{i}", machine, Spec("cluster._kubernetes.scheduler.component:run", scheduler)),
     ]
     for at, host in enumerate(hosts):
-        if host.name in _programs(spec):
+        if host.name in upstream_programs(spec):
             url = f"https://{machine_ip(spec.subnet, machine)}:{API_PORT}"
             options = dict(spec.scheduler_config) if host.component == "scheduler" else {}
             upstream = _program_spec(spec, host.name, folders, **common, server=url, options=options)
@@ -310,18 +306,18 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
     if spec.federation is not None:
         manager["hub"] = True
         config = {**common, "settings": asdict(spec.federation.settings(spec.profile))}
-        hosts[2] = Placement(f"federation-manager-{i}", machine, Spec(f"{_FEDERATION}:run_manager", config))
+        hosts[2] = Placement(f"federation-manager-{i}", machine, Spec(f"{FEDERATION}:run_manager", config))
     return _as_chosen(spec, hosts)
 
 
-def _member_spec(hub: ClusterSpec, member: _Member, subnet: int) -> ClusterSpec:
+def member_spec(hub: ClusterSpec, member: Member, subnet: int) -> ClusterSpec:
     """Returns the spec of a new member. It takes from its hub what a federation's clusters have in common."""
     names = ("profile", "runtime", "bus_curve", "strict_images", "dns", "dns_upstream", "pull")
     shared, timing = {name: getattr(hub, name) for name in names}, hub.timing.federated(member.masters)
     return ClusterSpec(member.masters, member.workers, subnet=subnet, timing=timing, **shared)
 
 
-def _agent_hosts(hub: ClusterSpec, member: ClusterSpec) -> list[Placement]:
+def agent_hosts(hub: ClusterSpec, member: ClusterSpec) -> list[Placement]:
     """Returns the hosts, under the member's names, that a member has in addition if it pulls."""
     assert hub.federation is not None
     hosts = []
@@ -332,7 +328,7 @@ def _agent_hosts(hub: ClusterSpec, member: ClusterSpec) -> list[Placement]:
             "settings": asdict(hub.federation.settings(hub.profile)),
             "hub_apiservers": tuple(f"{HUB}.{name}" for name in apiservers(hub, i)),
         }
-        hosts.append(Placement(f"federation-agent-{i}", machine, Spec(f"{_FEDERATION}:run_agent", config)))
+        hosts.append(Placement(f"federation-agent-{i}", machine, Spec(f"{FEDERATION}:run_agent", config)))
     return hosts
 
 

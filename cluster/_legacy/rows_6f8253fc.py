@@ -3,6 +3,7 @@
 MOVED: dict[str, tuple[str, str]] = {
     "cluster.controllers": ("", ""),
     "cluster.labs": ("", ""),
+    "cluster.scheduler.spreading": ("cluster._kubernetes.scheduler.snapshot", ""),
     "cluster.testing": ("", ""),
     "nodes.proxy": ("", ""),
 }  # fmt: skip

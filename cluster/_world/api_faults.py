@@ -44,7 +44,7 @@ class ApiFaultInjector:
             return NO_API_FAULT
         seconds, code, lie = 0.0, 0, False
         for rule in self._rules("slow", "overloaded", "error", "refuse", "lie"):
-            if _matches(rule, user, verb, kind) and self._draw(rule, user, verb):
+            if matches(rule, user, verb, kind) and self._draw(rule, user, verb):
                 if rule.way == "slow":
                     seconds += rule.seconds
                 elif rule.way == "lie":
@@ -65,7 +65,7 @@ class ApiFaultInjector:
         """Whether this event is left out of this watch."""
         if not self.rules.rules:
             return False
-        hits = [self._draw(r, user, "watch") for r in self._rules("missed") if _matches(r, user, "watch", kind)]
+        hits = [self._draw(r, user, "watch") for r in self._rules("missed") if matches(r, user, "watch", kind)]
         return any(hits)
 
     def _draw(self, rule: ApiFault, user: str, verb: str) -> bool:
@@ -87,7 +87,7 @@ class ApiFaultInjector:
         ]
 
 
-def _matches(rule: ApiFault, user: str, verb: str, kind: str) -> bool:
+def matches(rule: ApiFault, user: str, verb: str, kind: str) -> bool:
     return (
         not any(user == spared or user.startswith(f"{spared}-") for spared in rule.spares)
         and (not rule.verbs or any(fnmatchcase(word, p) for p in rule.verbs for word in (verb, kubernetes_verb(verb))))

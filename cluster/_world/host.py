@@ -180,7 +180,7 @@ async def _always_on(machine: str) -> str:
     return "on"
 
 
-def _ignore_mark(name: str) -> None:
+def ignore_mark(name: str) -> None:
     return None
 
 
@@ -201,7 +201,7 @@ class Host:
     faults: ApiFaults = NoApiFaults()
     power: Callable[[str], Awaitable[str]] = _always_on
     """For the cloud alone: whether a machine is "on", "off" or "gone", whatever the network does."""
-    mark: Callable[[str], None] = _ignore_mark
+    mark: Callable[[str], None] = ignore_mark
     """Counts a rare state that the component has reached, by its name in cluster/_experiments/campaign/marks.py. Only
     the simulator keeps marks, and they are no part of the journal."""
 

@@ -25,11 +25,11 @@ Record = tuple[Any, ...]
 
 SEND, DELIVER, DROP = "send", "deliver", "drop"
 
-_JOURNAL: Spooling[Record] = Spooling(itemgetter(4), in_memory=131_072, block=8192)
+JOURNAL_SPOOLING: Spooling[Record] = Spooling(itemgetter(4), in_memory=131_072, block=8192)
 """A long journal is kept in a temporary file, by event. A record takes about 220 bytes in memory, and 20 there."""
 
 
-def _notes(records: Sequence[Record]) -> Sequence[Record]:
+def notes(records: Sequence[Record]) -> Sequence[Record]:
     """Returns the records that are not about messages."""
     if isinstance(records, Spool):
         return records.with_keys(AllBut((SEND, DELIVER, DROP)))

@@ -55,16 +55,16 @@ class MemberWorld:
         await self.whole.poweron(self._outward(machine))
 
     async def fault(self, rule: Rule, *, duration: float = 0.0) -> str:
-        return await self.whole.fault(_renamed(rule, self._outward), duration=duration)
+        return await self.whole.fault(renamed(rule, self._outward), duration=duration)
 
     async def faults(self, rules: Sequence[Rule], *, duration: float = 0.0) -> list[str]:
-        return await self.whole.faults([_renamed(rule, self._outward) for rule in rules], duration=duration)
+        return await self.whole.faults([renamed(rule, self._outward) for rule in rules], duration=duration)
 
     async def heal(self, rule_id: str | None = None) -> None:
         await self.whole.heal(rule_id)
 
     async def rules_in_force(self) -> Sequence[Rule]:
-        return [_renamed(rule, self._inward) for rule in await self.whole.rules_in_force()]
+        return [renamed(rule, self._inward) for rule in await self.whole.rules_in_force()]
 
     async def join(self, name: Address, machine: str) -> Host:
         return as_member(await self.whole.join(self._outward(name), self._outward(machine)))
@@ -104,5 +104,5 @@ class MemberWorld:
         return self.whole.time()
 
 
-def _renamed(rule: Rule, rename: Callable[[str], str]) -> Rule:
+def renamed(rule: Rule, rename: Callable[[str], str]) -> Rule:
     return replace(rule, src=tuple(map(rename, rule.src)), dst=tuple(map(rename, rule.dst)))

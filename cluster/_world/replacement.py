@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, fields, is_dataclass
 from typing import Any
 
-from cluster._base.config import _UPSTREAM, parse
+from cluster._base.config import UPSTREAM, parse
 from cluster._base.errors import UsageError
 from cluster._world.host import Component, Host
 
@@ -64,8 +64,8 @@ def _is_component(function: Any) -> bool:
 def _import_error(error: BaseException, folder: str, name: str) -> UsageError:
     if isinstance(error, ModuleNotFoundError) and f"{name}.".startswith(f"{error.name}."):
         remedy = f"a file {name.replace('.', '/')}.py in {folder}, or `--replace none`"
-        if difflib.get_close_matches(name.lower(), [_UPSTREAM]):
-            remedy = f"did you mean {_UPSTREAM!r}, which is Kubernetes' own program?"
+        if difflib.get_close_matches(name.lower(), [UPSTREAM]):
+            remedy = f"did you mean {UPSTREAM!r}, which is Kubernetes' own program?"
         return UsageError(f"there is no module {name!r}", place="--replace", remedy=remedy)
     own = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.name == "<module>"]
     place = f"{own[0].filename}:{own[0].lineno}" if own else name

@@ -11,9 +11,9 @@ from cluster._world.host import Envelope
 VERSION = 1
 MAX_FRAME = 64 * 1024 * 1024
 """Bytes of one frame; a snapshot chunk or a list page must stay below."""
-_MAX_OBJECT_DEPTH = 200
+MAX_OBJECT_DEPTH = 200
 """Levels of maps and lists in an API object, as in a manifest and in a body over HTTPS."""
-MAX_DEPTH = _MAX_OBJECT_DEPTH + 24
+MAX_DEPTH = MAX_OBJECT_DEPTH + 24
 """Nesting of a body, outer map included: any object, and the messages around it."""
 MAX_NAME = 256
 """Characters of a kind or an address."""
@@ -83,12 +83,12 @@ def decode(frame: bytes | memoryview) -> Envelope:
         raise WireError("boot, id, correlation and Lamport time are whole numbers from 0")
     if type(timeout) is not float and type(timeout) is not int or not 0 <= timeout < 1e9:
         raise WireError("timeout is seconds from 0")
-    if _nests_deeper(body, frame, MAX_DEPTH):
+    if nests_deeper(body, frame, MAX_DEPTH):
         raise WireError(f"the body nests deeper than {MAX_DEPTH}")
     return Envelope(kind, src, dst, boot, id, corr, float(timeout), lamport, body)
 
 
-def _nests_deeper(body: Any, packed: bytes | memoryview, most: int) -> bool:
+def nests_deeper(body: Any, packed: bytes | memoryview, most: int) -> bool:
     """Whether `body`, which `packed` holds as msgpack, has more than `most` levels of maps and lists."""
     # Each level of nesting costs a byte that can open a map or an array: with few of them there is nothing to check.
     # A long frame has many such bytes, and counting them costs more than the check.

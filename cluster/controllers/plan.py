@@ -107,14 +107,14 @@ class Ask:
 
 
 @dataclass(frozen=True, slots=True)
-class _Elsewhere:
+class Elsewhere:
     """Carries out actions in the other of the two clusters between which a federation's controller works."""
 
     actions: tuple[Action, ...]
 
 
 Write = Create | Update | Patch | Delete
-Action = Write | Emit | Verify | Purge | Recount | Ask | _Elsewhere
+Action = Write | Emit | Verify | Purge | Recount | Ask | Elsewhere
 
 
 @dataclass(frozen=True, slots=True)

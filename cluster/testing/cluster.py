@@ -10,7 +10,7 @@ from typing import Any, Self
 
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import blocking, options
-from cluster._entrances.admin.handle import TIMEOUT, AsyncCluster, _plan
+from cluster._entrances.admin.handle import TIMEOUT, AsyncCluster, plan_boot
 from cluster._entrances.admin.keeper import Keeper
 from cluster._entrances.admin.loops import ThreadLoop
 from cluster._entrances.admin.objects.access import Given
@@ -49,7 +49,7 @@ class Cluster(blocking.Cluster):
 
     async def _start(self, flags: dict[str, Any]) -> AsyncCluster:
         keeper = Keeper(self.folder, self.folder)
-        cluster = await AsyncCluster._start(self.folder, keeper, lambda where: _plan(where, flags))
+        cluster = await AsyncCluster._start(self.folder, keeper, lambda where: plan_boot(where, flags))
         try:
             self.world, self.client = cluster._session.world, await cluster._context.client()
             self._baseline = Baseline(self.client)

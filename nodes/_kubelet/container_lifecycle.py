@@ -22,7 +22,7 @@ from nodes._kubelet.pod_dns import hostname_environment, resolver_environment
 from nodes._kubelet.podstate import LEAST_GRACE
 from nodes._kubelet.probes import with_address
 from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec, RuntimeFailure, Volume
-from nodes._kubelet.volumes import _with_read_only_claims, mounts_of, volumes_of
+from nodes._kubelet.volumes import mounts_of, volumes_of, with_read_only_claims
 
 CONFIG_ERROR = "CreateContainerConfigError"
 HOME = "default"
@@ -128,7 +128,7 @@ async def _spec(
         for volume, path in env_files(container)
     }
     env = environment(pod, container, replace(context.environment_sources(ip, sources, services), files=files))
-    mounts = _with_read_only_claims(pod, mounts_of(container, env))
+    mounts = with_read_only_claims(pod, mounts_of(container, env))
     names = dict.fromkeys(mount.volume for mount in mounts)
     for name in names:
         if name not in volumes:

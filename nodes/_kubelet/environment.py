@@ -84,10 +84,10 @@ def references(pod: Object, container: Object | None = None) -> list[Source]:
         for entry in container.get("env") or ():
             source = entry.get("valueFrom") or {}
             found += [("ConfigMap", source.get("configMapKeyRef")), ("Secret", source.get("secretKeyRef"))]
-    return list(dict.fromkeys((kind, name) for kind, ref in found if ref and (name := _referred_name(ref))))
+    return list(dict.fromkeys((kind, name) for kind, ref in found if ref and (name := referred_name(ref))))
 
 
-def _referred_name(ref: Mapping[str, Any]) -> str:
+def referred_name(ref: Mapping[str, Any]) -> str:
     """Returns the name in a reference to a ConfigMap or Secret. Earlier releases stored references without one; for
     these it returns "", which no object is called."""
     return str(ref.get("secretName") or ref.get("name") or "")
@@ -100,7 +100,7 @@ def environment(pod: Object, container: Object, around: EnvironmentSources) -> d
     for entry in container.get("envFrom") or ():
         for kind, word in (("ConfigMap", "configMapRef"), ("Secret", "secretRef")):
             if entry.get(word):
-                data = read_source(around, (kind, _referred_name(entry[word])), bool(entry[word].get("optional")))
+                data = read_source(around, (kind, referred_name(entry[word])), bool(entry[word].get("optional")))
                 prefix = entry.get("prefix") or ""
                 result.update({prefix + key: value.decode(errors="replace") for key, value in data.items()})
     for entry in container.get("env") or ():
@@ -132,7 +132,7 @@ def _value_from(pod: Object, container: Object, source: Object, around: Environm
     for kind, word in (("ConfigMap", "configMapKeyRef"), ("Secret", "secretKeyRef")):
         ref = source.get(word)
         if ref:
-            name, optional = _referred_name(ref), bool(ref.get("optional"))
+            name, optional = referred_name(ref), bool(ref.get("optional"))
             data = read_source(around, (kind, name), optional)
             if ref["key"] in data:
                 return data[ref["key"]].decode(errors="replace")

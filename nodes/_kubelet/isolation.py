@@ -6,10 +6,10 @@ from cluster._base.addresses import CLUSTER_DOMAIN
 from cluster._kubernetes.api.meta import name_of, namespace_of
 from nodes._kubelet.observed_state import Object
 from nodes._kubelet.pod_dns import hostname_environment, resolver_environment
-from nodes._kubelet.runtime import _Isolation
+from nodes._kubelet.runtime import Isolation
 
 
-def isolation_of(pod: Object, container: Object, node: str, cluster_dns: str) -> _Isolation:
+def isolation_of(pod: Object, container: Object, node: str, cluster_dns: str) -> Isolation:
     spec = pod.get("spec") or {}
     own = container.get("securityContext") or {}
     security = {**(spec.get("securityContext") or {}), **{key: v for key, v in own.items() if v is not None}}
@@ -22,7 +22,7 @@ def isolation_of(pod: Object, container: Object, node: str, cluster_dns: str) ->
     aliases = [(each.get("ip", ""), tuple(each.get("hostnames") or ())) for each in spec.get("hostAliases") or ()]
     resolver = resolver_environment(pod, cluster_dns)
     first, more = resolver.get("CAPSTAN_NAMESERVER"), (spec.get("dnsConfig") or {}).get("nameservers") or ()
-    return _Isolation(
+    return Isolation(
         hostname=hostname,
         hosts=(("", names), *(alias for alias in aliases if all(alias))),
         name_servers=(first,) if first else (),

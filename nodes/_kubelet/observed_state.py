@@ -8,7 +8,7 @@ from typing import Any, Literal
 
 from cluster._kubernetes.api import meta
 from nodes._kubelet.probes import Health
-from nodes._kubelet.runtime import _LOST_MESSAGE, _LOST_REASON, Container, ContainerKey
+from nodes._kubelet.runtime import LOST_MESSAGE, LOST_REASON, Container, ContainerKey
 
 Object = dict[str, Any]
 
@@ -200,7 +200,7 @@ def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Insta
         mine = sorted((c for c in found if c.key.name == name), key=lambda c: c.key.attempt)
         entry = written.get(name) or {}
         has_run = (entry.get("state") or {}).keys() & {"running", "terminated"}
-        if has_run and mine and (mine[-1].reason, mine[-1].key.attempt) == (_LOST_REASON, entry.get("restartCount", 0)):
+        if has_run and mine and (mine[-1].reason, mine[-1].key.attempt) == (LOST_REASON, entry.get("restartCount", 0)):
             mine.pop()  # the runtime knows only that it was started, and the status knows more
         # After a power-off the runtime may know how an earlier incarnation ended, and nothing of the one that ran.
         current = bool(mine) and (mine[-1].state == "running" or mine[-1].key.attempt >= entry.get("restartCount", 0))
@@ -254,8 +254,8 @@ def _from_status(entry: Mapping[str, Any], now: Instant) -> ContainerFacts | Non
             meta.parse_time(started) if started else now.wall,
             now.wall,
             9,
-            _LOST_REASON,
-            _LOST_MESSAGE,
+            LOST_REASON,
+            LOST_MESSAGE,
         )
     else:  # it waited for its first or its next incarnation
         ended = _ended(attempt, (entry.get("lastState") or {}).get("terminated"), now)

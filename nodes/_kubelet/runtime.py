@@ -53,7 +53,7 @@ class Mount:
 
 
 @dataclass(frozen=True, slots=True)
-class _Isolation:
+class Isolation:
     """A container's names, user and rights, which only a runtime with namespaces can give it.
 
     `hosts` has the lines that the pod adds to /etc/hosts, each an address or "" for its own, and names. Without
@@ -103,10 +103,10 @@ class ContainerSpec:
     tty: bool = False
     exec_commands: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """What its probes and hooks will run in it, by their names: "livenessProbe", "preStop hook"."""
-    isolation: _Isolation = _Isolation()
+    isolation: Isolation = Isolation()
     once: bool = False
     """Whether the container is never restarted. If its program cannot start, it then ends with the reason StartError.
-    After a power-off the runtime still knows of it, as `_lost`."""
+    After a power-off the runtime still knows of it, as `lost`."""
     simulated: Manifest | None = None
     """What a simulated runtime concludes the container's behaviour from. Without it, only image and command count."""
 
@@ -134,14 +134,14 @@ class Container:
     `Runtime.open` sets this."""
 
 
-_LOST_REASON = "ContainerStatusUnknown"
-_LOST_MESSAGE = "The container could not be located when the pod's node came back"
+LOST_REASON = "ContainerStatusUnknown"
+LOST_MESSAGE = "The container could not be located when the pod's node came back"
 
 
-def _lost(container: Container) -> Container:
+def lost(container: Container) -> Container:
     """Returns a running container as it is reported after its machine has lost power. The time of that is not known."""
     ended = replace(container, state="exited", finished_at=container.started_at, exit_code=137, signal=9)
-    return replace(ended, reason=_LOST_REASON, message=_LOST_MESSAGE, before_boot=True)
+    return replace(ended, reason=LOST_REASON, message=LOST_MESSAGE, before_boot=True)
 
 
 @dataclass(frozen=True, slots=True)

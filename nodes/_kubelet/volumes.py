@@ -15,10 +15,10 @@ from cluster._kubernetes.api.core.volume_views import PROVISIONED_BY, attachable
 from nodes._kubelet.environment import (
     EnvironmentSources,
     MissingReference,
-    _referred_name,
     expand,
     field_value,
     read_source,
+    referred_name,
     resource_value,
     token_request,
 )
@@ -53,7 +53,7 @@ def mounts_of(container: Object, env: Mapping[str, str] | None = None) -> tuple[
     )
 
 
-def _with_read_only_claims(pod: Object, mounts: tuple[Mount, ...]) -> tuple[Mount, ...]:
+def with_read_only_claims(pod: Object, mounts: tuple[Mount, ...]) -> tuple[Mount, ...]:
     """Returns the mounts, in which those of a claim that the pod asks for with `readOnly` are read-only."""
     declared = (pod.get("spec") or {}).get("volumes") or ()
     names = {volume["name"] for volume in declared if (volume.get("persistentVolumeClaim") or {}).get("readOnly")}
@@ -142,7 +142,7 @@ def _files(pod: Object, word: str, source: Mapping[str, Any], around: Environmen
     if word == "downwardAPI":
         return {item["path"]: _downward(pod, item, around).encode() for item in source.get("items") or ()}
     optional = bool(source.get("optional"))
-    data = read_source(around, ("ConfigMap" if word == "configMap" else "Secret", _referred_name(source)), optional)
+    data = read_source(around, ("ConfigMap" if word == "configMap" else "Secret", referred_name(source)), optional)
     items = source.get("items")
     if not items:
         return data

@@ -58,10 +58,10 @@ class Config:
 
 async def run(host: Host, config: Config) -> None:
     """Runs for ever."""
-    await _serve(host, config, lambda rpc: Proxy(host, config))
+    await serve(host, config, lambda rpc: Proxy(host, config))
 
 
-async def _serve(host: Host, config: Config, new_proxy: Callable[[Rpc], Proxy]) -> None:
+async def serve(host: Host, config: Config, new_proxy: Callable[[Rpc], Proxy]) -> None:
     rpc = Rpc(host, keepalive=config.timing.watch_keepalive)
     client = Client(
         rpc,
@@ -114,12 +114,12 @@ class Proxy:
 
     async def program(self, informers: InformerSet) -> None:
         """Keep this node's part of the data path up to date, for ever."""
-        from nodes._proxy.programmer import Programmer, _JournalProgrammer  # most simulations need neither
+        from nodes._proxy.programmer import JournalProgrammer, Programmer  # most simulations need neither
 
         config = self._config
         state = (config.mode, self.table, self._policies)
         if config.simulated_path:
-            programmer: Programmer = _JournalProgrammer(self._host, *state)
+            programmer: Programmer = JournalProgrammer(self._host, *state)
         else:
             programmer = Programmer(config.container_socket, self._host.machine, *state)
         self._programmer, programmer.lab = programmer, self.lab

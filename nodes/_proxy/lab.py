@@ -41,7 +41,7 @@ class Config:
 
 async def run(host: Host, config: Config) -> None:
     seams = Seams(host, config.folders)
-    await seams.run(component._serve(host, config.config, partial(_proxy, seams, host, config.config)))
+    await seams.run(component.serve(host, config.config, partial(_proxy, seams, host, config.config)))
 
 
 def _proxy(seams: Seams, host: Host, config: component.Config, rpc: Rpc) -> component.Proxy:
@@ -166,7 +166,7 @@ def _slices(obj: Object | None) -> Shown:
     if obj is None or not service_of(obj) or obj.get("addressType", "IPv4") != "IPv4":
         return {}
     shown = {}
-    for real in (port for port in views._slice_ports(obj) if port.get("port")):
+    for real in (port for port in views.slice_ports(obj) if port.get("port")):
         port = {"name": real.get("name") or "", "port": real["port"], "protocol": real.get("protocol") or "TCP"}
         suffix = f":{port['name']}/{port['protocol']}"
         metadata = {"name": meta.key_of(obj) + suffix, "labels": {SERVICE_LABEL: service_of(obj) + suffix}}

@@ -12,7 +12,7 @@ import asyncio
 from cluster._kubernetes.api.meta import revision_of
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.reflector import Reflector
-from cluster._world.api_faults import _matches
+from cluster._world.api_faults import matches
 from cluster._world.faults import ApiFault
 from cluster._world.host import Host
 from cluster._world.proc.pack.guest import GuestLinks
@@ -109,7 +109,7 @@ class _Proxy:
         """Returns whether a fault acts on its links, or makes an apiserver treat it otherwise than its pack."""
         name, pack = self._host.name, self._links.pack
         return any(self._links.has_fault(server, _MESSAGES) for server in self._config.apiservers) or any(
-            _matches(rule, name, verb, kind) != _matches(rule, pack.host.name, verb, kind)
+            matches(rule, name, verb, kind) != matches(rule, pack.host.name, verb, kind)
             for rule in pack.network.rules.rules
             if type(rule) is ApiFault
             for kind in KINDS

@@ -87,7 +87,7 @@ class Programmer:
                 supervisor.close()
 
 
-class _JournalProgrammer(Programmer):
+class JournalProgrammer(Programmer):
     """Writes the same messages into the journal, where the simulator's data path reads them."""
 
     def __init__(self, host: Host, mode: str, table: ServiceTable, policies: PolicySet) -> None:

@@ -13,7 +13,7 @@ from typing import Any
 from weakref import WeakValueDictionary
 
 from cluster._kubernetes.api import meta
-from nodes.proxy.table import Object, _ready_addresses, service_of
+from nodes.proxy.table import Object, ready_addresses, service_of
 
 KINDS = SERVICE, SLICE = ("Service", "EndpointSlice")
 
@@ -99,7 +99,7 @@ class ReadyTable:
         new = self._states.get(name) if exists or versions else _ABSENT
         if new is None:
             if slice is not None:
-                slices[key] = versions[key], _ready_addresses(slice)
+                slices[key] = versions[key], ready_addresses(slice)
             ready = sorted({ip for _, addresses in slices.values() for ip in addresses}) if exists else []
             new = self._states[name] = _Service(exists, slices, ready)
         if new is not old:

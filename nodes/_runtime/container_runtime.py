@@ -17,20 +17,20 @@ from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
-from cluster._base.addresses import _MACHINE_LOCALHOST
+from cluster._base.addresses import MACHINE_LOCALHOST
 from cluster._containers.images.catalogue import CATALOGUE, PATH
 from cluster._containers.images.registry import StoredImage
 from cluster._world.proc.leftovers import LAYER, PAUSE_FOLDER, WORK
 from cluster._world.proc.machine_resolver import machine_resolver
-from cluster._world.proc.network.ports import _CONTAINED
+from cluster._world.proc.network.ports import CONTAINED
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.sandbox.launch import open_terminal
 from cluster._world.proc.sandbox.spec import CAPABILITIES, Bind, Sandbox
 from cluster._world.proc.supervisor.strays import MARK
-from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec, RuntimeFailure, _Isolation
+from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec, Isolation, RuntimeFailure
 from nodes._runtime.image_pull import unpack
 from nodes._runtime.images import ImageProgram, built_program, program
-from nodes._runtime.process import RESOLVER, ProcessRuntime, _console_words
+from nodes._runtime.process import RESOLVER, ProcessRuntime, console_words
 from nodes._runtime.runtime_client import Message
 from nodes._runtime.stages import short_name
 
@@ -86,7 +86,7 @@ class ContainerRuntime(ProcessRuntime):
         request["mounts"] = {mount.path: mount.path for mount in spec.mounts}
         request["pids_of"] = await self._pids_of(spec)
         if spec.stdin or spec.tty:
-            request["keeper"] = {"function": KEEPER, "argv": [str(folder), *_console_words(spec)], "console": True}
+            request["keeper"] = {"function": KEEPER, "argv": [str(folder), *console_words(spec)], "console": True}
             request["terminal"] = spec.tty
             env.update({"TERM": env.get("TERM", "xterm")} if spec.tty else {})
         return chosen, request
@@ -104,7 +104,7 @@ class ContainerRuntime(ProcessRuntime):
             return ImageProgram(argv), {"PATH": PATH, **config.env, **hostname, **given, **marks}
         # With HOME at the root, a volume at /data is still `data` and $HOME/data, as under the runtime `process`.
         own = {**self._own_variables(spec), **hostname, "HOME": "/"}
-        ours = {**marks, "CAPSTAN_POD_IP": spec.ip, _CONTAINED: "1"}
+        ours = {**marks, "CAPSTAN_POD_IP": spec.ip, CONTAINED: "1"}
         if built is None:
             return program(spec.image, spec.command, spec.args), {**own, **spec.env, **ours}
         own["PATH"] = f"/usr/local/bin:{self._path}"
@@ -248,7 +248,7 @@ def _user(spec: ContainerSpec, of_image: str, *, real: bool) -> str:
     return f"{user or 0}:{group}" if group else user or "0"
 
 
-def _capabilities(isolation: _Isolation) -> tuple[str, ...]:
+def _capabilities(isolation: Isolation) -> tuple[str, ...]:
     kept = () if "ALL" in isolation.drop else CAPABILITIES
     return tuple(
         name for name in CAPABILITIES if (name in kept or name in isolation.add) and name not in isolation.drop
@@ -264,14 +264,14 @@ def _signal_number(name: str) -> int:
         raise RuntimeFailure("CreateContainerError", f"the stop signal {name!r} is unknown") from None
 
 
-def _hosts(isolation: _Isolation, hostname: str, ip: str) -> str:
+def _hosts(isolation: Isolation, hostname: str, ip: str) -> str:
     own = isolation.hosts or (("", (hostname,)),)
     lines = [("127.0.0.1", ("localhost",)), ("::1", ("localhost", "ip6-localhost", "ip6-loopback")), *own]
-    lines.append((_MACHINE_LOCALHOST, (MACHINE,)))
+    lines.append((MACHINE_LOCALHOST, (MACHINE,)))
     return "".join("\t".join((address or ip, *names)) + "\n" for address, names in lines)
 
 
-def _resolver(isolation: _Isolation) -> str:
+def _resolver(isolation: Isolation) -> str:
     """Returns a container's resolv.conf. Raises RuntimeFailure for a dnsConfig that would add lines of its own."""
     for field, text in (("searches", isolation.search), ("options", isolation.options)):
         if not text.isprintable():

@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import astuple
 
 from cluster._world.wire import WireError, pack, unpack
-from nodes._kubelet.runtime import Container, ContainerKey, _lost
+from nodes._kubelet.runtime import Container, ContainerKey, lost
 from nodes._runtime.container_files import ContainerFiles
 
 EXIT = "exit"
@@ -23,7 +23,7 @@ def keep_start(files: ContainerFiles, container: Container) -> None:
     """Writes a running container down as lost, until `keep_exit` knows better. So it is not started a second time if
     the power goes before its status is written."""
     if container.state == "running":
-        _write(files, _lost(container))
+        _write(files, lost(container))
 
 
 def _write(files: ContainerFiles, container: Container) -> None:

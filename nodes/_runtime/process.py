@@ -230,7 +230,7 @@ class ProcessRuntime:
             request["builtin"] = chosen.builtin
         elif spec.stdin or spec.tty:
             request["builtin"] = SHIM
-            request["argv"] = [str(self._files.of(spec.key)), *_console_words(spec), *chosen.argv]
+            request["argv"] = [str(self._files.of(spec.key)), *console_words(spec), *chosen.argv]
         return chosen, request
 
     async def _first_line(self, key: ContainerKey) -> None:
@@ -546,7 +546,7 @@ def _memory(limits: Mapping[str, int], kept: Mapping[str, Any]) -> int:
     return limits["memory"] + int(kept.get("room", 0)) if limits.get("memory") else 0
 
 
-def _console_words(spec: ContainerSpec) -> tuple[str, str]:
+def console_words(spec: ContainerSpec) -> tuple[str, str]:
     """Returns the shim's arguments ONCE and TTY."""
     return "1" if spec.stdin_once or not spec.stdin else "0", "1" if spec.tty else "0"
 

@@ -32,7 +32,7 @@ from nodes._kubelet.runtime import (
     ResourceUsage,
     RuntimeFailure,
     Session,
-    _lost,
+    lost,
 )
 from nodes._runtime.image_pull import ImageSource
 from nodes._runtime.logtimes import add_timestamp
@@ -44,12 +44,12 @@ from nodes._runtime.stages import (
     ContainerRun,
     ExecAnswer,
     Stages,
-    _stated_row,
     container_end,
     find_behaviour,
     log_lines,
     serving,
     short_name,
+    stated_row,
 )
 
 AGENT_CPU, AGENT_MEMORY = 0.01, 50_000_000
@@ -153,7 +153,7 @@ class SimulatedRuntime:
             record.lasting = name.startswith(_EXITS)
             record.once = _STARTS + id in starts
             if name in starts:
-                record.ended = _lost(self._container(record))
+                record.ended = lost(self._container(record))
             elif record.lasting or (end is not None and end <= self._host.clock.now()):
                 ended = self._container(record, over=True)
                 record.ended = replace(ended, before_boot=VOLATILE + id not in of_this_boot)
@@ -173,7 +173,7 @@ class SimulatedRuntime:
         present = image in self._images
         if not present:
             await asyncio.sleep(behaviour.pull)
-            if _stated_row(self._stages, image) is None and self._source.resolve(image, policy) is not None:
+            if stated_row(self._stages, image) is None and self._source.resolve(image, policy) is not None:
                 self._own_images.add(image)
             self._images[image] = behaviour.size
         return Image(image_id(image), behaviour.size, present)

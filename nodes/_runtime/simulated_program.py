@@ -11,7 +11,7 @@ from cluster._base.config import parse
 from cluster._containers.simulated.manifest import Manifest
 from cluster._containers.simulated.model import Model, about, guesses, model_of, outcome_of, surroundings
 from cluster._containers.simulated.shell import STDERR, STDOUT, Outcome, follow
-from nodes._runtime.stages import ExecAnswer, ImageBehaviour, Stages, _run_of, _stated_row, find_behaviour
+from nodes._runtime.stages import ExecAnswer, ImageBehaviour, Stages, find_behaviour, run_of, stated_row
 
 _LEAST_AHEAD, _TOLERANCE = 30.0, 0.001
 """Seconds of a log that are worked out in advance, and by which sums of times since 1970 may be off."""
@@ -53,7 +53,7 @@ class SimulatedProgram:
 
 
 def program_of(stages: Stages, manifest: Manifest) -> SimulatedProgram:
-    program, row = _concluded(manifest), _stated_row(stages, manifest.image)
+    program, row = _concluded(manifest), stated_row(stages, manifest.image)
     if row is None:
         return program
     return replace(program, behaviour=row, guess=guesses(manifest, row.execs), is_stated=True)
@@ -68,7 +68,7 @@ def _concluded(manifest: Manifest) -> SimulatedProgram:
     model, argv = model_of(manifest), (*manifest.command, *manifest.args)
     usual = ImageBehaviour() if argv else find_behaviour({}, manifest.image, ())
     data = () if manifest == Manifest(manifest.image, argv) else (asdict(manifest),)
-    return SimulatedProgram(manifest, model, replace(usual, runs=(_run_of(model),)), guesses(manifest), data)
+    return SimulatedProgram(manifest, model, replace(usual, runs=(run_of(model),)), guesses(manifest), data)
 
 
 def _answer(outcome: Outcome) -> ExecAnswer:

@@ -85,18 +85,18 @@ def parse_stages(data: Mapping[str, Any], place: str = "stages") -> dict[str, Im
     return {image: parse(ImageBehaviour, row, f"{place}.{image}") for image, row in data.items()}
 
 
-def _stated_row(stages: Stages, image: str) -> ImageBehaviour | None:
+def stated_row(stages: Stages, image: str) -> ImageBehaviour | None:
     """Returns the user's row for the image as it is written, or for its short name."""
     return stages.get(image) or stages.get(short_name(image))
 
 
-def _run_of(model: Model, log: Sequence[str] = ()) -> ContainerRun:
+def run_of(model: Model, log: Sequence[str] = ()) -> ContainerRun:
     return ContainerRun(model.seconds, model.exit_code, stop_code=model.stop_code, log=tuple(log))
 
 
 def find_behaviour(stages: Stages, image: str, argv: Sequence[str]) -> ImageBehaviour:
     """By the image as it is written, its short name, the container's command, or the default."""
-    if row := _stated_row(stages, image):
+    if row := stated_row(stages, image):
         return row
     if argv:
         run = run_of_command(argv)
@@ -109,7 +109,7 @@ def run_of_command(argv: Sequence[str]) -> ContainerRun | None:
     model = model_of(Manifest("busybox", tuple(argv)))
     if model.guess or not argv:
         return None
-    return _run_of(model, "".join(text for _, _, text in follow(argv, Surroundings()).output).splitlines())
+    return run_of(model, "".join(text for _, _, text in follow(argv, Surroundings()).output).splitlines())
 
 
 @dataclass(frozen=True, slots=True)

@@ -179,7 +179,7 @@ class ServiceTable:
 
     def _note_ready(self, name: str, changes: Changes) -> None:
         slices = self._slices.get(name, {}).values() if name in self._services else ()
-        ready = sorted({ip for obj in slices for ip in _ready_addresses(obj)})
+        ready = sorted({ip for obj in slices for ip in ready_addresses(obj)})
         if ready != self._ready.get(name, []):
             changes.ready[name] = ready
         self._ready[name] = ready
@@ -255,7 +255,7 @@ def service_of(slice: Object) -> str:
     return f"{meta.namespace_of(slice)}/{name}" if name else ""
 
 
-def _ready_addresses(slice: Object) -> list[str]:
+def ready_addresses(slice: Object) -> list[str]:
     if slice.get("addressType", "IPv4") != "IPv4" or not _port_numbers(slice, None):
         return []
     return [ip for entry in slice.get("endpoints") or () if _is_ready(entry) for ip in entry.get("addresses") or ()]
@@ -266,7 +266,7 @@ def _is_ready(entry: Object) -> bool:
 
 
 def _port_numbers(slice: Object, port: tuple[str, str] | None) -> list[int]:
-    ports = views._slice_ports(slice)
+    ports = views.slice_ports(slice)
     if port is None:
         return [int(p.get("port") or 0) for p in ports][:1]
     return [

@@ -2,7 +2,7 @@
 
 import pytest
 
-from bench._harness import api_comparison as _api_comparison
+from bench._harness import api_comparison
 from bench._harness.api_comparison import Measurement, rows_of
 from bench.boot import NAME
 from cluster._base.errors import UsageError
@@ -15,7 +15,7 @@ from tests.proc import harness
 @pytest.fixture
 def small(monkeypatch):
     for name, value in {"CONNECTIONS": 4, "CONFIG_MAPS": 10, "PODS": 110, "GETS": 20, "QUIET_LOOKS": 1}.items():
-        monkeypatch.setattr(_api_comparison, name, value)
+        monkeypatch.setattr(api_comparison, name, value)
 
 
 def test_a_bar_is_judged_by_the_median_of_the_rounds_ratios():
@@ -31,9 +31,9 @@ def test_a_bar_is_judged_by_the_median_of_the_rounds_ratios():
 @pytest.mark.proc
 def test_without_kubernetes_programs_there_is_no_peer_and_no_verdict(tmp_path, monkeypatch, small):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(_api_comparison._kubernetes, "PROGRAMS", ("no-such-program",))
-    monkeypatch.setattr(_api_comparison, "launch", forked_launch(harness.Shell(tmp_path, NAME), ("--no-dns",)))
-    *rows, peer = _api_comparison.compare(tmp_path, 1)
+    monkeypatch.setattr(api_comparison._kubernetes, "PROGRAMS", ("no-such-program",))
+    monkeypatch.setattr(api_comparison, "launch", forked_launch(harness.Shell(tmp_path, NAME), ("--no-dns",)))
+    *rows, peer = api_comparison.compare(tmp_path, 1)
     assert peer.detail.startswith("there is no peer; not on PATH: no-such-program")
     assert [row.what for row in rows[::2]] == ["ConfigMap creates", "pod creates", "pod GETs", "list of 110 pods"]
     assert all(row.value > 0 for row in rows[::2])
@@ -44,9 +44,9 @@ def test_without_kubernetes_programs_there_is_no_peer_and_no_verdict(tmp_path, m
 @pytest.mark.skipif(not examples.is_soaking, reason="starting Kubernetes takes 6 s of CPU; give --seeds to run it")
 def test_kubernetes_takes_the_same_load_and_a_refusal_ends_the_run(tmp_path, small):
     require_kubernetes()
-    with _api_comparison.kubernetes(tmp_path) as side:
+    with api_comparison.kubernetes(tmp_path) as side:
         assert len(side.processes) == 4
-        assert [each.value > 0 for each in _api_comparison.measure(side).values()] == [True] * 4
+        assert [each.value > 0 for each in api_comparison.measure(side).values()] == [True] * 4
         with pytest.raises(UsageError, match="a request was answered 409"):
-            _api_comparison.measure(side)
+            api_comparison.measure(side)
     assert not list(tmp_path.iterdir())

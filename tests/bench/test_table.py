@@ -6,11 +6,11 @@ import pytest
 from click.testing import CliRunner
 
 from bench import __main__ as command
-from bench._harness import table as _table
+from bench._harness import table
 from bench.rows import Row, missing
 from cluster._base.errors import UsageError
 
-ROOT = _table.LAUNCH.parent
+ROOT = table.LAUNCH.parent
 KILL = "kill -9 of the leader to the next acknowledged write"
 ROWS = (
     Row("puts, 1 client", 1472.0, "/s", "1,400 to 1,500", 1617.0, 0.91, ">= 1.1 x peer", False),
@@ -24,7 +24,7 @@ RESULTS = {"store": {row.what: row for row in ROWS}}
 
 
 def test_a_figure_stands_beside_its_peer_and_a_missed_target_is_named():
-    assert _table.render(RESULTS, "A machine.").splitlines()[2:] == [
+    assert table.render(RESULTS, "A machine.").splitlines()[2:] == [
         "| Writes to the store, 1 client | 1,472 per s (1,400 to 1,500) | etcd: 1,617 per s |",
         "| Writes to the store, 64 clients | 37,605 per s |  |",
         "| SIGKILL of the store's leader until the next write | 279 ms | etcd: 1,300 ms |",
@@ -34,7 +34,7 @@ def test_a_figure_stands_beside_its_peer_and_a_missed_target_is_named():
 
 
 def test_a_figure_or_a_peer_without_a_value_is_named_with_the_reason():
-    peer, failed, absent = _table.gaps(RESULTS)
+    peer, failed, absent = table.gaps(RESULTS)
     assert peer == "store: no value of etcd for 'puts, 64 clients'. no answer; it did not come up again"
     assert "no value for 'puts, 64 clients, p99'" in failed
     assert "no value for 'watch, 100 watchers" in absent
@@ -51,7 +51,7 @@ def test_write_replaces_the_figures_of_both_pages_and_nothing_else(tmp_path, mon
     for name, text in before.items():
         (tmp_path / name).write_text(text)
     monkeypatch.setattr(command, "LAUNCH", tmp_path / "launch.py")
-    monkeypatch.setattr(_table, "measure", measure)
+    monkeypatch.setattr(table, "measure", measure)
     result = CliRunner().invoke(command._main, ["--write"])
     assert result.exit_code == 1
     assert "boot: it broke" in result.output
@@ -59,14 +59,14 @@ def test_write_replaces_the_figures_of_both_pages_and_nothing_else(tmp_path, mon
     assert "| 1,472 per s | etcd: 1,617 per s |" in readme
     assert ("279 ms" in readme, "279 ms" in page) == (False, True)
     for old, new in zip(before.values(), (readme, page), strict=True):
-        assert _table.with_figures(old, "") == _table.with_figures(new, "")
+        assert table.with_figures(old, "") == table.with_figures(new, "")
 
 
 @pytest.mark.proc
 def test_a_part_is_measured_by_the_real_command(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    rows = _table.measure("boot", "--rounds 1")
-    assert _table.gaps({"boot": rows}) == []
+    rows = table.measure("boot", "--rounds 1")
+    assert table.gaps({"boot": rows}) == []
     assert all(math.isfinite(row.value) for row in rows.values()), rows
     with pytest.raises(UsageError, match="no part 'nothing'"):
-        _table.measure("check", "--only nothing")
+        table.measure("check", "--only nothing")

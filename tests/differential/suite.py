@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from bench._harness import kubernetes as _kubernetes
+from bench._harness import kubernetes
 from tests.differential import settling, upstream
 from tests.differential.cases import Answer, Case, Fixture, play
 from tests.differential.compare import ASPECTS, Difference, differences
@@ -112,7 +112,7 @@ class Suite:
                 file = Path(self._cache_folder, "answers.sqlite")
                 self._cache = stack.enter_context(closing(sqlite3.connect(file, timeout=60, isolation_level=None)))
                 self._cache.executescript("pragma synchronous=off; create table if not exists kept(key unique, value)")
-            self.version, self.known = _kubernetes.version(), load_known()
+            self.version, self.known = kubernetes.version(), load_known()
             self.kubernetes = stack.enter_context(closing(Player(upstream.Kubernetes(self._quiet))))
             self.capstan = stack.enter_context(closing(Player(Capstan())))
             self.schemas = Schemas(self.cached("openapi", self._read_openapi))

@@ -6,12 +6,12 @@ from dataclasses import dataclass
 import yaml
 
 from cluster._base.cluster_names import cluster_of
-from cluster._base.config import ClusterSpec, _Federation, _Member
+from cluster._base.config import ClusterSpec, FederationMembers, Member
 from cluster._base.errors import StatusError
-from cluster._experiments.execution import federation as _federation
+from cluster._experiments.execution import federation
 from cluster._experiments.execution.cluster_setup import connect_client, start_cluster_hosts
 from cluster._kubernetes.client.client import Client
-from cluster._kubernetes.topology import _member_spec
+from cluster._kubernetes.topology import member_spec
 from cluster._world.faults import Partition
 from cluster._world.member_world import MemberWorld
 from cluster._world.sim import SimWorld
@@ -46,15 +46,15 @@ class Federation:
 
 
 def simulate(main, members=None, seed=0, failover=False, masters=1):
-    """Runs `await main(federation)` once the members' nodes are Ready. `members` maps names to `_Member`s."""
-    members = members or {"east": _Member(workers=1), "west": _Member(workers=1, pull=True)}
-    spec = ClusterSpec(masters=masters, workers=0, runtime="simulated", federation=_Federation(members, failover))
+    """Runs `await main(federation)` once the members' nodes are Ready. `members` maps names to `Member`s."""
+    members = members or {"east": Member(workers=1), "west": Member(workers=1, pull=True)}
+    spec = ClusterSpec(masters=masters, workers=0, runtime="simulated", federation=FederationMembers(members, failover))
 
     async def start(world, hub, name, subnet):
-        own = _member_spec(spec, members[name], subnet)
-        await _federation.start(world, name, _federation.hosts_of(spec, members[name], own))
+        own = member_spec(spec, members[name], subnet)
+        await federation.start(world, name, federation.hosts_of(spec, members[name], own))
         client = await connect_client(MemberWorld(world, name), own)
-        await _federation.admit(hub, client, name, members[name], own)
+        await federation.admit(hub, client, name, members[name], own)
         return client
 
     async def run(world):

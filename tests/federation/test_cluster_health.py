@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from cluster._base.config import Timing, _FederationSettings
+from cluster._base.config import FederationSettings, Timing
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.client.cache import Cache, Scope
 from cluster._kubernetes.controllers.controller import Context
@@ -12,7 +12,7 @@ from cluster._kubernetes.controllers.federation import cluster_lease, cluster_st
 from cluster._kubernetes.controllers.federation.probe import READY, UNHEALTHY, UNREACHABLE
 from cluster.controllers.plan import Emit, Update
 
-SETTINGS = _FederationSettings(failover=True)
+SETTINGS = FederationSettings(failover=True)
 DOWN = {"key": "down", "effect": "NoExecute"}
 RECOVERY = SETTINGS.startup_grace + SETTINGS.success_threshold
 
@@ -221,7 +221,7 @@ ANY = {"operator": "Exists"}
 def test_a_no_execute_taint_evicts_when_its_toleration_ends(taints, tolerations, at):
     objects = member(taints=taints), binding(tolerations=tolerations)
     assert evictor(*objects).first_write("a/web", 100)[0] == at
-    assert evictor(*objects, settings=_FederationSettings()).first_write("a/web", 100)[0] is None
+    assert evictor(*objects, settings=FederationSettings()).first_write("a/web", 100)[0] is None
 
 
 def test_evictions_take_turns_and_leave_a_task_and_events():
@@ -289,7 +289,7 @@ def test_a_task_ends_when_the_new_copies_are_healthy_or_its_time_is_over(task, s
 )
 def test_an_unhealthy_copy_is_evicted_as_its_policy_says_also_without_failover(behavior, at, fields):
     sick = binding(health={"east": "Unhealthy", "west": "Unknown"}, failover={"application": behavior})
-    time, written = evictor(sick, settings=_FederationSettings()).first_write("a/web", 100)
+    time, written = evictor(sick, settings=FederationSettings()).first_write("a/web", 100)
     assert time == at
     assert written["spec"]["gracefulEvictionTasks"][0].items() >= ({"fromCluster": "east"} | fields).items()
 

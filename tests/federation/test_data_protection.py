@@ -9,7 +9,7 @@ from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import definitions, names
 from cluster._kubernetes.api.kinds import KINDS
-from cluster._kubernetes.apiserver.admission import deletion_protection as _deletion_protection
+from cluster._kubernetes.apiserver.admission import deletion_protection
 from cluster._kubernetes.apiserver.admission.review import CREATE, Review, Sources
 from cluster._kubernetes.controllers.federation import scheduling
 from cluster._world.interface import eventually
@@ -70,7 +70,7 @@ def test_a_protected_namespace_and_the_namespace_of_a_protected_object_stay_in_t
 def test_a_value_that_protects_nothing_gets_a_warning(value, warnings):
     defined = {meta.name_of(each): each for each in definitions.of_hub()}
     review = Review(KINDS["Namespace"], CREATE, named("Namespace", "vault", protection=value))
-    _deletion_protection.validate(review, Sources(0, lambda kind, key: defined.get(key), None, None), ())
+    deletion_protection.validate(review, Sources(0, lambda kind, key: defined.get(key), None, None), ())
     assert len(review.warnings) == warnings
 
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._base.config import _Federation, _Member
+from cluster._base.config import FederationMembers, Member
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.registry import CHECKS, evaluate
 from cluster._experiments.execution import runner
@@ -150,8 +150,8 @@ def test_a_member_fails_over_as_predicted_if_its_agent_can_still_send_to_the_hub
 
 
 def test_an_eviction_without_a_replacement_does_not_time_out_and_is_taken_back(monkeypatch):
-    usual = _Federation.settings
-    monkeypatch.setattr(_Federation, "settings", lambda *given: replace(usual(*given), graceful_eviction=0.5))
+    usual = FederationMembers.settings
+    monkeypatch.setattr(FederationMembers, "settings", lambda *given: replace(usual(*given), graceful_eviction=0.5))
 
     async def main(federation):
         async def placed():
@@ -174,7 +174,7 @@ def test_an_eviction_without_a_replacement_does_not_time_out_and_is_taken_back(m
         assert (after["uid"], after["generation"]) == (before["uid"], before["generation"])
         assert (await events(federation, "EvictionTakenBack")).keys() == {"ResourceBinding", "Deployment"}
 
-    simulate(main, {"east": _Member(workers=1)}, failover=True)
+    simulate(main, {"east": Member(workers=1)}, failover=True)
 
 
 def test_a_hub_that_returns_after_a_power_cut_changes_nothing_and_does_not_bring_back_the_default_policy():
@@ -202,8 +202,8 @@ def test_what_has_no_effect_is_refused_or_warned_about():
     async def main(federation):
         hub = federation["hub"]
         for name, pull in (("north", False), ("south", True)):
-            await hub.create(cluster_object(name, _Member(pull=pull), federation.spec))
-        good = cluster_object("other", _Member(), federation.spec)
+            await hub.create(cluster_object(name, Member(pull=pull), federation.spec))
+        good = cluster_object("other", Member(), federation.spec)
         for change, message in [
             ({"metadata": {"name": "hub"}}, "is not hub"),
             ({"metadata": {"name": "a.b"}}, "inner dashes"),
@@ -232,7 +232,7 @@ def test_what_has_no_effect_is_refused_or_warned_about():
         await hub.delete(names.CLUSTER, "north")
         await until(present(federation, names.CLUSTER, "north"), False)
 
-    simulate(main, {"east": _Member(workers=1)})
+    simulate(main, {"east": Member(workers=1)})
 
 
 def test_a_member_that_leaves_loses_its_copies_unless_it_is_forced_and_can_join_again():
@@ -257,7 +257,7 @@ def test_a_member_that_leaves_loses_its_copies_unless_it_is_forced_and_can_join_
         await hub.patch(names.CLUSTER, "east", {"metadata": {"finalizers": None}})
         await until(present(federation, "Namespace", "karmada-es-east"), False)
         await federation.world.heal()
-        await hub.create(cluster_object("east", _Member(), federation.spec))
+        await hub.create(cluster_object("east", Member(), federation.spec))
         await until(state(federation, "east"), "ClusterReady")
 
         await hub.delete(names.CLUSTER, "west")

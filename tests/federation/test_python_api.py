@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 import capstan
-from cluster._base.config import ClusterSpec, _Federation, _Member
+from cluster._base.config import ClusterSpec, FederationMembers, Member
 from cluster._entrances.admin import boot
 from cluster._entrances.admin.backup import _spec_for
 from cluster._entrances.admin.doctor.running import stopped_hosts
@@ -146,14 +146,14 @@ def cluster_in(directory, name, **fields):
 @pytest.fixture
 def hub(tmp_path):
     """The folder of a hub that is down, beside that of its member east."""
-    where = cluster_in(tmp_path, "dev", federation=_Federation({"east": _Member(workers=1, pull=True)}))
+    where = cluster_in(tmp_path, "dev", federation=FederationMembers({"east": Member(workers=1, pull=True)}))
     Layout.of(where).link(Layout.of(cluster_in(tmp_path, "east", workers=3, subnet=78)))
     return where
 
 
 def test_a_second_up_has_the_saved_options_and_changes_only_what_can_change(hub):
     plan = processes.plan(hub, request.read(["east"], {"workers": 1, "failover": True, "profile": "kubernetes"}))
-    assert plan.federation == _Federation({"east": _Member(workers=1, pull=True)}, failover=True)
+    assert plan.federation == FederationMembers({"east": Member(workers=1, pull=True)}, failover=True)
     east = plan.members["east"]
     assert (east.workers, east.subnet, east.profile, plan.new) == (3, 78, "kubernetes", [])
     for members, given, said in ((["north"], {}, "has no member"), (None, {"masters": 3}, "has masters=1")):
@@ -186,13 +186,13 @@ def test_a_member_is_an_ordinary_cluster_once_its_hub_is_gone(hub):
 def test_a_cluster_that_does_not_fit_is_not_taken_in(hub, fields, said):
     cluster_in(hub.parents[1], "mine", **{"subnet": 79, **fields})
     with pytest.raises(capstan.UsageError, match=said):
-        asyncio.run(processes.spec_for_join(hub, "mine", _Member()))
+        asyncio.run(processes.spec_for_join(hub, "mine", Member()))
 
 
 def test_a_restored_hub_has_the_members_of_its_folder(hub):
-    old = ClusterSpec(1, 0, federation=_Federation({"west": _Member()}, failover=True))
+    old = ClusterSpec(1, 0, federation=FederationMembers({"west": Member()}, failover=True))
     assert list(_spec_for(hub, old, 0, 0, inferred=False).federation.members) == ["east"]
-    assert _spec_for(hub.with_name("new"), old, 0, 9, inferred=False).federation == _Federation({}, failover=True)
+    assert _spec_for(hub.with_name("new"), old, 0, 9, inferred=False).federation == FederationMembers({}, failover=True)
     for where, spec in ((hub.with_name("east"), old), (hub, replace(old, federation=None))):
         with pytest.raises(capstan.UsageError, match="each other's backups"):
             _spec_for(where, spec, 0, 0, inferred=False)

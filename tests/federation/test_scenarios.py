@@ -8,7 +8,7 @@ import pytest
 from jsonschema import Draft7Validator
 
 from capstan import Federation
-from cluster._base.config import ClusterSpec, _Federation
+from cluster._base.config import ClusterSpec, FederationMembers
 from cluster._base.errors import UsageError
 from cluster._experiments.campaign.pinned_timeline import pin_timeline
 from cluster._experiments.campaign.reductions import reduced_scenarios
@@ -231,7 +231,7 @@ def test_a_run_folder_holds_the_members(observed, tmp_path):
 
 
 def test_an_observer_waits_for_kinds_that_the_manager_has_not_defined_yet():
-    spec = ClusterSpec(masters=1, workers=0, runtime="simulated", federation=_Federation())
+    spec = ClusterSpec(masters=1, workers=0, runtime="simulated", federation=FederationMembers())
 
     async def main(world):
         await start_cluster_hosts(world, spec)

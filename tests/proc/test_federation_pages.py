@@ -13,8 +13,7 @@ from cluster._entrances.ui.draft import Draft
 from cluster._entrances.ui.picture import Picture
 from cluster._experiments.checkers.registry import evaluate
 from cluster._experiments.execution.runner import simulate
-from cluster._experiments.report import availability, failover_clocks, hosts, page_data
-from cluster._experiments.report import federation as _federation
+from cluster._experiments.report import availability, failover_clocks, federation, hosts, page_data
 from cluster._experiments.report.beliefs import Beliefs
 from cluster._experiments.report.explanation import explain
 from cluster._experiments.report.page import render_report, run_facts
@@ -119,7 +118,7 @@ def test_clicks_on_clusters_and_in_a_member_become_a_scenario(recorded):
     shape = recorded[0].shape
     draft = Draft(shape)
     for entry in ({"poweroff": "cluster:west", "for": "5s"}, {"kill": "kubelet-0", "cluster": "east", "for": "5s"}):
-        draft.clicks.append(clicks._kept(0.0, clicks.read_click(entry, shape), Picture(), None))
+        draft.clicks.append(clicks.kept(0.0, clicks.read_click(entry, shape), Picture(), None))
     saved = reader.read(draft.text(), "saved.yaml")
     assert (saved.shape.members, saved.shape.failover) == (shape.members, True)
     assert [(step.action, step.cluster) for step in saved.timeline] == [("poweroff", ""), ("kill", "east")]
@@ -127,7 +126,7 @@ def test_clicks_on_clusters_and_in_a_member_become_a_scenario(recorded):
 
 def test_the_report_has_the_belief_and_the_truth_over_time(recorded):
     _, run, verdict = recorded
-    periods = _federation.history_of(run).periods()
+    periods = federation.history_of(run).periods()
     at = {
         time: {(p.cluster, p.text) for p in periods if p.since <= time < (p.until or 99)}
         for time in (CALM, TWICE, DARK)

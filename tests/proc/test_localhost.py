@@ -13,9 +13,8 @@ from contextlib import ExitStack
 
 import pytest
 
-from cluster._base.addresses import _MACHINE_LOCALHOST
-from cluster._world.proc.network import link as _link
-from cluster._world.proc.network import seccomp
+from cluster._base.addresses import MACHINE_LOCALHOST
+from cluster._world.proc.network import link, seccomp
 from cluster._world.proc.network.interceptor import Interceptor, Origin, _Caller
 from tests.proc.harness import until
 from tests.subnets import SUBNET, free_ports
@@ -122,7 +121,7 @@ class Pods:
                 [sys.executable, "-IS", "-c", PROGRAM],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
-                preexec_fn=lambda: seccomp._hand_over(theirs, b".", [seccomp.install()]),
+                preexec_fn=lambda: seccomp.hand_over(theirs, b".", [seccomp.install()]),
             )
             self._stack.enter_context(process)
             self._stack.callback(process.kill)
@@ -242,11 +241,11 @@ def test_a_container_answers_a_datagram_from_the_machine(pods, port):
 
 
 def test_nothing_leaves_a_pod_while_no_data_path_has_started(pods, port, monkeypatch):
-    monkeypatch.setattr(_link, "TIMEOUT", 0.1)
+    monkeypatch.setattr(link, "TIMEOUT", 0.1)
     client, server = pods.container(1), pods.container(2)
     server(f"serve('server', '0.0.0.0', {port})")
     with socket.create_server(("127.0.0.1", port)):
-        assert client(f"ask({pods.ip(2)!r}, {port})") == client(f"ask({_MACHINE_LOCALHOST!r}, {port})") == "ENETUNREACH"
+        assert client(f"ask({pods.ip(2)!r}, {port})") == client(f"ask({MACHINE_LOCALHOST!r}, {port})") == "ENETUNREACH"
 
 
 def test_fast_open_delivers_its_data(pods, port):

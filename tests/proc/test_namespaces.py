@@ -8,7 +8,7 @@ import pytest
 
 from cluster._world.interface import eventually
 from cluster._world.proc.sandbox import support
-from nodes._kubelet.runtime import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume, _Isolation
+from nodes._kubelet.runtime import ContainerKey, ContainerSpec, Isolation, Mount, RuntimeFailure, Volume
 from nodes._runtime.container_runtime import ContainerRuntime
 from tests import debian_images
 from tests.proc import test_containers
@@ -59,7 +59,7 @@ def prints(play):
 @BOTH
 def test_it_has_its_own_name_processes_and_temporary_files(prints, image, tmp_path):
     (tmp_path / "mine").touch()
-    isolation = _Isolation("db-0", (("", ("db-0.db", "db-0")), ("127.9.9.9", ("alias",))), ("127.8.8.8",), "a.b")
+    isolation = Isolation("db-0", (("", ("db-0.db", "db-0")), ("127.9.9.9", ("alias",))), ("127.8.8.8",), "a.b")
     script = f"hostname; echo $$ /proc/[0-9]*; test -e {tmp_path} || echo hidden; cat /etc/hosts /etc/resolv.conf"
     lines = prints(image, script, isolation=isolation).splitlines()
     assert lines[:3] == ["db-0", "1 /proc/1", "hidden"]
@@ -70,7 +70,7 @@ def test_it_has_its_own_name_processes_and_temporary_files(prints, image, tmp_pa
 def test_a_host_name_beyond_the_kernels_limit_is_explained(play):
     async def scenario(bench):
         with pytest.raises(RuntimeFailure, match="more than 64 characters; shorten the pod's name"):
-            await bench.run("long", "busybox", "true", isolation=_Isolation("a" * 65))
+            await bench.run("long", "busybox", "true", isolation=Isolation("a" * 65))
 
     play(scenario)
 
@@ -94,7 +94,7 @@ def test_volumes_are_at_their_paths(prints, image):
 def test_a_read_only_root_leaves_only_volumes(prints, image):
     script = "for f in /g /etc/g /tmp/g /data/g /dev/shm/g; do touch $f 2>/dev/null && echo $f; done"
     more = {"volumes": (Volume("data"),), "mounts": (Mount("data", "/data"),)}
-    assert prints(image, script, isolation=_Isolation(read_only_root=True), **more).split() == ["/data/g", "/dev/shm/g"]
+    assert prints(image, script, isolation=Isolation(read_only_root=True), **more).split() == ["/data/g", "/dev/shm/g"]
 
 
 def test_what_worked_below_home_still_does(prints):
@@ -127,7 +127,7 @@ def test_a_link_does_not_lead_a_sub_path_to_the_machine(play, tmp_path):
 @BOTH
 def test_it_runs_as_the_user_that_is_asked_for(prints, image):
     script = "id -u; id -g; pwd; touch f; stat -c %u f; grep CapEff /proc/1/status"
-    found = prints(image, script, working_dir="/new/place", isolation=_Isolation(user=1234, group=56))
+    found = prints(image, script, working_dir="/new/place", isolation=Isolation(user=1234, group=56))
     assert found.split() == ["1234", "56", "/new/place", "1234", "CapEff:", "0" * 16]
 
 
@@ -148,7 +148,7 @@ os.setgroups([]); os.setgid(7); os.setuid(8); os.execvp("sh", ["sh", "-c", "id -
 def test_a_command_in_a_container_writes_to_the_log_of_process_one(play, user, drop):
     async def scenario(bench):
         script = f"exec {drop} sh -c 'echo up; exec sleep 1000'"
-        key = await bench.start("hooked", REAL, "sh", "-c", script, isolation=_Isolation(user=user))
+        key = await bench.start("hooked", REAL, "sh", "-c", script, isolation=Isolation(user=user))
         await eventually(lambda: bench.log(key), within=PATIENCE)
         done = await bench.runtime.execute(key, ("sh", "-c", "id -u > /proc/1/fd/1"), PATIENCE)
         assert (done.exit_code, done.stderr) == (0, b"")
@@ -162,16 +162,16 @@ def test_a_command_in_a_container_writes_to_the_log_of_process_one(play, user, d
 
 
 def test_without_the_capability_root_stays_root(prints):
-    found = prints(REAL, "/usr/bin/setpriv --reuid redis true", code=127, isolation=_Isolation(drop=("ALL",)))
+    found = prints(REAL, "/usr/bin/setpriv --reuid redis true", code=127, isolation=Isolation(drop=("ALL",)))
     assert "Operation not permitted" in found
 
 
 def test_run_as_non_root(play, prints):
-    assert prints("busybox", "id -u", isolation=_Isolation(non_root=True)) == "65534\n"
+    assert prints("busybox", "id -u", isolation=Isolation(non_root=True)) == "65534\n"
 
     async def scenario(bench):
         with pytest.raises(RuntimeFailure, match="runAsNonRoot and image will run as root"):
-            await bench.start("root", REAL, isolation=_Isolation(non_root=True))
+            await bench.start("root", REAL, isolation=Isolation(non_root=True))
 
     play(scenario)
 
@@ -194,7 +194,7 @@ def test_the_stop_signal_reaches_process_one(play):
         await bench.runtime.signal(key, "TERM")
         assert (await bench.ended(key)).exit_code == 143
         script = "trap 'exit 7' USR1; echo up; while sleep 0.02; do :; done"
-        key = await bench.start("own", REAL, "sh", "-c", script, isolation=_Isolation(stop_signal="SIGUSR1"))
+        key = await bench.start("own", REAL, "sh", "-c", script, isolation=Isolation(stop_signal="SIGUSR1"))
         await eventually(lambda: bench.log(key), within=PATIENCE)
         await bench.runtime.signal(key, "TERM")
         assert (await bench.ended(key)).exit_code == 7
@@ -204,7 +204,7 @@ def test_the_stop_signal_reaches_process_one(play):
 
 def test_termination_messages(play):
     async def scenario(bench):
-        isolation = _Isolation(message_path="/dev/termination-log", message_from_log=True)
+        isolation = Isolation(message_path="/dev/termination-log", message_from_log=True)
         for name, script in (("file", "echo log; echo why > /dev/termination-log"), ("log", "echo why; false")):
             ended, _ = await bench.run(name, REAL, "sh", "-c", script, isolation=isolation)
             assert ended.message == "why\n"
@@ -219,11 +219,11 @@ def test_termination_messages(play):
 def test_containers_of_a_pod_share_memory_and_on_request_processes(play, first, second, seen):
     async def scenario(bench):
         script = "readlink /proc/self/ns/ipc > /dev/shm/ipc; echo up; sleep 4321; :"
-        key = await bench.start("pod", "busybox", "sh", "-c", script, isolation=_Isolation(**first))
+        key = await bench.start("pod", "busybox", "sh", "-c", script, isolation=Isolation(**first))
         await eventually(lambda: bench.log(key), within=PATIENCE)
         script = "readlink /proc/self/ns/ipc | cmp - /dev/shm/ipc && cat /proc/[0-9]*/cmdline"
         other = ContainerKey(key.pod, "other", 0)
-        spec = ContainerSpec(other, "default", "pod", REAL, ("sh", "-c", script), ip=IP, isolation=_Isolation(**second))
+        spec = ContainerSpec(other, "default", "pod", REAL, ("sh", "-c", script), ip=IP, isolation=Isolation(**second))
         await bench.runtime.start(spec)
         assert (await bench.ended(other)).exit_code == 0
         assert ("sleep 4321" in await bench.log(other)) == seen

@@ -9,8 +9,8 @@ import pytest
 
 import capstan
 from cluster._base.errors import UsageError
-from cluster._experiments.execution import pod_answers as _pod_answers
-from cluster._experiments.scenario import pod_query as _pod_query
+from cluster._experiments.execution import pod_answers
+from cluster._experiments.scenario import pod_query
 from tests.proc.harness import PATIENCE, running
 
 pytestmark = pytest.mark.proc
@@ -51,7 +51,7 @@ def shell(tmp_path_factory):
 @pytest.fixture
 def cluster(shell, monkeypatch):
     for name in ("TARGET_TIMEOUT", "CONDITION_TIMEOUT"):
-        monkeypatch.setattr(_pod_answers, name, PATIENCE)
+        monkeypatch.setattr(pod_answers, name, PATIENCE)
     with capstan.Cluster.connect(directory=shell.folder) as cluster:
         cluster.wait("pods app=db ready = 2", PATIENCE)
         yield cluster
@@ -95,7 +95,7 @@ def test_a_pod_without_an_answer_leaves_a_count_open(cluster, monkeypatch):
     assert re.search("db-0 could not run a command: .*redis-clj.*not found", reason(cluster, piped))
     for condition in (f"{half} = 1", f"not {half} = 1", 'pods app=db where "redis-clj role" prints master = 0'):
         assert "pod default/db-0 exited with status" in reason(cluster, condition)
-    monkeypatch.setattr(_pod_answers, "CONDITION_TIMEOUT", 0.1)
+    monkeypatch.setattr(pod_answers, "CONDITION_TIMEOUT", 0.1)
     assert "gave no answer within 0.1 s" in reason(cluster, 'not pod db-0 prints a for "sleep 3600"')
 
 
@@ -129,10 +129,10 @@ def test_a_command_that_the_shell_could_not_run_is_no_answer(name, tmp_path):
         "echo sh: x: not found | cat": False,
     }
     for command, prints in expected.items():
-        _, query, _ = _pod_query.take(f'pods where "{command}" prints 0', "")
+        _, query, _ = pod_query.take(f'pods where "{command}" prints 0', "")
         done = subprocess.run(
-            _pod_query.argv(query), executable=program, cwd=tmp_path, env={"PATH": os.defpath}, capture_output=True
+            pod_query.argv(query), executable=program, cwd=tmp_path, env={"PATH": os.defpath}, capture_output=True
         )
-        answer = _pod_answers.judge({}, query, done.stdout.decode(), done.stderr.decode(), done.returncode)
+        answer = pod_answers.judge({}, query, done.stdout.decode(), done.stderr.decode(), done.returncode)
         assert answer.prints is prints, command
         assert command not in missing or re.search("prel: (command )?not found", answer.seen)

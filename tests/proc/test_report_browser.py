@@ -15,7 +15,7 @@ from cluster._experiments.history.record import NEVER, Operation
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.compare import compare
 from cluster._experiments.report.page import Limits, render_report
-from cluster._world.journal import _JOURNAL, Record
+from cluster._world.journal import JOURNAL_SPOOLING, Record
 from tests.cluster.experiments.report.runs import cluster_run, store_run, verdict
 from tests.cluster.experiments.report.test_page import evil_finding, evil_run
 from tests.proc.browser import Browser, chromium
@@ -438,9 +438,9 @@ def test_a_period_without_its_messages_does_not_look_silent(
     browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     run = store_run()
-    monkeypatch.setattr(_JOURNAL, "in_memory", 200)
-    monkeypatch.setattr(_JOURNAL, "block", 200)
-    long = replace(run, records=_JOURNAL.collect(run.records))
+    monkeypatch.setattr(JOURNAL_SPOOLING, "in_memory", 200)
+    monkeypatch.setattr(JOURNAL_SPOOLING, "block", 200)
+    long = replace(run, records=JOURNAL_SPOOLING.collect(run.records))
     path = tmp_path / "long.html"
     path.write_text(render_report(long, evaluate(long, []), Limits(messages=300), around=1.0))
     browser.open(path, READY)

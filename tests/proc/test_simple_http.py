@@ -8,8 +8,7 @@ from random import Random
 import pytest
 
 from cluster._kubernetes.apiserver.component import HttpsConfig
-from cluster._kubernetes.apiserver.rest import server
-from cluster._kubernetes.apiserver.rest import simple_connection as _simple_connection
+from cluster._kubernetes.apiserver.rest import server, simple_connection
 from cluster._kubernetes.apiserver.rest.http_messages import HttpResponse, StreamingResponse
 from cluster._world.interface import eventually
 from tests.proc.harness import PATIENCE
@@ -106,11 +105,11 @@ async def exchange(seed):
 
 
 def test_requests_and_answers_are_those_of_aiohttp(seed, monkeypatch):
-    written, write = [], _simple_connection.write_response
-    monkeypatch.setattr(_simple_connection, "write_response", lambda *given: written.append(1) or write(*given))
+    written, write = [], simple_connection.write_response
+    monkeypatch.setattr(simple_connection, "write_response", lambda *given: written.append(1) or write(*given))
     seen, received = asyncio.run(exchange(seed))
     simple = len(written)
-    monkeypatch.setattr(_simple_connection, "read_request", lambda *given: None)
+    monkeypatch.setattr(simple_connection, "read_request", lambda *given: None)
     assert (seen, received) == asyncio.run(exchange(seed))
     assert 10 < simple == len(written) < len(seen)
     assert sum(http.path == "/last" for http in seen) == 60

@@ -14,8 +14,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.addresses import _MACHINE_LOCALHOST, machine_ip
-from cluster._experiments.execution.evidence import _data_path_outages
+from cluster._base.addresses import MACHINE_LOCALHOST, machine_ip
+from cluster._experiments.execution.evidence import data_path_outages
 from cluster._world import faults
 from cluster._world.proc.journal import read_all
 from cluster._world.proc.layout import Layout
@@ -64,7 +64,7 @@ class Cluster(Shell):
         return call_blocking(Layout.of(self.home).network, op, **fields)
 
     def outages(self):
-        return _data_path_outages(read_all(Layout.of(self.home)))
+        return data_path_outages(read_all(Layout.of(self.home)))
 
     def fault(self, rule):
         return self.control("fault", rules=[faults.to_data(rule)])["ids"][0]
@@ -189,13 +189,13 @@ def test_egress_policies_hold_for_what_leaves_the_cluster(cluster):
         socket.socket(type=socket.SOCK_DGRAM) as udp,
     ):
         udp.bind((outside, port))
-        assert [cluster.do("a", "connect", ip, port) for ip in (outside, _MACHINE_LOCALHOST)] == ["open"] * 2
-        spec["egress"] = [{"to": [{"ipBlock": {"cidr": f"{_MACHINE_LOCALHOST}/32"}}]}]
+        assert [cluster.do("a", "connect", ip, port) for ip in (outside, MACHINE_LOCALHOST)] == ["open"] * 2
+        spec["egress"] = [{"to": [{"ipBlock": {"cidr": f"{MACHINE_LOCALHOST}/32"}}]}]
         cluster.apply(policy)
         try:
             until(lambda: cluster.outcome("a", "b") == "denied")
             assert cluster.do("a", "connect", outside, port, timeout=NEVER) == "TimeoutError"
-            assert cluster.do("a", "connect", _MACHINE_LOCALHOST, port) == "open"
+            assert cluster.do("a", "connect", MACHINE_LOCALHOST, port) == "open"
             for connected in (False, True):
                 assert cluster.do("a", "udp", outside, port, timeout=0.01, connected=connected) == "TimeoutError"
             cluster.do("b", "udp", outside, port, timeout=0.01, connected=True)

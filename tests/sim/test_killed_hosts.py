@@ -5,7 +5,7 @@ import gc
 from math import inf
 
 from cluster._world.interface import Spec
-from cluster._world.journal import _JOURNAL
+from cluster._world.journal import JOURNAL_SPOOLING
 from cluster._world.sim import SimWorld
 from cluster._world.sim import world as sim_world
 from cluster._world.sim.disk import SimDisk
@@ -43,5 +43,5 @@ def test_a_run_with_a_long_journal_frees_even_a_single_killed_host(monkeypatch):
     monkeypatch.setattr(sim_world, "RELEASE_BOOTS", inf)
     kept, digest = run_with_kills()
     assert kept == 33
-    monkeypatch.setattr(_JOURNAL, "in_memory", 1000)
+    monkeypatch.setattr(JOURNAL_SPOOLING, "in_memory", 1000)
     assert run_with_kills() == (len(MEMBERS), digest)

@@ -35,7 +35,7 @@ def build(registry: Registry, reference: Reference, context: Path, file: Path, a
     """UsageError with the file and the line; the registry is unchanged then."""
     instructions = list(_instructions(_read(file)))
     with tempfile.TemporaryDirectory(prefix="capstan-build-") as files:
-        builder = _Builder(registry, context.resolve(), Path(files), args)
+        builder = Builder(registry, context.resolve(), Path(files), args)
         for index, (number, word, rest) in enumerate(instructions):
             with _at(file, number, word):
                 is_real = word == "FROM" and builder.begins_real_image(rest)
@@ -49,7 +49,7 @@ def build(registry: Registry, reference: Reference, context: Path, file: Path, a
         return registry.add(reference, replace(builder.config, size=size), Path(files))
 
 
-def _declared_arguments(file: Path) -> set[str]:
+def declared_arguments(file: Path) -> set[str]:
     """Returns the names that the ARG instructions of a Dockerfile declare."""
     lines = [rest for _, word, rest in _instructions(_read(file)) if word == "ARG"]
     words = (word for line in lines for word in re.findall(r"""(?:"[^"]*"|'[^']*'|\S)+""", line))
@@ -57,7 +57,7 @@ def _declared_arguments(file: Path) -> set[str]:
 
 
 def _build_layers(
-    registry: Registry, reference: Reference, first: _Builder, file: Path, instructions: list[tuple[int, str, str]]
+    registry: Registry, reference: Reference, first: Builder, file: Path, instructions: list[tuple[int, str, str]]
 ) -> StoredImage:
     from cluster._containers.images.layer_build import LayerBuilder
 
@@ -99,7 +99,7 @@ def _instructions(text: str) -> Iterator[tuple[int, str, str]]:
         yield number, word.upper(), "".join(rest)
 
 
-def _json_words(text: str) -> tuple[str, ...] | None:
+def json_words(text: str) -> tuple[str, ...] | None:
     with suppress(ValueError, RecursionError):
         words = json.loads(text)
         if isinstance(words, list) and all(isinstance(word, str) for word in words):
@@ -107,7 +107,7 @@ def _json_words(text: str) -> tuple[str, ...] | None:
     return None
 
 
-class _Builder:
+class Builder:
     def __init__(self, registry: Registry, context: Path, files: Path, args: Mapping[str, str]) -> None:
         self.config = ImageConfig()
         self._registry = registry
@@ -173,7 +173,7 @@ class _Builder:
 
         # A zero byte stands in for each $ that is quoted.
         quoted = re.sub(r"""("(?:[^"\\]|\\.)*")|'[^']*'""", lambda m: m[1] or m[0].replace("$", "\0"), text)
-        words = _json_words(text) or shlex.split(quoted.replace("\\$", "\0"))
+        words = json_words(text) or shlex.split(quoted.replace("\\$", "\0"))
         for word in words:
             if other := re.search(r"\$\{[^}]*\}?", _VARIABLE.sub("", word)):
                 raise UsageError(f"{other[0]} is not supported", remedy="$NAME, ${NAME} or ${NAME:-default}")
@@ -226,7 +226,7 @@ class _Builder:
         self.config = replace(self.config, ports=tuple(dict.fromkeys((*self.config.ports, *ports))))
 
     def _command(self, text: str) -> tuple[str, ...]:
-        words = _json_words(text)
+        words = json_words(text)
         return ("/bin/sh", "-c", text) if words is None else words
 
     def _entrypoint(self, text: str) -> None:

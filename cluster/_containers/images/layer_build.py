@@ -16,13 +16,13 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 from cluster._base.errors import UsageError
-from cluster._containers.images.build import START_LABEL, _Builder, _json_words
+from cluster._containers.images.build import START_LABEL, Builder, json_words
 from cluster._containers.images.catalogue import PATH
 from cluster._containers.images.damage import require_whole
 from cluster._containers.images.layer import MAX_LAYER_BYTES, LayerWriter, inside, write_entry
 from cluster._containers.images.oci import MAX_LAYERS, this_platform
 from cluster._containers.images.reference import Reference
-from cluster._containers.images.registry import ImageConfig, Registry, StoredImage, _text
+from cluster._containers.images.registry import ImageConfig, Registry, StoredImage, config_text
 from cluster._containers.images.stack import Entry, Stack, children
 from cluster._containers.images.staging import Staging
 from cluster._containers.images.streams import CHUNK, BadImage, Decompressed, Digesting, tar_entries
@@ -42,7 +42,7 @@ def split_options(text: str, allowed: tuple[str, ...]) -> tuple[dict[str, str], 
     return options, text
 
 
-class LayerBuilder(_Builder):
+class LayerBuilder(Builder):
     """Builds a real image, from the first FROM on. `declared` are the values of the ARGs before it."""
 
     def __init__(
@@ -78,7 +78,7 @@ class LayerBuilder(_Builder):
             raise UsageError(str(error), remedy=error.remedy) from None
 
     def commit(self, reference: Reference) -> StoredImage:
-        id = f"sha256:{hashlib.sha256(_text(self.config).encode()).hexdigest()}"
+        id = f"sha256:{hashlib.sha256(config_text(self.config).encode()).hexdigest()}"
         return self._stage.commit(id, self.config, [reference], pulled=False)
 
     def _from(self, text: str) -> None:
@@ -131,12 +131,12 @@ class LayerBuilder(_Builder):
         self.config = replace(self.config, stop_signal=name)
 
     def _set_shell(self, text: str) -> None:
-        if not (words := _json_words(text)):
+        if not (words := json_words(text)):
             raise UsageError("not understood", remedy='SHELL ["/bin/bash", "-c"]')
         self._shell = words
 
     def _command(self, text: str) -> tuple[str, ...]:
-        words = _json_words(text)
+        words = json_words(text)
         return (*self._shell, text) if words is None else words
 
     def _workdir(self, text: str) -> None:

@@ -100,7 +100,7 @@ class Registry:
 
     def add(self, reference: Reference, config: ImageConfig, files: Path) -> StoredImage:
         """Copies `files`, unless a whole copy is there. An image whose last tag this one takes stays until `prune`."""
-        text = _text(config)
+        text = config_text(config)
         folder = self.root / "ids" / _digest(text, files)
         with self._changing() as work:
             if not has_its_files(folder):
@@ -159,7 +159,7 @@ class Registry:
             LayerStore(self.root).adopt(staged)
             for folder in (image.folder, self.root / "digests"):
                 make_folder(folder)
-            replace_file(image.folder / "image.json", _text(config).encode())
+            replace_file(image.folder / "image.json", config_text(config).encode())
             own, aliases = f"ids/{image.folder.name}", [f"digests/{each.partition(':')[2]}" for each in digests]
             for alias in aliases:
                 _point(self.root / alias, f"../{own}", work)
@@ -303,7 +303,7 @@ def _point(link: Path, target: str, work: Path) -> None:
     sync_folder(link.parent)
 
 
-def _text(config: ImageConfig) -> str:
+def config_text(config: ImageConfig) -> str:
     """Returns the text of image.json. It leaves out the fields of real images where they are empty, so that an image on
     a built-in base keeps its ID."""
     fields = {name: value for name, value in asdict(config).items() if value or name not in _OF_REAL_IMAGES}

@@ -45,10 +45,10 @@ def autograder_zip(lab: Lab, key: bytes) -> bytes:
     labs = dict(_tree(lab.folder, f"lab/{lab.name}", "*"))
     for folder in shipped_folders():
         labs.update(_tree(folder, f"product/cluster/labs/course/{folder.relative_to(COURSE)}", "*"))
-    return _zip(["--lab", f"source/lab/{lab.name}"], key, labs)
+    return grader_zip(["--lab", f"source/lab/{lab.name}"], key, labs)
 
 
-def _zip(options: Sequence[str], key: bytes, labs: Mapping[str, bytes], packages: Sequence[str] = ()) -> bytes:
+def grader_zip(options: Sequence[str], key: bytes, labs: Mapping[str, bytes], packages: Sequence[str] = ()) -> bytes:
     """Returns a grader that runs `lab grade` with these options. Its setup installs the `packages` with apt."""
     root = Path(__file__).parents[3]
     requirements = [line for line in metadata.requires("capstan") or () if "extra ==" not in line]

@@ -101,14 +101,14 @@ class Lab:
         for name, value in parameters.items():
             if name in self.parameters and value and (variant := self.folder / part / str(value)).is_dir():
                 files |= read_files(variant)
-        return {file: _with_constants(text, parameters) for file, text in files.items()}
+        return {file: with_constants(text, parameters) for file, text in files.items()}
 
     @cached_property
     def _base(self) -> Lab | None:
         return shipped_lab(self.extends) if self.extends else None
 
 
-def _with_constants(text: str, parameters: Mapping[str, Any]) -> str:
+def with_constants(text: str, parameters: Mapping[str, Any]) -> str:
     for name, value in parameters.items():
         constant = f"{name.upper()} = {json.dumps(value) if isinstance(value, str) else value}"
         text = constant.join(re.split(rf"(?m)^{re.escape(name.upper())} = .*", text))
@@ -128,21 +128,21 @@ def read_files(folder: Path) -> dict[str, str]:
     """The Python and YAML files in it. Links are left out: they could name the reference, or another's solution."""
     if not folder.is_dir():
         raise UsageError("no such folder", place=str(folder))
-    paths = [p for p in sorted(folder.glob("[!.]*")) if _is_source(p.name) and p.is_file() and not p.is_symlink()]
-    _require_small([path.stat().st_size for path in paths], str(folder))
-    return {path.name: _source_text(path.read_bytes(), str(path)) for path in paths}
+    paths = [p for p in sorted(folder.glob("[!.]*")) if is_source(p.name) and p.is_file() and not p.is_symlink()]
+    require_small([path.stat().st_size for path in paths], str(folder))
+    return {path.name: source_text(path.read_bytes(), str(path)) for path in paths}
 
 
-def _is_source(name: str) -> bool:
+def is_source(name: str) -> bool:
     return name.endswith((".py", ".yaml")) and name.isprintable()
 
 
-def _require_small(sizes: Sequence[int], place: str) -> None:
+def require_small(sizes: Sequence[int], place: str) -> None:
     if len(sizes) > MAX_FILES or sum(sizes) > MAX_BYTES:
         raise UsageError(f"more than {MAX_FILES} files or {MAX_BYTES >> 10} KiB of Python and YAML", place=place)
 
 
-def _source_text(data: bytes, place: str) -> str:
+def source_text(data: bytes, place: str) -> str:
     """Decodes a file as Python would if it is Python, and else as YAML files are decoded. Raises UsageError."""
     if place.endswith(".py") and b"\0" not in data:
         with suppress(SyntaxError, UnicodeError, LookupError):

@@ -6,7 +6,7 @@ import shlex
 from collections.abc import Sequence
 from pathlib import Path
 
-from cluster._base.program import _command_line
+from cluster._base.program import command_line
 from cluster._course.labs.grading import Grade, Score
 from cluster._course.labs.search.words import outcome_lines
 from cluster._course.labs.simulation import Failure
@@ -14,7 +14,7 @@ from cluster._course.labs.trials.registry import RULES
 
 
 def replay_command(folder: str, options: Sequence[str], seed: int, rule: str = "", order: str = "") -> str:
-    return _command_line("lab", "check", Path(folder), *_replay_options(options, seed, rule, order))
+    return command_line("lab", "check", Path(folder), *_replay_options(options, seed, rule, order))
 
 
 def _replay_options(options: Sequence[str], seed: int, rule: str, order: str = "") -> list[str]:
@@ -54,17 +54,17 @@ def score_text(grade: Grade, score: Score) -> str:
 def _failure_text(grade: Grade, folder: str | None, failure: Failure) -> str:
     if (check := grade.lab.checks.get(failure.rule)) and check.hidden:
         return _five_lines(failure, "this check is hidden, so `lab check` does not show it")
-    return _five_lines(failure, _again(grade, folder, failure.seed, failure.rule, failure.order))
+    return _five_lines(failure, repeat_command(grade, folder, failure.seed, failure.rule, failure.order))
 
 
-def _again(grade: Grade, folder: str | None, seed: int, rule: str = "", order: str = "") -> str:
+def repeat_command(grade: Grade, folder: str | None, seed: int, rule: str = "", order: str = "") -> str:
     """Returns the command that repeats a seed in a folder of this machine, or for None in the student's own folder."""
     if folder is None:
         return f"capstan lab check . {shlex.join(_replay_options(grade.options_at_home, seed, rule, order))}"
     return replay_command(folder, grade.options, seed, rule, order)
 
 
-def _remark(grade: Grade) -> str:
+def remark(grade: Grade) -> str:
     """Returns the notes of a grade and the reasons for all points that it lacks, in one line."""
     if grade.error:
         return "; ".join(["not graded: " * grade.postponed + grade.error, *grade.notes])
@@ -112,5 +112,5 @@ def grade_text(grade: Grade, folder: str | None, explained: int | None = None) -
     lines += [f"\n{score.name}:\n{score.detail}" for score in grade.scores if score.detail]
     lines += ["", *(f"note: {note}" for note in grade.notes), headline(grade)]
     if grade.error_seed is not None:
-        lines.append(f"again: {_again(grade, folder, grade.error_seed)}")
+        lines.append(f"again: {repeat_command(grade, folder, grade.error_seed)}")
     return "\n".join(lines).lstrip("\n")

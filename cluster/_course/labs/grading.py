@@ -10,7 +10,7 @@ from itertools import zip_longest
 from random import Random
 from typing import Any
 
-from cluster._course.labs import answers as _answers
+from cluster._course.labs import answers as answer_sheets
 from cluster._course.labs.definition import OTHER_RULES, Check, Lab
 from cluster._course.labs.process.client import SolutionError, one_line
 from cluster._course.labs.search import explore
@@ -21,7 +21,7 @@ from cluster._course.labs.trials.registry import TRIALS
 QUESTION_POINTS = 2
 _SEARCH_SECONDS = 60
 """The CPU that a solution may use in the search. The references need a fifteenth of it."""
-TOLERANCE = _answers.TOLERANCE
+TOLERANCE = answer_sheets.TOLERANCE
 
 
 @dataclass(frozen=True, slots=True)
@@ -205,7 +205,7 @@ def score_questions(lab: Lab, run: Sequence[Simulation], answers: Mapping[str, A
         elif found is None or not sound:
             reason = "unknown until the run of your own seed passes"
         else:
-            right, reason = _answers.judge(given, found, lab.questions[name])
+            right, reason = answer_sheets.judge(given, found, lab.questions[name])
         yield Score(f"question {name}", QUESTION_POINTS * right, QUESTION_POINTS, one_line(reason))
 
 

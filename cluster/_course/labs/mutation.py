@@ -11,12 +11,11 @@ from pathlib import PurePosixPath
 from typing import Literal
 
 from cluster._base.errors import UsageError
-from cluster._course.labs import grading
-from cluster._course.labs import harmless as _harmless
-from cluster._course.labs.definition import OTHER_RULES, Lab, _with_constants, read_files, shipped_lab
+from cluster._course.labs import grading, harmless
+from cluster._course.labs.definition import OTHER_RULES, Lab, read_files, shipped_lab, with_constants
 from cluster._course.labs.mutants import Mutant, mutants_of, with_bounded_loops
 from cluster._course.labs.process.client import SolutionProcess
-from cluster._course.labs.simulation import _ANY_LOSS, Simulation, Solution
+from cluster._course.labs.simulation import ANY_LOSS, Simulation, Solution
 
 BAR_PERCENT = 98
 SEEDS = 20
@@ -44,9 +43,9 @@ class Mutation:
     """The mutants of the files in a lab's own reference folder, and what its harmless.yaml says of them."""
 
     def __init__(self, lab: Lab) -> None:
-        self.lab, file = lab, lab.folder / _harmless.FILE
+        self.lab, file = lab, lab.folder / harmless.FILE
         self.has_bar = file.exists()
-        self.entries = _harmless.read_entries(file) if self.has_bar else []
+        self.entries = harmless.read_entries(file) if self.has_bar else []
         self.harmless = {mutant for entry in self.entries if entry.why for mutant in entry.mutants}
         self.sources = _own_sources(lab)
         self._later = {name: _later_lab(name, str(file)) for entry in self.entries for name in entry.labs}
@@ -67,9 +66,9 @@ class Mutation:
         for entry in self.entries:
             for mutant in entry.mutants:
                 if mutant not in known:
-                    yield f"{_harmless.FILE}: {entry.place} has no mutant `{mutant.old}` -> `{mutant.new}`"
+                    yield f"{harmless.FILE}: {entry.place} has no mutant `{mutant.old}` -> `{mutant.new}`"
             if not entry.new and not any(map(entry.covers, known)):
-                yield f"{_harmless.FILE}: {entry.place} has no mutants" + f" of `{entry.old}`" * bool(entry.old)
+                yield f"{harmless.FILE}: {entry.place} has no mutants" + f" of `{entry.old}`" * bool(entry.old)
 
     def play(self, mutant: Mutant, process: SolutionProcess, seeds: int = SEEDS) -> Loss | None:
         """Returns the first loss of points, or None for a survivor. Raises UnfairReference."""
@@ -86,14 +85,14 @@ class Mutation:
         """Yields the wrong entries of harmless.yaml and the summary, for all mutants or for a part of them."""
         for mutant, loss in losses.items():
             if loss and mutant in self.harmless:
-                yield "FAIL", f"{_harmless.FILE}: {mutant} is caught: {loss.reason}"
+                yield "FAIL", f"{harmless.FILE}: {mutant} is caught: {loss.reason}"
         for entry in self.entries:
             covered = [mutant for mutant in self.mutants if entry.covers(mutant)] if entry.labs else []
             if covered and all(mutant in losses for mutant in covered):
                 catchers = {loss.lab for mutant in covered if (loss := losses[mutant])}
                 for name in entry.labs:
                     if self._later[name].name not in catchers:
-                        yield "FAIL", f"{_harmless.FILE}: no mutant of {entry.place} is left for lab {name} to catch"
+                        yield "FAIL", f"{harmless.FILE}: no mutant of {entry.place} is left for lab {name} to catch"
         yield self._summary(losses)
 
     def survivors(self, losses: Mapping[Mutant, Loss | None]) -> list[Mutant]:
@@ -115,7 +114,7 @@ class Mutation:
         if whole and harmful:
             text += f"; {1000 * len(caught) // harmful / 10:g} % lose points"
         if not self.has_bar:
-            return "note", f"{text}; with a {_harmless.FILE}, the lab must reach {BAR_PERCENT} %"
+            return "note", f"{text}; with a {harmless.FILE}, the lab must reach {BAR_PERCENT} %"
         if missed or whole:
             return "FAIL" if missed else "ok", f"{text}; the bar is {BAR_PERCENT} %"
         return "note", f"{text}; only a run of all mutants can reach the bar"
@@ -180,7 +179,7 @@ class _Judge:
         account, failed = _Account(lab, most), []
         for seed in range(most):
             solution = self._solution(text, process, seed)
-            for sim in grading.play(solution, seed, stop_at=_ANY_LOSS, trials=cheapest_first):
+            for sim in grading.play(solution, seed, stop_at=ANY_LOSS, trials=cheapest_first):
                 account.add(sim)
                 if sim.failures or sim.error:
                     failed.append((seed, sim.trial))
@@ -225,4 +224,4 @@ class _Judge:
                     parameters[name] = fitting[seed % len(fitting)]
             self._students[seed] = parameters, lab.files("reference", parameters)
         parameters, files = self._students[seed]
-        return Solution(lab, files | {self._path.name: _with_constants(text, parameters)}, parameters, process, True)
+        return Solution(lab, files | {self._path.name: with_constants(text, parameters)}, parameters, process, True)

@@ -11,7 +11,7 @@ from importlib import metadata
 from xml.etree import ElementTree
 
 from cluster._base.errors import UsageError
-from cluster._course.labs.explain import _again, _remark, headline, score_text
+from cluster._course.labs.explain import headline, remark, repeat_command, score_text
 from cluster._course.labs.grading import Grade
 
 CLASSROOM_VARIABLES = {
@@ -46,7 +46,7 @@ def gradescope(grade: Grade) -> str:
         }
         for number, score in enumerate(grade.scores, 1)
     ]
-    again = [] if grade.error_seed is None else [f"again: {_again(grade, None, grade.error_seed)}"]
+    again = [] if grade.error_seed is None else [f"again: {repeat_command(grade, None, grade.error_seed)}"]
     result = {
         "score": grade.points,
         "output": "\n".join([headline(grade), *grade.notes, *again]),
@@ -110,7 +110,7 @@ def table(grades: Sequence[Grade]) -> str:
     for grade in grades:
         points = [grade.points, grade.most, *(score.points for score in grade.scores)]
         shown = ["" if grade.postponed and place != 1 else number for place, number in enumerate(points)]
-        rest = [cell(_remark(grade)), *versions.values(), *map(cell, grade.listed or ())]
+        rest = [cell(remark(grade)), *versions.values(), *map(cell, grade.listed or ())]
         writer.writerow([cell(grade.folder), cell(grade.student), *shown, *rest])
     return text.getvalue()
 
@@ -128,7 +128,7 @@ def earlier_points(text: str, place: str) -> dict[str, int]:
         raise UsageError("not a table of grades", place=place, remedy="name a file that --csv wrote") from None
 
 
-class _EarlierTable:
+class EarlierTable:
     """A table of an earlier grading. A hand-in is found by its folder or, if that was renamed, by its student."""
 
     def __init__(self, text: str, place: str) -> None:

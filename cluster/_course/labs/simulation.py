@@ -24,7 +24,7 @@ from cluster._experiments.history.record import Recorder
 
 MAX_STEPS = 20_000
 """Calls of the solution and messages in one trial. The references need a tenth of it."""
-_ANY_LOSS = "*"
+ANY_LOSS = "*"
 """This value of `stop_at` ends a trial at the first failure that is certain to cost points."""
 
 S = TypeVar("S", bound=Shell)
@@ -181,7 +181,7 @@ class Simulation:
             if self.trace:
                 self.trace.moment(self.now, sentence, rule)
             paid = check or self.solution.lab.checks.get(OTHER_RULES)
-            if rule == self._stop_at or (self._stop_at == _ANY_LOSS and paid and not paid.share):
+            if rule == self._stop_at or (self._stop_at == ANY_LOSS and paid and not paid.share):
                 raise StopTrial
         return bool(holds)
 

@@ -13,7 +13,7 @@ from typing import Any
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
 from cluster._course.labs import grading
-from cluster._course.labs.definition import COURSE, Lab, _is_source, _require_small, _source_text, parse_mapping
+from cluster._course.labs.definition import COURSE, Lab, is_source, parse_mapping, require_small, source_text
 from cluster._course.labs.handins.exports import HandIn, one_hand_in
 from cluster._course.labs.handins.parameters import best_fit, in_constants
 from cluster._course.labs.handins.tree import File, Name
@@ -92,15 +92,15 @@ class Submission:
 
 def read_submission(folder: Path) -> Submission:
     """Reads the solution in a folder or a zip."""
-    return _submission_of(one_hand_in(folder), None)
+    return submission_of(one_hand_in(folder), None)
 
 
-def _submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
+def submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
     """Reads the solution of this lab, or the only solution, in a hand-in."""
     place, name = Path(hand_in.place), one_line(hand_in.name)
     try:
         inside, sources, others = _solution_folder(hand_in, lab)
-        _require_small([file.size for file in sources.values()], "/".join(inside) or place.name)
+        require_small([file.size for file in sources.values()], "/".join(inside) or place.name)
     except UsageError as error:
         return Submission(place, {}, "", name, str(error), anonymous=True)
     notes = [f"{_shown([inside])} was graded, and not {_shown(others)}"] * bool(others)
@@ -112,7 +112,7 @@ def _submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
     files, unreadable = {}, {}
     for file_name, file in sources.items():
         try:
-            files[file_name] = _source_text(file.read(), file_name)
+            files[file_name] = source_text(file.read(), file_name)
         except UsageError as error:
             unreadable[file_name] = str(error)
     try:
@@ -143,7 +143,7 @@ def _solution_folder(hand_in: HandIn, lab: Lab | None) -> tuple[Name, dict[str, 
         tree = hand_in.opened()
     folders: dict[Name, dict[str, File]] = defaultdict(dict)
     for path, file in tree.items():
-        if _is_source(path[-1]):
+        if is_source(path[-1]):
             folders[path[:-1]][path[-1]] = file
 
     def fitness(folder: Name) -> tuple[bool, bool, bool]:
@@ -167,7 +167,7 @@ def _names_lab(identity: File | None, lab: Lab | None) -> bool:
     if identity is None or lab is None or identity.size > 4096:
         return False
     try:
-        return Path(str(parse_mapping(_source_text(identity.read(), IDENTITY), IDENTITY).get("lab"))).name == lab.name
+        return Path(str(parse_mapping(source_text(identity.read(), IDENTITY), IDENTITY).get("lab"))).name == lab.name
     except UsageError:
         return False
 

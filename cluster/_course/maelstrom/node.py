@@ -7,15 +7,15 @@ import math
 from collections.abc import Sequence
 
 from cluster._course.maelstrom.post import Post
-from cluster._course.maelstrom.process import NodeProcess, _Patience
+from cluster._course.maelstrom.process import NodeProcess, Patience
 from cluster._course.maelstrom.protocol import (
     HARNESS,
     Body,
+    LimitError,
+    MalformedError,
     Message,
     NodeError,
     ProtocolError,
-    _LimitError,
-    _MalformedError,
     canonical,
     parse_line,
 )
@@ -87,7 +87,7 @@ class Node:
     def _wait_for_answer(self) -> None:
         """The world stands still meanwhile. Messages leave afterwards: a kill at one of them finds the process idle."""
         timeout = min(self._timeout, _PROBE_SECONDS) if self._copies_offer else self._timeout
-        number, patience, messages = self._asked, _Patience(timeout), []
+        number, patience, messages = self._asked, Patience(timeout), []
         while number in self._open:
             if not patience.wait_for_line([self.process]):
                 raise self.silence()
@@ -130,7 +130,7 @@ class Node:
                 messages.append(message)
         except ProtocolError as error:
             shown = repr(line[:200].decode(errors="replace")) + ("..." if len(line) > 200 else "")
-            kind = NodeError if isinstance(error, _LimitError) else _MalformedError
+            kind = NodeError if isinstance(error, LimitError) else MalformedError
             raise kind(self._host.name, f"printed in line {self._line} {shown}: {error}") from None
         if self._line == 1:
             self._host.bus.listen(self._receive)

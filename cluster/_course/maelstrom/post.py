@@ -10,9 +10,9 @@ from cluster._course.maelstrom.protocol import (
     HARNESS,
     Body,
     Field,
+    LimitError,
     Message,
     ProtocolError,
-    _LimitError,
     canonical,
     check_answer,
 )
@@ -58,9 +58,9 @@ class Post:
         if src not in self._servers and src not in self.requests:
             raise ProtocolError(f'its src must be "{node}", the node_id in init')
         if self.messages >= MAX_MESSAGES:
-            raise _LimitError(f"a run takes {MAX_MESSAGES:,} messages; send fewer, or lower --rate or --time-limit")
+            raise LimitError(f"a run takes {MAX_MESSAGES:,} messages; send fewer, or lower --rate or --time-limit")
         if self._answered > MAX_ANSWERS:
-            raise _LimitError(f"a history takes {MAX_ANSWERS >> 20} MB of answers; lower --rate or --time-limit")
+            raise LimitError(f"a history takes {MAX_ANSWERS >> 20} MB of answers; lower --rate or --time-limit")
         if dest in SERVICES and src in self.requests:
             raise ProtocolError(f'to a service its src must be "{node}"')
         if dest in self._servers or dest == HARNESS:

@@ -11,7 +11,7 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from cluster._course.maelstrom.protocol import NodeError, _OvertimeError
+from cluster._course.maelstrom.protocol import NodeError, OvertimeError
 from cluster._world.proc.process_group import MAX_FILE_BYTES, ProcessGroup
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.supervisor.os_process import resident_bytes
@@ -91,7 +91,7 @@ class NodeProcess:
             return
         self._inspected = time.monotonic()
         if self._inspected > self._deadline:
-            raise _OvertimeError
+            raise OvertimeError
         self._inspect_files()
         if ending:
             raise NodeError(self.name, f"{ending}; a node runs until its stdin ends")
@@ -134,7 +134,7 @@ def exchange(processes: Collection[NodeProcess], timeout: float) -> None:
             process.read()
 
 
-class _Patience:
+class Patience:
     """A timeout that is counted in steps, so that a stop of this process uses up one step and not all of it."""
 
     def __init__(self, seconds: float) -> None:

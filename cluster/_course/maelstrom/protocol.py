@@ -29,15 +29,15 @@ class NodeError(Exception):
         self.node = node
 
 
-class _MalformedError(NodeError):
+class MalformedError(NodeError):
     """A node has printed a line that breaks the protocol, which no slowness of the machine explains."""
 
 
-class _LimitError(ProtocolError):
+class LimitError(ProtocolError):
     """A line is well formed, but the run has no room for it."""
 
 
-class _OvertimeError(Exception):
+class OvertimeError(Exception):
     """A run has taken more of the machine's time than it may."""
 
 

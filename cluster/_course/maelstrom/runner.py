@@ -12,9 +12,9 @@ from cluster._course.maelstrom.client import Client
 from cluster._course.maelstrom.nemesis import require_true_clocks, timeline_of
 from cluster._course.maelstrom.post import Post
 from cluster._course.maelstrom.process import home_of, log_of
-from cluster._course.maelstrom.protocol import NodeError, _MalformedError, _OvertimeError
+from cluster._course.maelstrom.protocol import MalformedError, NodeError, OvertimeError
 from cluster._course.maelstrom.settings import Settings
-from cluster._course.maelstrom.workloads import WORKLOADS, EventualWorkload, Workload, _ReadBack
+from cluster._course.maelstrom.workloads import WORKLOADS, EventualWorkload, ReadBack, Workload
 from cluster._course.maelstrom.world import NodeWorld
 from cluster._experiments.checkers.datatypes.arrival import writes_for
 from cluster._experiments.checkers.datatypes.final_reads import FINAL
@@ -79,12 +79,12 @@ def play(settings: Settings, folder: Path, replay: str = "") -> NodeRun:
             requests = world.run(_phases(world, timeline, workload, post))
         except NodeError as error:
             failure = error
-        except _OvertimeError:
+        except OvertimeError:
             log.problem, too_slow = f"the run was given up after {settings.wall_limit:g} s of the machine's time", True
         behind = world.behind()
         if behind <= max(_TOLERATED_SECONDS, _TOLERATED_SHARE * world.time()):
             behind = 0.0
-        if failure and behind and not isinstance(failure, _MalformedError):
+        if failure and behind and not isinstance(failure, MalformedError):
             log.problem = "the run ended early, which may be the result of the machine falling behind real time"
         elif failure:
             log.problem, blamed, stderr = str(failure), failure.node, tail(log_of(folder, failure.node))
@@ -147,7 +147,7 @@ async def _phases(world: NodeWorld, timeline: Timeline, workload: Workload, post
 
 async def _settle(workload: Workload, clients: list[Client], log: RunLog) -> None:
     """Waits for recovery and makes the final reads, if the workload has any."""
-    reads_back = workload if isinstance(workload, _ReadBack) and workload.settings.arrival else None
+    reads_back = workload if isinstance(workload, ReadBack) and workload.settings.arrival else None
     if not reads_back and not isinstance(workload, EventualWorkload):
         return
     log.start_phase("settle")

@@ -108,7 +108,7 @@ def _map_of(fits: Callable[[Any], bool]) -> Callable[[Any, Body], bool]:
     return lambda value, request: value is None or (type(value) is dict and all(map(fits, value.values())))
 
 
-class _ReadBack(Workload):
+class ReadBack(Workload):
     """A workload whose clients look for their acknowledged writes after healing, for the check `arrival`."""
 
     @abstractmethod
@@ -255,7 +255,7 @@ def _completes(fits: Callable[[Any], bool]) -> Callable[[Any, Body], bool]:
     return completes
 
 
-class ListAppend(_ReadBack):
+class ListAppend(ReadBack):
     fields = {"txn": Field("txn", "the same micro-operations, with a list or null in each read", _completes(_is_list))}
     write = "append"
     kind: Kind | DatatypeKind = "txn"
@@ -305,7 +305,7 @@ def _polled(answer: Body) -> dict[str, list[Any]]:
     return {key: pairs for key, pairs in (answer["msgs"] or {}).items() if pairs}
 
 
-class Kafka(EventualWorkload, _ReadBack):
+class Kafka(EventualWorkload, ReadBack):
     fields = {
         "send": Field("offset", "a whole number", _is_integer),
         "poll": Field("msgs", "keys with lists of [offset, message]", _map_of(_are_entries)),

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from cluster._course.maelstrom.node import Node
 from cluster._course.maelstrom.post import Post
-from cluster._course.maelstrom.process import NodeProcess, _Patience, exchange, home_of
+from cluster._course.maelstrom.process import NodeProcess, Patience, exchange, home_of
 from cluster._course.maelstrom.protocol import Body, ProtocolError, parse_line
 from cluster._course.maelstrom.services import SERVICES
 from cluster._course.maelstrom.settings import Settings
@@ -55,7 +55,7 @@ class NodeWorld(SimWorld):
         for name in self._settings.nodes:
             self.add(name, name, partial(self._run_node, post, setup))
         await asyncio.sleep(0.001)
-        first = _Patience(self._settings.node_timeout).wait_for_line(self._processes())
+        first = Patience(self._settings.node_timeout).wait_for_line(self._processes())
         if first is None:
             raise self._nodes[self._settings.nodes[0]].silence()
         self.in_turns = self._settings.turns and _accepts_turns(first)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from cluster._base.addresses import _as_pods_reach, name_servers
+from cluster._base.addresses import as_pods_reach, name_servers
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin.notices import notice
@@ -37,18 +37,18 @@ async def install_or_warn(client: Client, name: str, objects: list[Object]) -> N
         notice(f"warning: {name} is not installed: {why}; the next `up` tries again")
 
 
-def _upstream_of(spec: ClusterSpec) -> str:
+def upstream_of(spec: ClusterSpec) -> str:
     """Returns the upstream servers by the addresses at which the pods of kube-dns reach them."""
     try:
         upstream = upstream_servers(spec.dns_upstream)
     except UsageError:  # the machine has lost its network since the cluster was made
         notice(f"warning: pods find no names outside of the cluster, because {spec.dns_upstream} names no IPv4 server")
         return ""
-    return ",".join(map(_as_pods_reach, upstream.split(","))) if spec.runtime == "container" else upstream
+    return ",".join(map(as_pods_reach, upstream.split(","))) if spec.runtime == "container" else upstream
 
 
 async def install_dns(client: Client, spec: ClusterSpec) -> None:
-    await install_or_warn(client, kube_dns.NAME, kube_dns.objects(spec, _upstream_of(spec)))
+    await install_or_warn(client, kube_dns.NAME, kube_dns.objects(spec, upstream_of(spec)))
     if why := seccomp.unavailable():
         remedy = "use $NAME_SERVICE_HOST, or see docs/dns.md"
         notice(f"warning: in pods only nslookup finds the cluster's names: {why}; {remedy}")

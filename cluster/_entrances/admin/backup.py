@@ -16,7 +16,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from cluster._base.config import _UPSTREAM, ClusterSpec
+from cluster._base.config import UPSTREAM, ClusterSpec
 from cluster._base.durable import sync_folder
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin import audit_policy
@@ -56,7 +56,7 @@ MOST_NAMED = 20
 def _replacements_left_out(where: Path, left_out: Mapping[str, str]) -> str:
     words = " ".join(f"--replace {name}={target}" for name, target in left_out.items())
     # The user's own code is not suggested by its path, since a backup may come from anywhere.
-    again = {f"{name}={by}" if by == _UPSTREAM else "NAME=MODULE:FUNCTION" for name, by in left_out.items()}
+    again = {f"{name}={by}" if by == UPSTREAM else "NAME=MODULE:FUNCTION" for name, by in left_out.items()}
     command = suggest(where, " --replace ".join(["up", *sorted(again)]))
     return f"the old cluster ran with {words}, which is left out; {command} runs such code"
 

@@ -34,20 +34,20 @@ from cluster._entrances.admin.session import (
     save_spec,
     suggest,
 )
-from cluster._experiments.execution.cluster_setup import _wait_controllers, wait_nodes_ready
+from cluster._experiments.execution.cluster_setup import wait_controllers, wait_nodes_ready
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._kubernetes.api.meta import name_of, parse_time
 from cluster._kubernetes.topology import (
-    _FEDERATION,
     ENGINE_MODULES,
+    FEDERATION,
     MODULES,
     PORTS,
     ClusterPaths,
     Placement,
-    _programs,
     masters,
     placements,
     store_machines,
+    upstream_programs,
     workers,
 )
 from cluster._world.proc.launch import clear_up, down, end_orphans, is_running, launch
@@ -93,7 +93,7 @@ def plan(where: Path, given: Mapping[str, Any]) -> Boot:
     if is_hub(where):
         text = f"{where.name!r} is the hub of a federation"
         raise UsageError(text, remedy=f"start it with {suggest(where, 'federation up')}, or take another name")
-    return _plan(where, given)
+    return plan_from_flags(where, given)
 
 
 def is_hub(where: Path) -> bool:
@@ -103,7 +103,7 @@ def is_hub(where: Path) -> bool:
         return bool(Layout.of(where).members())
 
 
-def _plan(where: Path, given: Mapping[str, Any]) -> Boot:
+def plan_from_flags(where: Path, given: Mapping[str, Any]) -> Boot:
     flags = options.defaults() | dict(given)
     rest = [flags.pop(name) for name in ("audit_policy", "cert_days", "log_level", "wait")]
     policy = audit_policy.read(rest[0])
@@ -135,7 +135,7 @@ async def up(where: Path, boot: Boot, *, stop_on_failure: bool = False) -> Boote
 async def check(where: Path, boot: Boot) -> None:
     """Raises UsageError if the cluster cannot start, and prints what its user should know."""
     spec = boot.spec
-    check_programs(_programs(spec).values())
+    check_programs(upstream_programs(spec).values())
     if spec.pack:
         notice(describe_packs(spec))
     if warning := engine(spec.engine).warning:
@@ -225,10 +225,10 @@ def proc_config(spec: ClusterSpec) -> ProcConfig:
     preload = (
         *MODULES,
         *ENGINE_MODULES.get(spec.engine, ()),
-        *(["cluster._kubernetes.upstream.hosts"] * bool(_programs(spec))),
+        *(["cluster._kubernetes.upstream.hosts"] * bool(upstream_programs(spec))),
     )
     return ProcConfig(
-        preload=preload if spec.federation is None else (*preload, _FEDERATION),
+        preload=preload if spec.federation is None else (*preload, FEDERATION),
         machines=machines,
         ports=ports,
         places=places,
@@ -244,7 +244,7 @@ async def start_cluster(
 ) -> tuple[ProcWorld, list[Placement]]:
     """Start every process; returns before the nodes are Ready. Nothing is left running if that fails. `audit`: the new
     audit policy, {} for none, None to keep the one there is. `days`: until new certificates expire."""
-    world = _launch(spec, where, log_level)
+    world = launch_supervisor(spec, where, log_level)
     try:
         save_spec(where, spec)
         audit_policy.save_policy(where, audit)
@@ -258,7 +258,7 @@ async def start_cluster(
     return world, placed
 
 
-def _launch(spec: ClusterSpec, where: Path, log_level: str) -> ProcWorld:
+def launch_supervisor(spec: ClusterSpec, where: Path, log_level: str) -> ProcWorld:
     """Start the supervisor, without hosts. The cluster's folder is removed again if that fails and it was new."""
     new = not where.exists()
     config = replace(proc_config(spec), log_level=log_level, retention=True, journal_bytes=JOURNAL_FILE_BYTES)
@@ -295,7 +295,7 @@ def member_environments(hub: Path, world: ProcWorld) -> dict[str, RunEnvironment
 
 def scenario_folders(where: Path, world: ProcWorld, spec: ClusterSpec) -> ClusterPaths:
     """The cluster of a run serves HTTPS only if the pods of an add-on or Kubernetes' own programs need it."""
-    if not ((spec.dns and spec.federation is None) or spec.ingress or _programs(spec)):
+    if not ((spec.dns and spec.federation is None) or spec.ingress or upstream_programs(spec)):
         return replace(folders(where, world), pki="")
     make_identities(where, spec)
     return folders(where, world)
@@ -306,7 +306,7 @@ async def wait_ready(session: Session, want: list[str], limit: float = BOOT_LIMI
     within `limit` seconds."""
     try:
         await wait_nodes_ready(await session.client(), want, limit)
-        await _wait_controllers(await session.client(), session.spec)
+        await wait_controllers(await session.client(), session.spec)
     except TimeoutError as error:
         logs = f"see {suggest(session.folder, 'doctor')} and the logs in {session.folder / 'log'}"
         raise UsageError(str(error), remedy=logs, status=1) from None

@@ -7,7 +7,7 @@ from ipaddress import IPv4Network
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cluster._base.addresses import BALANCER, _host_ip, machine_ip, service_cidr
+from cluster._base.addresses import BALANCER, host_ip, machine_ip, service_cidr
 from cluster._base.cluster_names import HUB
 from cluster._base.config import ClusterSpec
 from cluster._base.durable import replace_file
@@ -48,7 +48,7 @@ def certificate_requests(spec: ClusterSpec) -> dict[str, CertificateRequest]:
     if spec.runs_etcd:
         found["etcd-client"] = CertificateRequest(Subject("etcd-client"), ("etcd",))
         for member in members(spec):
-            found[member] = CertificateRequest(Subject("etcd"), (_host_ip(spec.subnet, member), "etcd"))
+            found[member] = CertificateRequest(Subject("etcd"), (host_ip(spec.subnet, member), "etcd"))
     return found
 
 
@@ -83,14 +83,14 @@ def write_kubeconfig(where: Path, spec: ClusterSpec, store: CertificateStore) ->
 def write_federation_kubeconfig(hub: Path, hub_spec: ClusterSpec | None = None) -> None:
     """Writes the hub's kubeconfig, which has the context `hub` and one for each member."""
     from cluster._kubernetes.pki.certificate_store import CA
-    from cluster._kubernetes.pki.kubeconfig import _of_clusters
+    from cluster._kubernetes.pki.kubeconfig import of_clusters
 
     clusters, folders = {}, {HUB: Layout.of(hub), **Layout.of(hub).members()}
     for name, spec in {HUB: hub_spec or load_spec(hub), **load_members(hub)}.items():
         store = CertificateStore(folders[name].root / PKI)
         server = f"https://{machine_ip(spec.subnet, BALANCER)}:{API_PORT}"
         clusters[name] = {name: server}, store.read_pair(CA).cert, store.read_pair(ADMIN)
-    replace_file(hub / KUBECONFIG, _of_clusters(clusters).encode(), 0o600, sync=False)
+    replace_file(hub / KUBECONFIG, of_clusters(clusters).encode(), 0o600, sync=False)
 
 
 def import_keys(where: Path, file: Path) -> None:

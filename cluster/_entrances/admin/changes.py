@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from cluster._base.addresses import machine_ip
 from cluster._base.errors import UsageError
-from cluster._experiments.execution import membership as _membership
+from cluster._experiments.execution import membership
 from cluster._experiments.execution.context import RunContext
 from cluster._kubernetes.topology import store_machines
 
@@ -20,7 +20,7 @@ CATCH_UP = 60.0
 
 async def admin_of(context: RunContext, verb: str) -> AdminClient:
     await context.shape()  # another command may have changed the members
-    return await _membership.admin_of(context, f"store member {verb}")
+    return await membership.admin_of(context, f"store member {verb}")
 
 
 async def add_member(
@@ -30,7 +30,7 @@ async def add_member(
     admin = await admin_of(context, "add")
     member = member or f"store-{context.next_member()}"
     machine = await machine_for(context, await admin.members(), member, machine)
-    await _membership.add_member(context, admin, member, machine, within=within, learner=learner)
+    await membership.add_member(context, admin, member, machine, within=within, learner=learner)
     return member
 
 
@@ -41,7 +41,7 @@ async def remove_member(context: RunContext, member: str) -> None:
         await admin.remove(member)
     elif member not in store_machines(context.spec):
         raise _unknown(member, now)
-    await _membership.discard_member(context, member)
+    await membership.discard_member(context, member)
 
 
 async def replace_member(
@@ -55,9 +55,9 @@ async def replace_member(
     new = new or f"store-{context.next_member()}"
     if now.role(new) != "voter" or now.role(old):
         machine = await machine_for(context, now, new, machine)
-        await _membership.add_member(context, admin, new, machine, within=within, instead_of=old)
+        await membership.add_member(context, admin, new, machine, within=within, instead_of=old)
     elif old in store_machines(context.spec):
-        await _membership.discard_member(context, old)
+        await membership.discard_member(context, old)
     return new
 
 
@@ -71,7 +71,7 @@ async def machine_for(context: RunContext, now: Membership, member: str, machine
         if machine not in ("", known.machine):
             raise UsageError(f"{member} runs on {known.machine}", place="--machine", status=1)
         return known.machine
-    if not (machine := machine or _membership.free_machine(context, member)):
+    if not (machine := machine or membership.free_machine(context, member)):
         text = f"{member.replace('store', 'master')} has a member already"
         raise UsageError(text, place="store member", remedy="choose another with --machine master-N")
     return machine
@@ -93,10 +93,10 @@ async def add_worker(context: RunContext, machine: str = "") -> tuple[str, list[
     if not re.fullmatch(r"worker-(0|[1-9][0-9]*)", machine):
         raise UsageError(f"{machine!r} is not a worker's name", place="node add", remedy="such as worker-3")
     machine_ip(context.spec.subnet, machine)  # UsageError for a number that has no address
-    return machine, await _membership.add_workers(context, [machine])
+    return machine, await membership.add_workers(context, [machine])
 
 
 async def remove_worker(context: RunContext, machine: str) -> None:
     if machine not in (await context.shape()).hosts or not machine.startswith("worker-"):
         raise UsageError(f"there is no worker {machine!r}", place="node remove")
-    await _membership.remove_worker(context, machine)
+    await membership.remove_worker(context, machine)

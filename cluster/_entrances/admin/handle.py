@@ -105,7 +105,7 @@ class AsyncCluster:
 
         With a name or a directory it lives in `DIRECTORY/.capstan/NAME` and keeps its data. Else it is temporary."""
         flags = options.from_keywords(given)
-        return await cls._start(*_place(name, directory), lambda where: _plan(where, flags))
+        return await cls._start(*place(name, directory), lambda where: plan_boot(where, flags))
 
     @classmethod
     async def restore(
@@ -118,9 +118,9 @@ class AsyncCluster:
             done = await restore_cluster(Path(file), where, keys=None if keys is None else Path(keys))
             for line in (*done["notes"], *(f"warning: {warning}" for warning in done["warnings"])):
                 notice(line)
-            return await _plan(where, {})
+            return await plan_boot(where, {})
 
-        return await cls._start(*_place(name, directory), restored)
+        return await cls._start(*place(name, directory), restored)
 
     @classmethod
     async def _start(cls, where: Path, keeper: Keeper | None, plan: Callable[[Path], Awaitable[boot.Boot]]) -> Self:
@@ -494,7 +494,7 @@ def _warn_of(result: ActionResult, missed: Mapping[str, str]) -> None:
         notice(f"warning: {result.name}: {line}")
 
 
-def _place(name: str | None, directory: PathLike | None) -> tuple[Path, Keeper | None]:
+def place(name: str | None, directory: PathLike | None) -> tuple[Path, Keeper | None]:
     """Returns the folder of a new cluster, and its keeper if the cluster is temporary."""
     require_linux()
     if not isinstance(name, str | None) or not isinstance(directory, str | os.PathLike | None):
@@ -507,7 +507,7 @@ def _place(name: str | None, directory: PathLike | None) -> tuple[Path, Keeper |
     return folder("dev", top), Keeper(folder("dev", top), top)
 
 
-async def _plan(where: Path, flags: Mapping[str, Any]) -> boot.Boot:
+async def plan_boot(where: Path, flags: Mapping[str, Any]) -> boot.Boot:
     try:
         return boot.plan(where, flags)
     except compiled.PlainCoresNeeded:

@@ -12,9 +12,9 @@ from typing import Any, TypeVar
 import click
 from click.core import ParameterSource
 
-from cluster._base.config import ENGINES, PROFILES, ClusterSpec, _labs_in
+from cluster._base.config import ENGINES, PROFILES, ClusterSpec, labs_in
 from cluster._base.errors import UsageError
-from cluster._entrances.admin import scheduler_config as _scheduler_config
+from cluster._entrances.admin import scheduler_config
 from cluster._entrances.admin.addons import upstream_servers
 from cluster._entrances.admin.certificates import DAYS
 from cluster._entrances.admin.etcd import FLAGS, etcd_of, flags_of
@@ -58,7 +58,7 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
     old = load_spec(where)
     before = {**asdict(old), "zones": ",".join(old.zones), **flags_of(old.etcd)}
     before["replace"] = [f"{name}={target}" for name, target in old.replace.items()]
-    if "store" in _labs_in(parse_replace(flags.get("replace", ()))) and "store" not in _labs_in(old.replace):
+    if "store" in labs_in(parse_replace(flags.get("replace", ()))) and "store" not in labs_in(old.replace):
         problem = f"cluster {where.name!r} has the data of another store, which a lab's Raft cannot take over"
         raise UsageError(problem, remedy="`down --wipe` first, or another --name")
     for name, option in FIXED.items():
@@ -113,7 +113,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
     check_runtime(spec)
     check_options(spec)
     check_replacements(spec)
-    _scheduler_config.check(spec)
+    scheduler_config.check(spec)
     return spec
 
 
@@ -161,9 +161,9 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
 )
 @click.option("--without", multiple=True, type=click.Choice((*DISPENSABLE, NONE)), help="Do not start a component.")
 @click.option(
-    _scheduler_config.OPTION,
+    scheduler_config.OPTION,
     default="",
-    callback=lambda context, parameter, value: _scheduler_config.read(value),
+    callback=lambda context, parameter, value: scheduler_config.read(value),
     help="File with a KubeSchedulerConfiguration, or `none` for the default profile.",
 )
 @click.option("--zones", default="", help="Zones, comma-separated: the workers are in them in turn.")
@@ -242,7 +242,7 @@ def from_keywords(keywords: Mapping[str, Any]) -> dict[str, Any]:
             words.append(option.opts[0] if value else option.secondary_opts[0])
             continue
         if isinstance(value, Mapping) and name == "scheduler_config":
-            value = _scheduler_config.as_word(value)
+            value = scheduler_config.as_word(value)
         if isinstance(value, Mapping):
             value = [f"{key}={item}" for key, item in value.items()]
         items = [str(item) for item in (value if isinstance(value, list | tuple) else [value])]
@@ -254,7 +254,7 @@ def simulated_spec(keywords: Mapping[str, Any]) -> ClusterSpec:
     """Returns the spec of a simulated cluster. Raises UsageError for options that only processes can follow."""
     given = from_keywords(keywords)
     replaced = parse_replace(given.get("replace", ()))
-    only_labs = bool(replaced) and _labs_in(replaced).keys() == replaced.keys()
+    only_labs = bool(replaced) and labs_in(replaced).keys() == replaced.keys()
     for name in keywords:
         if name not in SIMULATED and not (name == "replace" and only_labs):
             remedy = f"one of {', '.join(SIMULATED)}"

@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Any
 
 from cluster._base import compiled
-from cluster._base.config import _LAB, _LAB_MEMBERS, _UPSTREAM, _UPSTREAM_COMPONENTS, ClusterSpec, _labs_in
+from cluster._base.config import LAB, LAB_MEMBERS, UPSTREAM, UPSTREAM_COMPONENTS, ClusterSpec, labs_in
 from cluster._base.errors import UsageError
 from cluster._kubernetes.topology import REPLACEMENT, ClusterPaths, placements
 
@@ -23,13 +23,13 @@ def parse_replace(words: Sequence[str]) -> dict[str, str]:
     """As `ClusterSpec.replace` has them."""
     found = {}
     for word in words:
-        if word.partition("=")[2].startswith(_LAB):
+        if word.partition("=")[2].startswith(LAB):
             part, _, target = word.partition("=")
-            found[part] = _LAB + os.path.abspath(target.removeprefix(_LAB))
+            found[part] = LAB + os.path.abspath(target.removeprefix(LAB))
         elif match := _REPLACE.fullmatch(word):
             name, folder, module, function = match.groups()
-            upstream = word == f"{name}={_UPSTREAM}" and not os.path.isfile(f"{_UPSTREAM}.py")
-            found[name] = _UPSTREAM if upstream else f"{os.path.abspath(folder or '.')}/{module}:{function or 'run'}"
+            upstream = word == f"{name}={UPSTREAM}" and not os.path.isfile(f"{UPSTREAM}.py")
+            found[name] = UPSTREAM if upstream else f"{os.path.abspath(folder or '.')}/{module}:{function or 'run'}"
         elif word != NONE:
             raise UsageError(
                 f"what is {word!r}?", place="--replace", remedy="such as scheduler=mine:run or scheduler=upstream"
@@ -52,13 +52,13 @@ def add_labs(replaced: Mapping[str, str], folders: Sequence[str]) -> dict[str, s
 def with_labs(given: Mapping[str, Any], folders: Sequence[str]) -> dict[str, Any]:
     """Returns the options of `up` that also run these folders of labs. Raises UsageError."""
     replaced = add_labs(parse_replace(given.get("replace", ())), folders)
-    masters = {"masters": _LAB_MEMBERS} if "store" in _labs_in(replaced) else {}
+    masters = {"masters": LAB_MEMBERS} if "store" in labs_in(replaced) else {}
     return {**masters, **given, "replace": [f"{name}={target}" for name, target in replaced.items()]}
 
 
 def check_labs(replaced: Mapping[str, str]) -> list[str]:
     """Imports the solutions of labs, and returns sentences about what runs. Raises UsageError."""
-    if not _labs_in(replaced):
+    if not labs_in(replaced):
         return []
     from cluster._course.labs.hosts.folders import check
 
@@ -69,18 +69,18 @@ def check_replacements(spec: ClusterSpec) -> None:
     """Imports the user's modules, so that a mistake shows before anything is started."""
     if not spec.replace:
         return
-    if any(target != _UPSTREAM and not target.startswith(_LAB) for target in spec.replace.values()):
+    if any(target != UPSTREAM and not target.startswith(LAB) for target in spec.replace.values()):
         compiled.require_plain()
     from cluster._world import replacement
 
     hosts = placements(spec, ClusterPaths(pki="pki"))
     check_labs(spec.replace)
     for name, target in spec.replace.items():
-        if target.startswith(_LAB):
+        if target.startswith(LAB):
             continue
         component = name.rstrip("0123456789").removesuffix("-")
-        if target == _UPSTREAM and component not in _UPSTREAM_COMPONENTS:
-            remedy = "--store etcd" if component == "store" else " or ".join(_UPSTREAM_COMPONENTS)
+        if target == UPSTREAM and component not in UPSTREAM_COMPONENTS:
+            remedy = "--store etcd" if component == "store" else " or ".join(UPSTREAM_COMPONENTS)
             raise UsageError(f"Kubernetes' own program cannot replace {name}", place="--replace", remedy=remedy)
         if component == "store" and spec.runs_etcd:
             raise UsageError("the members of etcd cannot be replaced", place="--replace", remedy="--store raft")

@@ -6,7 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from cluster._base.errors import UsageError
-from cluster._base.program import _command_line, _install_command
+from cluster._base.program import command_line, install_command
 from cluster._containers.images.catalogue import CATALOGUE
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import REGISTRY, Registry
@@ -15,7 +15,7 @@ from cluster._experiments.execution.context import RunEnvironment, cluster_spec
 from cluster._experiments.scenario.images import named_images, required_images
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.own_client import missing_extras
-from cluster._kubernetes.topology import _programs
+from cluster._kubernetes.topology import upstream_programs
 from cluster._world.proc.programs import check_programs
 
 
@@ -32,15 +32,15 @@ def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
     the library of a ready client. `cluster` is the folder of the running cluster in which it will run, if it gets none
     of its own."""
     if cluster is None:
-        check_programs(_programs(cluster_spec(scenario, RunEnvironment("proc"))).values())
+        check_programs(upstream_programs(cluster_spec(scenario, RunEnvironment("proc"))).values())
     state = Path.cwd() / STATE if cluster is None else cluster.absolute().parent
     folder = None if state.parent == Path.cwd() else state.parent
     images = _missing_images(scenario, cluster, Registry(state / REGISTRY)) if scenario.real_images else []
     needs = [f"the real image{'s' * (len(images) > 1)} {', '.join(images)}"] if images else []
-    commands = [_command_line("image", "pull", image, folder=folder) for image in images]
+    commands = [command_line("image", "pull", image, folder=folder) for image in images]
     if extras := missing_extras(scenario):
         needs.append(f"the extra{'s' * (len(extras) > 1)} {', '.join(extras)} for its clients")
-        commands.append(_install_command(extras))
+        commands.append(install_command(extras))
     if needs:
         remedy = "\n    ".join(["run this first:", *commands])
         raise UsageError(f"this scenario needs {' and '.join(needs)}", place=scenario.place, remedy=remedy)

@@ -33,7 +33,7 @@ from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import WORLDS, Scenario
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
 from cluster._experiments.scenario.upstream import component_options, with_components
-from cluster._kubernetes.topology import _member_spec
+from cluster._kubernetes.topology import member_spec
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.platform import require_linux
 from cluster._world.proc.world import ProcWorld
@@ -67,7 +67,7 @@ def replaying(
     file: str, world: str, seed: int, *, schedule: str = "", on: str = "", more: Sequence[str | Path] = ()
 ) -> str:
     """Returns the command that repeats the run."""
-    return files._run_command(file, world, seed, schedule, on, folder=Path.cwd() if on else None, more=more)
+    return files.run_command(file, world, seed, schedule, on, folder=Path.cwd() if on else None, more=more)
 
 
 def now() -> str:
@@ -210,7 +210,7 @@ async def _prepare_members(world: ProcWorld, hub: ClusterSpec, images: Path) -> 
     found: dict[str, RunEnvironment] = {}
     for name, member in hub.federation.members.items() if hub.federation else ():
         where = world.layout.root / "members" / name
-        spec = _member_spec(hub, member, free_subnet(str(where), [hub.subnet, *(e.subnet for e in found.values())]))
+        spec = member_spec(hub, member, free_subnet(str(where), [hub.subnet, *(e.subnet for e in found.values())]))
         await boot.attach(world, where, spec)
         folders = replace(boot.scenario_folders(where, world, spec), registry=str(images))
         found[name] = RunEnvironment("proc", folders=folders, subnet=spec.subnet)

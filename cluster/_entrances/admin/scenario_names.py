@@ -15,7 +15,7 @@ from cluster._base.errors import UsageError
 from cluster._containers.images.catalogue import CATALOGUE
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import Registry
-from cluster._entrances.admin.addons import _upstream_of
+from cluster._entrances.admin.addons import upstream_of
 from cluster._entrances.admin.runtime_choice import with_runtime
 from cluster._experiments.execution.context import RunEnvironment, cluster_spec
 from cluster._experiments.scenario.federation import all_objects
@@ -38,7 +38,7 @@ def with_names(environment: RunEnvironment, scenario: Scenario, registry: Path) 
         return environment
     chosen = with_runtime({"runtime": environment.runtime, "workers": workers, "dns": True}, {"runtime"})
     spec = replace(spec, runtime=environment.runtime, dns=True, dns_upstream=chosen.get("dns_upstream", ""))
-    return replace(environment, dns=True, dns_upstream=_upstream_of(spec))
+    return replace(environment, dns=True, dns_upstream=upstream_of(spec))
 
 
 def _may_look_up_names(data: Any, registry: Registry) -> bool:

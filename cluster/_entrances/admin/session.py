@@ -18,10 +18,10 @@ from cluster._base.cluster_names import HUB
 from cluster._base.config import ClusterSpec, Etcd, parse
 from cluster._base.durable import replace_file
 from cluster._base.errors import StatusError, UsageError
-from cluster._base.program import _cluster_command
+from cluster._base.program import cluster_command
 from cluster._base.state_folder import STATE as STATE
 from cluster._kubernetes.client.client import Client
-from cluster._kubernetes.topology import _etcd_of, apiservers, members
+from cluster._kubernetes.topology import apiservers, etcd_of, members
 from cluster._world.proc.launch import is_running
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.platform import require_linux
@@ -52,7 +52,7 @@ def suggest(where: Path, words: str) -> str:
     """Returns a command for the cluster in `where`, as a message shows it. It can be pasted in any folder."""
     if words in ("up", "down") and (layout := Layout.of(where)).member:
         where, words = layout.world.root, f"federation {words}"
-    return f"`{_cluster_command(where, *shlex.split(words))}`"
+    return f"`{cluster_command(where, *shlex.split(words))}`"
 
 
 def folder(name: str, directory: Path | None = None) -> Path:
@@ -181,7 +181,7 @@ class Session:
 
     @property
     def etcd(self) -> Etcd | None:
-        return _etcd_of(self.spec, str(self.folder / "pki"))
+        return etcd_of(self.spec, str(self.folder / "pki"))
 
     async def store(self) -> Store:
         """A client of the store's members."""

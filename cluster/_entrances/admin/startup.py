@@ -14,7 +14,7 @@ from cluster._base.errors import UsageError
 from cluster._entrances.admin.doctor.finding import Finding, some
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.session import SPEC, Session, has_run, save_spec, suggest
-from cluster._kubernetes.topology import _programs, members
+from cluster._kubernetes.topology import members, upstream_programs
 from cluster._world.proc.child import BEGUN, LISTENING, RECOVERED
 from cluster._world.proc.layout import Layout
 
@@ -64,7 +64,7 @@ def _last_step(spec: ClusterSpec, host: str) -> str:
     component = host.rpartition("-")[0]
     if component == "store" and spec.engine in ("raft", "eventual"):
         return RECOVERED
-    return LISTENING if component in ("apiserver", "balancer") or host in _programs(spec) else BEGUN
+    return LISTENING if component in ("apiserver", "balancer") or host in upstream_programs(spec) else BEGUN
 
 
 async def wait_started(session: Session, names: Sequence[str]) -> None:

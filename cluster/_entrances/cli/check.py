@@ -13,7 +13,7 @@ from typing import Any
 import click
 
 from cluster._base.errors import UsageError
-from cluster._base.program import _command_line
+from cluster._base.program import command_line
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.progress import progress
 from cluster._experiments.checkers.checker import CheckResult, Verdict
@@ -26,7 +26,7 @@ from cluster._experiments.history import formats
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Meta, Run
 from cluster._experiments.report.printable import printable
-from cluster._experiments.report.verdict import _outcome_word, _reason, _runtime_text, headline, to_data
+from cluster._experiments.report.verdict import headline, outcome_word, reason, runtime_text, to_data
 
 ALL_MODELS = (*KINDS, *MODELS)
 PARTS = ("history.msgpack", "journal.msgpack", "events.msgpack", "run.json", "verdict.json")
@@ -77,7 +77,7 @@ def run_of(history: Sequence[Operation], path: Path) -> Run:
     """A run of which only the clients' history is known."""
     ends = [o.end for o in history if o.outcome == "ok"]
     seconds = max([0.0, *ends, *(o.start for o in history)])
-    meta = Meta(path.stem, path.name, "", 0, "", seconds, "", _command_line("check", path))
+    meta = Meta(path.stem, path.name, "", 0, "", seconds, "", command_line("check", path))
     return Run(meta, "", tuple(history))
 
 
@@ -230,7 +230,7 @@ def _check(file: str, requests: Sequence[CheckRequest], chosen: dict[str, Any]) 
         verdict = _evaluate(run, requests or _checks_of(run, path))
         return _print_verdict(verdict, chosen["output"], "; ".join(missing), explanation_lines(run, verdict))
     if path.name in PARTS and (path.parent / "run.json").exists():
-        whole = _command_line("check", path.parent)
+        whole = command_line("check", path.parent)
         remedy = f"{whole}, or with --to FORMAT for its operations in another format"
         raise UsageError("this is one part of a run's folder", place=file, remedy=remedy)
     loaded = _read(path, file, chosen["format"] or "", chosen["salvage"])
@@ -262,11 +262,11 @@ def _print_verdict(verdict: Verdict, output: str, torn: str, explanation: Sequen
     for result in verdict.results:
         print("\n".join(describe(result)))
     if verdict.runtime == "process":
-        print(f"runtime {_runtime_text(verdict)}")
+        print(f"runtime {runtime_text(verdict)}")
     for sentence in verdict.caveats:
         print(printable(f"not real: {sentence}"))
     for line in explanation:
         print(line)
-    word = _outcome_word(verdict)
-    print(printable(f"{WORDS.get(word, word)}: {headline(verdict) if word == 'holds' else _reason(verdict)}"))
+    word = outcome_word(verdict)
+    print(printable(f"{WORDS.get(word, word)}: {headline(verdict) if word == 'holds' else reason(verdict)}"))
     return verdict.status

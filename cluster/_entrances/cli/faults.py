@@ -26,13 +26,13 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.traffic import warn_of_unreached
 from cluster._experiments.checkers.numbers import counted
-from cluster._experiments.execution.evidence import _rule_links, describe_changes
+from cluster._experiments.execution.evidence import describe_changes, rule_links
 from cluster._experiments.execution.injector import read, undo
 from cluster._experiments.execution.targets import TargetResolver, select_amount
-from cluster._experiments.scenario.actions import _VOLUME_CALLS, DISTRIBUTIONS
+from cluster._experiments.scenario.actions import DISTRIBUTIONS, VOLUME_CALLS
 from cluster._experiments.scenario.model import ClusterShape, Target
 from cluster._experiments.scenario.pod_query import split
-from cluster._experiments.scenario.target import _names_pods, parse, parse_groups
+from cluster._experiments.scenario.target import names_pods, parse, parse_groups
 from cluster._world.container_rules import (
     CONTAINER_RULES,
     ContainerClock,
@@ -96,7 +96,7 @@ class HostCommand:
     async def run(self, cluster: str, words: Sequence[str], containers: Sequence[str] = ()) -> None:
         """All targets are resolved and checked before the first is hit."""
         targets = [parse(_tidy(word)) for word in words]
-        of_pods = [target for target in targets if _names_pods((target,))]
+        of_pods = [target for target in targets if names_pods((target,))]
         if containers and not of_pods:
             raise UsageError("it is for pods", place="--container", remedy="a target such as pod:web-0")
         async with _opened(cluster) as live:
@@ -152,7 +152,7 @@ class HostCommand:
     async def _act_on_pods(self, live: AsyncCluster, targets: Sequence[Target], containers: Sequence[str]) -> None:
         fields = {"targets": [target.text for target in targets], **({"containers": containers} if containers else {})}
         result = await live._inject({self.action: fields}, self.action)
-        links = _rule_links(result, await live._session.world.fault_counts())
+        links = rule_links(result, await live._session.world.fault_counts())
         hit = [link for link in links if link.hit]
         if not hit:
             await undo(result)
@@ -462,7 +462,7 @@ def _container_fault(r: Mapping[str, Any]) -> str:
             effect = error if r["error"] else f"+{format_duration(r['seconds'])}"
             effect = effect if r.get("mode") is None else f"mode {r['mode']:04o}"
             share = f"{r['probability'] * 100:g}% of " if r["probability"] < 1 else ""
-            calls = "all calls" if set(r["calls"]) == set(_VOLUME_CALLS) else ",".join(r["calls"])
+            calls = "all calls" if set(r["calls"]) == set(VOLUME_CALLS) else ",".join(r["calls"])
             files = f" ({','.join(r['files'])})" if r["files"] else ""
             return f"disk {r['way']}: {effect} on {share}{calls} in {r['volume'] or 'all volumes'}{files}"
         case ContainerClock.TYPE:

@@ -17,7 +17,7 @@ from cluster._entrances.admin.certificates import KUBECONFIG
 from cluster._entrances.admin.federation import processes, request
 from cluster._entrances.admin.session import folder
 from cluster._entrances.cli import output as out
-from cluster._entrances.cli.lifecycle import _stop, _ui_option
+from cluster._entrances.cli.lifecycle import take_down, ui_option
 from cluster._entrances.cli.session import command
 from cluster._experiments.checkers.numbers import counted
 from cluster._world.proc.text_log import LEVELS
@@ -56,7 +56,7 @@ def federation_command() -> None:
 @click.option(
     "--log-level", type=click.Choice(LEVELS), help="Least level of the processes' log lines.  [default: info]"
 )
-@_ui_option
+@ui_option
 @out.as_json
 @command
 async def _up(cluster: str, members: str | None, output: str, ui: bool, **flags: Any) -> int:
@@ -233,4 +233,4 @@ async def _announce_wait(federation: AsyncFederation, member: str, within: str) 
 async def _down(cluster: str, wipe: bool) -> None:
     """Stop every process of the hub and its members. `federation up` starts them again with their data."""
     processes.require_hub(folder(cluster))
-    _stop(cluster, wipe)
+    take_down(cluster, wipe)

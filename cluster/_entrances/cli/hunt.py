@@ -17,8 +17,8 @@ from cluster._base.units import parse_duration
 from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.session import STATE
 from cluster._entrances.cli import output as out
-from cluster._entrances.cli.run import _load
-from cluster._experiments.campaign import hunt_command as _hunt_command
+from cluster._entrances.cli.run import load
+from cluster._experiments.campaign import hunt_command as hunting
 from cluster._experiments.campaign import seeds
 from cluster._experiments.campaign.command import CampaignOptions, processes
 from cluster._experiments.hunt.drawing import catalogue_of, possible_faults
@@ -67,7 +67,7 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
         raise UsageError("there is no such scenario", place=file, remedy=f"did you mean {near[0]!r}?")
     if flags["on"] and not flags["on"].startswith("dask:"):
         raise UsageError("a hunt runs in the simulator, and not on a cluster", place="--on", remedy="dask://HOST:PORT")
-    scenario, more = _load(file, flags)
+    scenario, more = load(file, flags)
     if scenario.nemesis is None:
         remedy = "add `nemesis: all` to it, or repeat its fixed timeline with `run --seeds N`"
         raise UsageError("it has no `nemesis` that could draw faults", place=file, remedy=remedy)
@@ -95,8 +95,8 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
     )
     limit = math.inf if flags["count"] and not flags["seconds"] else seconds
     runs = Path(STATE) / RUNS
-    options = _hunt_command.HuntOptions(order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)))
-    return _hunt_command.run(scenario, options)
+    options = hunting.HuntOptions(order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)))
+    return hunting.run(scenario, options)
 
 
 def _is_manifest(file: Path) -> bool:

@@ -11,8 +11,8 @@ from typing import Any
 import click
 
 from cluster._base.errors import UsageError
-from cluster._base.program import _command_line
-from cluster._containers.images.build import _declared_arguments, build
+from cluster._base.program import command_line
+from cluster._containers.images.build import build, declared_arguments
 from cluster._containers.images.catalogue import CATALOGUE, why_missing
 from cluster._containers.images.load import load, new_name
 from cluster._containers.images.prune import prune_all
@@ -107,7 +107,7 @@ def build_command(folder: Path, tag: str, file: Path | None, args: tuple[str, ..
     """Build an image from a Dockerfile. RUN needs a loaded or pulled image in FROM."""
     registry, reference = local_registry(), new_name(tag)
     file, given = file or folder / "Dockerfile", parse_pairs(args, "--build-arg")
-    for name in sorted(given.keys() - _declared_arguments(file)):
+    for name in sorted(given.keys() - declared_arguments(file)):
         print(f"warning: --build-arg {name} has no effect, since {file} has no `ARG {name}`", file=sys.stderr)
     image = build(registry, reference, folder, file, given)
     registry.prune()
@@ -171,7 +171,7 @@ def _report(verb: str, reference: Reference, image: StoredImage) -> None:
 
 def _not_built(reference: Reference) -> UsageError:
     what = "no such image" if why_missing(reference) else "it is built in"
-    listing = _command_line("image", "ls", folder=Path.cwd())
+    listing = command_line("image", "ls", folder=Path.cwd())
     return UsageError(what, place=str(reference), remedy=f"see `{listing}`", status=1)
 
 

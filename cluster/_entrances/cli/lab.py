@@ -16,16 +16,16 @@ import click
 
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
-from cluster._base.program import _command_line, program
+from cluster._base.program import command_line, program
 from cluster._course.labs import explain, grading, handout, results
-from cluster._course.labs.autograder import _zip, autograder_zip
+from cluster._course.labs.autograder import autograder_zip, grader_zip
 from cluster._course.labs.definition import Lab, load_lab, shipped_folders
 from cluster._course.labs.handins import exports
 from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Solution
-from cluster._course.labs.submission import IDENTITY, Submission, _submission_of, grade_submission, read_submission
-from cluster._entrances.cli import lab_options as _lab_options
+from cluster._course.labs.submission import IDENTITY, Submission, grade_submission, read_submission, submission_of
+from cluster._entrances.cli import lab_options
 from cluster._entrances.cli.lab_grade import grade_command
 from cluster._entrances.cli.lab_options import (
     COUNT,
@@ -41,12 +41,12 @@ from cluster._entrances.cli.lab_options import (
     run_option,
     student_option,
 )
-from cluster._entrances.cli.lab_run import _split, run_command
+from cluster._entrances.cli.lab_run import run_command, split_words
 from cluster._entrances.cli.lab_up import up_command
 from cluster._entrances.cli.lab_verify import verify_command
 from cluster._entrances.cli.output import render_table
 
-KEY_BYTES, INPUT = _lab_options.KEY_BYTES, _lab_options.INPUT
+KEY_BYTES, INPUT = lab_options.KEY_BYTES, lab_options.INPUT
 EXPLAINED = 2
 TRACE_LINES = 12
 PATH = click.Path(path_type=Path)
@@ -89,7 +89,7 @@ def start_command(
         click.echo(f"It needs your {file} of lab {lab.builds_on[file]}: copy it, or start with --from or --ours.")
     files = [file for file in files if file not in lab.builds_on or (lab.folder / "skeleton" / file).is_file()]
     click.echo(f"{lab.title}, for {student}. Read {folder / 'README.md'}, write {' and '.join(files)}, and run")
-    click.echo(f"    {_command_line('lab', 'check', folder)}")
+    click.echo(f"    {command_line('lab', 'check', folder)}")
 
 
 def _earlier_work(folder: Path) -> Submission:
@@ -149,7 +149,7 @@ def check_command(
     require_folders(junit, classroom50)
     identity = results.classroom_identity(os.environ) if classroom50 else {}
     hand_in = exports.one_hand_in(folder)
-    submission = _submission_of(hand_in, checked_lab(name) if name else None)
+    submission = submission_of(hand_in, checked_lab(name) if name else None)
     problem = submission.error or submission.unreadable.get(IDENTITY, "")
     if problem and (alone or not name):
         raise UsageError(problem)
@@ -160,7 +160,7 @@ def check_command(
         checked_lab(name or submission.lab_address()),
         student or identity.get("owner") or submission.student,
     )
-    submission = replace(submission if name else _submission_of(hand_in, lab), chosen=_parameters(lab, chosen))
+    submission = replace(submission if name else submission_of(hand_in, lab), chosen=_parameters(lab, chosen))
     if alone:
         return _replay(lab, submission, student, seed or 0, rule, show, order)
     if search and not lab.search:
@@ -262,8 +262,8 @@ def _challenge_zip(challenge: str, key: bytes, start: str, build: str, packages:
             raise UsageError(f"{package!r} is not the name of a package", place="--install", remedy=remedy)
     options = ["--challenge", challenge]
     for option, command in (("--build", build), ("--run", start)):
-        options += [option, command] if _split(command, option) else []
-    return _zip(options, key, {}, packages)
+        options += [option, command] if split_words(command, option) else []
+    return grader_zip(options, key, {}, packages)
 
 
 @lab_command.command("new")
@@ -273,7 +273,7 @@ def new_command(folder: Path, name: str) -> None:
     """Begin a lab of your own as a copy of another."""
     handout.copy_lab(checked_lab(name), folder)
     click.echo(f"Change {folder / 'lab.yaml'} and the files beside it, and run")
-    click.echo(f"    {_command_line('lab', 'verify', folder)}")
+    click.echo(f"    {command_line('lab', 'verify', folder)}")
 
 
 lab_command.add_command(grade_command)

@@ -20,7 +20,7 @@ from cluster._course.labs.handins.roster import Roster, parse_roster
 from cluster._course.labs.handins.students import grade_class
 from cluster._course.labs.handins.tree import written
 from cluster._course.labs.process.client import one_line
-from cluster._course.labs.submission import Submission, _submission_of, grade_submission
+from cluster._course.labs.submission import Submission, grade_submission, submission_of
 from cluster._course.maelstrom.challenges import CHALLENGES
 from cluster._course.maelstrom.grading import grade_challenge, lab_of
 from cluster._entrances.cli.lab_options import (
@@ -37,7 +37,7 @@ from cluster._entrances.cli.lab_options import (
     run_option,
     student_option,
 )
-from cluster._entrances.cli.lab_run import _split, _wrapper
+from cluster._entrances.cli.lab_run import split_words, wrapper_words
 
 _ROSTER_BYTES = 16 << 20
 
@@ -79,15 +79,15 @@ def grade_command(
     require_folders(table, junit, gradescope)
     if name if challenge else start or build:
         raise UsageError("--run and --build go with --challenge, and --lab goes without it")
-    wrapper = _wrapper(wrap) if challenge else _split(wrap, "--wrap")
-    command, builder = _split(start, "--run"), _split(build, "--build")
-    earlier = results._EarlierTable(read_text(again), str(again)) if again else None
+    wrapper = wrapper_words(wrap) if challenge else split_words(wrap, "--wrap")
+    command, builder = split_words(start, "--run"), split_words(build, "--build")
+    earlier = results.EarlierTable(read_text(again), str(again)) if again else None
     listed = parse_roster(_roster_text(roster), str(roster)) if roster else None
     hand_ins = _hand_ins(folders, alone=bool(student or gradescope), roster=listed)
     if challenge:
         lab = lab_of(CHALLENGES[challenge])
     else:
-        lab = checked_lab(name) if name else _common_lab([_submission_of(hand_in, None) for hand_in in hand_ins])
+        lab = checked_lab(name) if name else _common_lab([submission_of(hand_in, None) for hand_in in hand_ins])
 
     def judge(hand_in: HandIn, author: str) -> grading.Grade:
         if challenge:
@@ -99,7 +99,7 @@ def grade_command(
             grade.folder = one_line(hand_in.place, 4096)
             return grade
         seeds = grading.hidden_seeds(lab, key, author)
-        return grade_submission(lab, _submission_of(hand_in, lab), author, seeds, hidden=True, wrap=wrapper)
+        return grade_submission(lab, submission_of(hand_in, lab), author, seeds, hidden=True, wrap=wrapper)
 
     remedy = f"unless `{wrap}` takes them away" if wrap else "--wrap CMD starts them in a container or another account"
     click.echo(f"Solutions run with your rights, this is no sandbox; {remedy}.", err=True)
@@ -149,7 +149,7 @@ def _hand_ins(paths: Sequence[Path], *, alone: bool, roster: Roster | None) -> l
 def _students_in(only: HandIn, roster: Roster | None) -> list[HandIn]:
     """Returns the entries of the only hand-in if it is really a class's folder or zip, and else that hand-in."""
     parts = exports.parts_of(only)
-    named = {each.student for each in (_submission_of(part, None) for part in parts) if not each.anonymous}
+    named = {each.student for each in (submission_of(part, None) for part in parts) if not each.anonymous}
     listed = [part for part in parts if roster and roster.named(part.name)]
     return parts if len(named) > 1 or len(listed) > 1 else [only]
 

@@ -16,9 +16,9 @@ from click.core import ParameterSource
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
-from cluster._base.program import _command_line
+from cluster._base.program import command_line
 from cluster._base.state_folder import RUNS
-from cluster._course.maelstrom import options as _options
+from cluster._course.maelstrom import options
 from cluster._course.maelstrom.challenges import CHALLENGES
 from cluster._course.maelstrom.judge import judge
 from cluster._course.maelstrom.nemesis import NEMESES, timeline_of
@@ -37,7 +37,7 @@ from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.report.verdict import headline, to_data
 from cluster._world.proc.remove_tree import remove_tree
 
-MAX_NODES, MAX_CLIENTS, MAX_REQUESTS = _options.MAX_NODES, _options.MAX_CLIENTS, _options.MAX_REQUESTS
+MAX_NODES, MAX_CLIENTS, MAX_REQUESTS = options.MAX_NODES, options.MAX_CLIENTS, options.MAX_REQUESTS
 MAX_FAULT_LINES = 10
 _DRAWN_SEEDS = 1_000_000
 _ABOUT_HOSTS = (
@@ -201,7 +201,7 @@ def _parts(
     given = {name: value for name, value in values.items() if source(name) is not ParameterSource.DEFAULT}
     if nodes := _given_nodes(given):
         given["nodes"] = nodes
-    argv = [*_wrapper(wrap), *absolute_command([binary, *args], Path(), "--bin")]
+    argv = [*wrapper_words(wrap), *absolute_command([binary, *args], Path(), "--bin")]
     presets = CHALLENGES[challenge].parts if challenge else ({},)
     if part and (not challenge or part > len(presets)):
         remedy = f"challenge {challenge} has {counted(len(presets), 'part')}" if challenge else "give --challenge"
@@ -229,15 +229,15 @@ def _given_nodes(given: dict[str, Any]) -> str:
     return str(count or ",".join([*names, given["nodes"]] if "nodes" in given else names))
 
 
-def _split(command: str, place: str) -> list[str]:
+def split_words(command: str, place: str) -> list[str]:
     try:
         return shlex.split(command)
     except ValueError as error:
         raise UsageError(str(error), place=place, remedy="a command as in a shell") from None
 
 
-def _wrapper(command: str) -> list[str]:
-    words = _split(command, "--wrap")
+def wrapper_words(command: str) -> list[str]:
+    words = split_words(command, "--wrap")
     return [find_program(word, Path(), "--wrap") for word in words[:1]] + words[1:]
 
 
@@ -265,7 +265,7 @@ def _replay(seed: int, part: int) -> str:
                 words += [option.opts[0], str(each).removesuffix(".0" if isinstance(each, float) else "")]
     words += ["--part", str(part)] if part else []
     args = context.params["args"]
-    return _command_line(*words, "--seed", str(seed), *(("--", *args) if args else ()), folder=Path.cwd())
+    return command_line(*words, "--seed", str(seed), *(("--", *args) if args else ()), folder=Path.cwd())
 
 
 def _print_files(files: Sequence[Path]) -> None:
@@ -289,6 +289,6 @@ def _print(title: str, played: NodeRun, verdict: Verdict, folder: Path) -> None:
     for line in played.stderr:
         print(f"stderr    {line}")
     print(f"{WORDS[verdict.outcome]}: {headline(verdict)}")
-    print(f"logs and messages are in {folder}; its page: {_command_line('report', folder, '--open')}")
+    print(f"logs and messages are in {folder}; its page: {command_line('report', folder, '--open')}")
     if verdict.status:
         print(f"{'the same again' if played.in_turns else 'the same faults again'}: {meta.replay}")

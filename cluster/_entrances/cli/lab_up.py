@@ -11,7 +11,7 @@ from cluster._entrances.admin.options import given_in, up_options
 from cluster._entrances.admin.replacements import with_labs
 from cluster._entrances.admin.session import folder, suggest
 from cluster._entrances.cli import output as out
-from cluster._entrances.cli.lifecycle import _start, _ui_option
+from cluster._entrances.cli.lifecycle import bring_up, ui_option
 from cluster._entrances.cli.session import command
 from cluster._world.proc.launch import is_running
 from cluster._world.proc.layout import Layout
@@ -20,7 +20,7 @@ from cluster._world.proc.layout import Layout
 @click.command("up")
 @click.argument("folders", metavar="FOLDER...", nargs=-1, required=True)
 @up_options
-@_ui_option
+@ui_option
 @out.as_json
 @command
 async def up_command(folders: tuple[str, ...], cluster: str, output: str, ui: bool, **options: Any) -> int:
@@ -31,4 +31,4 @@ async def up_command(folders: tuple[str, ...], cluster: str, output: str, ui: bo
     if is_running(Layout.of(where)):
         remedy = f"{suggest(where, 'down')} first, or another --name"
         raise UsageError(f"cluster {cluster!r} is up already", remedy=remedy)
-    return await _start(cluster, given, output, ui)
+    return await bring_up(cluster, given, output, ui)

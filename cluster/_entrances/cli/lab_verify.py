@@ -9,7 +9,7 @@ import click
 
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
-from cluster._course.labs import harmless as _harmless
+from cluster._course.labs import harmless
 from cluster._course.labs.definition import find_lab, shipped_folders
 from cluster._course.labs.mutants import Mutant
 from cluster._course.labs.mutation import CPU_SECONDS, SEEDS, Finding, Loss, Mutation, UnfairReference
@@ -54,7 +54,7 @@ def verify_command(
         raise UsageError("--only and --survivors are for one lab", remedy="name it")
     if survivors and not survivors.parent.is_dir():
         raise UsageError("its folder does not exist", place=str(survivors))
-    if survivors and survivors.name == _harmless.FILE:
+    if survivors and survivors.name == harmless.FILE:
         raise UsageError("--survivors would overwrite the reasons in it", place=str(survivors), remedy="name another")
     labs = [find_lab(name) for name in names or map(str, shipped_folders())]
     for lab in labs:
@@ -103,17 +103,17 @@ def _play(mutation: Mutation, seeds: int, only: Sequence[str], file: Path | None
     found = mutation.survivors(losses)
     if file:
         kept = [mutant for mutant in earlier or () if mutant not in losses]
-        replace_file(file, _harmless.as_entries([*kept, *found]).encode(), sync=False)
+        replace_file(file, harmless.as_entries([*kept, *found]).encode(), sync=False)
     if found:
-        entries = f"their entries are in {file}" if file else f"these are their entries:\n{_harmless.as_entries(found)}"
-        yield "note", f"give each survivor a case, or a reason in {_harmless.FILE}; {entries.rstrip()}"
+        entries = f"their entries are in {file}" if file else f"these are their entries:\n{harmless.as_entries(found)}"
+        yield "note", f"give each survivor a case, or a reason in {harmless.FILE}; {entries.rstrip()}"
     yield from mutation.report(losses)
 
 
 def _earlier_survivors(mutation: Mutation, file: Path) -> list[Mutant]:
-    entries = _harmless.read_entries(file, reasons=False)
+    entries = harmless.read_entries(file, reasons=False)
     if any(entry.why and not mutation.harmless.issuperset(entry.mutants) for entry in entries):
-        remedy = f"move the entries that have one to {_harmless.FILE}"
+        remedy = f"move the entries that have one to {harmless.FILE}"
         raise UsageError("--survivors would overwrite the reasons in it", place=str(file), remedy=remedy)
     listed = {mutant for entry in entries for mutant in entry.mutants} - mutation.harmless
     return [mutant for mutant in mutation.mutants if mutant in listed]

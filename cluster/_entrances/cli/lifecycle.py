@@ -10,14 +10,14 @@ from typing import Any
 
 import click
 
-from cluster._base.config import _LAB
+from cluster._base.config import LAB
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import FEW
 from cluster._entrances.admin import boot
 from cluster._entrances.admin.boot import STATUS_TIMEOUT
 from cluster._entrances.admin.certificates import KUBECONFIG
 from cluster._entrances.admin.doctor import running
-from cluster._entrances.admin.doctor.finding import _summed_up
+from cluster._entrances.admin.doctor.finding import summed_up
 from cluster._entrances.admin.options import given_in, up_options
 from cluster._entrances.admin.replacements import check_labs
 from cluster._entrances.admin.session import Session, folder, hides_faults, load_spec
@@ -27,12 +27,12 @@ from cluster._entrances.cli.session import command
 from cluster._experiments.checkers.numbers import counted
 from cluster._world.proc.layout import Layout
 
-_ui_option = click.option("--ui", is_flag=True, help="Then serve the live page, as `ui` does.")
+ui_option = click.option("--ui", is_flag=True, help="Then serve the live page, as `ui` does.")
 
 
 @click.command("up")
 @up_options
-@_ui_option
+@ui_option
 @out.as_json
 @command
 async def up_command(cluster: str, output: str, ui: bool, **options: Any) -> int:
@@ -44,10 +44,10 @@ async def up_command(cluster: str, output: str, ui: bool, **options: Any) -> int
         from cluster._entrances.cli.federation import start
 
         return await start(cluster, None, {}, output, ui)
-    return await _start(cluster, given, output, ui)
+    return await bring_up(cluster, given, output, ui)
 
 
-async def _start(cluster: str, given: dict[str, Any], output: str, ui: bool) -> int:
+async def bring_up(cluster: str, given: dict[str, Any], output: str, ui: bool) -> int:
     began, where = time.monotonic(), folder(cluster)
     plan = boot.plan(where, given)
     labs = check_labs(plan.spec.replace)
@@ -70,7 +70,7 @@ async def _start(cluster: str, given: dict[str, Any], output: str, ui: bool) -> 
         )
         print(f"kubectl: export KUBECONFIG={shlex.quote(str(where / KUBECONFIG))}")
         for name, target in spec.replace.items():
-            if not target.startswith(_LAB):
+            if not target.startswith(LAB):
                 print(f"{name} is {target}")
         for line in labs:
             print(line)
@@ -90,11 +90,11 @@ async def down_command(cluster: str, wipe: bool) -> int:
     """Stop every process of the cluster. `up` starts it again with its data.
 
     The hub of a federation stops together with its members."""
-    _stop(cluster, wipe)
+    take_down(cluster, wipe)
     return 0
 
 
-def _stop(cluster: str, wipe: bool) -> None:
+def take_down(cluster: str, wipe: bool) -> None:
     where = folder(cluster)
     outside, members = False, ", ".join(Layout.of(where).members())
     with suppress(UsageError):  # a damaged folder can be wiped too
@@ -135,7 +135,7 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
     print(f"\nstore leader: {status['leader'] or 'none'}; faults in force: {'?' if hidden else len(status['rules'])}")
     if session.spec.federation is not None:
         print("the store is the hub's; `federation status` shows what the hub believes of its members")
-    for problem in problems if every_row else _summed_up(problems):
+    for problem in problems if every_row else summed_up(problems):
         print(problem)
     for host in status["hosts"]:
         for row, times in host.get("unheard", {}).items():

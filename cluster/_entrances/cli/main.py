@@ -22,7 +22,7 @@ import click
 
 from cluster._base import compiled
 from cluster._base.errors import StatusError, UsageError
-from cluster._base.program import _cluster_command, _split_folder, program
+from cluster._base.program import cluster_command, program, split_folder
 from cluster._world.proc.os_errors import explain
 from cluster._world.proc.platform import require_linux
 from cluster._world.wire import WireError
@@ -172,7 +172,7 @@ def main(args: Sequence[str]) -> int:
     """Run one command. Returns the exit status."""
     if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout.encoding.lower() != "utf-8":
         sys.stdout.reconfigure(encoding="utf-8")  # as kubectl does: what is printed is often saved and read again
-    folder, args = _split_folder(args)
+    folder, args = split_folder(args)
     if folder is not None and not (os.path.isdir(folder) and os.access(folder, os.X_OK)):
         return _print_error(f"-C: {str(folder)!r} is not a folder that you can enter", 2)
     with nullcontext() if folder is None else chdir(folder), _sigterm_as_interrupt():
@@ -261,7 +261,7 @@ def _status_command(args: Sequence[str]) -> str:
     option = "--cluster" if words[:1] == ["container"] else "--name"
     name = dict(pairwise(words)).get(option, "dev")
     try:
-        return _cluster_command(Path(".capstan", name), "status")
+        return cluster_command(Path(".capstan", name), "status")
     except OSError:  # the current folder was deleted
         return f"{program()} status"
 

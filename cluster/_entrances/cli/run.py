@@ -17,7 +17,7 @@ from typing import Any
 import click
 
 from cluster._base import compiled
-from cluster._base.config import _labs_in
+from cluster._base.config import labs_in
 from cluster._base.errors import UsageError
 from cluster._base.state_folder import RUNS
 from cluster._base.units import parse_share
@@ -103,7 +103,7 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     With --seeds it is a campaign: many simulated runs, of which only failures are recorded (docs/campaigns.md).
 
     Exit status: 0 all checks hold, 1 one is violated, 2 unknown."""
-    scenario, flags["more"] = _load(file, flags)
+    scenario, flags["more"] = load(file, flags)
     if flags["seeds"] or flags["shrink"] or flags["on"].startswith("dask:"):
         import importlib
 
@@ -144,17 +144,15 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     return INTERRUPTED if run.meta.problem == "it was interrupted" else verdict.status
 
 
-def _load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path, ...]]:
+def load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path, ...]]:
     """Returns the scenario as options such as -f and --store change it, and these for a command that repeats it."""
     manifests, url, share = flags.get("manifests", ()), flags.get("url", ""), flags.get("at_least", "")
     if share and not url:
         raise UsageError("is for the clients of --url", place="--at-least", remedy="add --url http://SERVICE/")
     at_least = parse_share(share, place="--at-least") if share else None
     own, stand_ins = not flags["on"] or flags["on"].startswith("dask:"), flags.get("stand_ins", ())
-    scenario = files._load_with_application(
-        file, CHECKS, manifests, url, at_least, own_cluster=own, stand_ins=stand_ins
-    )
-    for note in files._conversion_notes(scenario):
+    scenario = files.load_with_application(file, CHECKS, manifests, url, at_least, own_cluster=own, stand_ins=stand_ins)
+    for note in files.conversion_notes(scenario):
         print(printable(f"note: {note}"), file=sys.stderr)
     given = [*(("-f", Path(each)) for each in manifests), ("--url", url), ("--at-least", share)]
     given += (("--stand-in", each) for each in stand_ins)
@@ -177,7 +175,7 @@ def _load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path,
 
 def _plain_for_labs(scenario: Scenario) -> None:
     """Starts the command again on plain cores if it runs a solution, which the grader gives plain ones too."""
-    if _labs_in(scenario.shape.replace):
+    if labs_in(scenario.shape.replace):
         compiled.require_plain()
 
 
@@ -258,7 +256,7 @@ def replay_command(directory: str, output: str) -> int:
     again = simulate(scenario, before.meta.seed, environment=RunEnvironment(schedule=before.meta.schedule))
     same = again.meta.digest == before.meta.digest
     found = None if same else first_difference(before.records, again.records)
-    version = run_directory._recorded_by(place)
+    version = run_directory.recorded_by(place)
     if output == "json":
         digests = {"digest": again.meta.digest, "before": before.meta.digest}
         print(out.to_json({"same": same, **digests, "record": found, "recordedBy": version}))

@@ -11,7 +11,7 @@ from contextlib import suppress
 
 import click
 
-from cluster._base.addresses import _SEARCH_LIKE_A_POD, dns_ip
+from cluster._base.addresses import SEARCH_LIKE_A_POD, dns_ip
 from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.session import folder, load_spec, suggest
@@ -25,7 +25,7 @@ from cluster._world.proc.syscalls import pidfd_open
 
 POWER_CHECK_SECONDS = 0.25
 """This constant is no longer used, since the supervisor reports when a machine goes off."""
-RESOLVER = _SEARCH_LIKE_A_POD
+RESOLVER = SEARCH_LIKE_A_POD
 
 
 @click.command("run-on", context_settings={"ignore_unknown_options": True})

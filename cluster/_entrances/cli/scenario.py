@@ -30,7 +30,7 @@ def scenario_command() -> None:
 def list_command(output: str) -> int:
     """List the scenarios that come with the program; `run NAME` runs one."""
     rows = []
-    for name, file in files._listed().items():
+    for name, file in files.listed().items():
         try:
             rows.append({"name": name, **_row(files.load(file))})
         except UsageError as error:
@@ -77,7 +77,7 @@ def show_command(
         print(read_text(files.find(name)), end="")
         return 0
     if manifests or url:
-        scenario = files._load_with_application(name, CHECKS, manifests, url, None, own_cluster=True)
+        scenario = files.load_with_application(name, CHECKS, manifests, url, None, own_cluster=True)
     else:
         scenario = files.load(name, CHECKS)
     if seed is not None:
@@ -119,7 +119,7 @@ def check_command(paths: tuple[str, ...]) -> int:
         else:
             entries, checks = _count(len(scenario.timeline), "entry", "entries"), _count(len(scenario.checks), "check")
             print(f"{path}: {scenario.title}: {entries}, {checks}{' and a nemesis' if scenario.nemesis else ''}")
-            for place, note in (*((path, note) for note in files._conversion_notes(scenario)), *notes(scenario)):
+            for place, note in (*((path, note) for note in files.conversion_notes(scenario)), *notes(scenario)):
                 print(printable(f"{place}: note: {note}"))
     return 2 if wrong else 0
 

@@ -17,7 +17,7 @@ from cluster._entrances.cli.traffic import warn_of_unreached
 from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.scenario import semantics
 from cluster._experiments.scenario.actions import ACTIONS, FieldSpec
-from cluster._experiments.scenario.notes import _fields_without_effect
+from cluster._experiments.scenario.notes import fields_without_effect
 
 
 class _Strike(click.Command):
@@ -61,7 +61,7 @@ async def strike_command(text: str, lasting: str, seed: int, cluster: str) -> in
     condition holds; the exit status is 0 if it did, 1 if it did not, 2 if that is unknown."""
     async with opened(cluster) as running:
         scenario = await running._read(text, lasting, "--for")
-        for _, note in _fields_without_effect(scenario):
+        for _, note in fields_without_effect(scenario):
             print(f"warning: {note}", file=sys.stderr)
         if any(ACTIONS[step.action].group == "network" for step in semantics.walk_steps(scenario.timeline)):
             await warn_of_unreached(running._session)

@@ -15,7 +15,7 @@ from cluster._base.cluster_names import HUB, split
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import program
 from cluster._base.units import format_duration, format_share, format_size
-from cluster._entrances.admin.doctor.running import _check_data_path
+from cluster._entrances.admin.doctor.running import check_data_path
 from cluster._entrances.admin.policies import why_not_enforced
 from cluster._entrances.admin.session import Session, suggest
 from cluster._entrances.cli import output as out
@@ -107,7 +107,7 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
         request = {"protocol": protocol, "from": from_ip, "to": [ip, port]}
         way = await data_path.ask(Layout.of(session.folder).network, "trace", request)
         if not way:
-            for found in _check_data_path(session.folder, await session.world.status()):
+            for found in check_data_path(session.folder, await session.world.status()):
                 raise UsageError(found.problem, remedy=found.remedy, status=1)
             remedy = f"{suggest(session.folder, 'up --runtime container')}, with a worker"
             raise UsageError("this cluster has no data path", remedy=remedy, status=1)

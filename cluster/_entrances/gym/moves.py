@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._base.program import _command_line
+from cluster._base.program import command_line
 from cluster._entrances.admin.session import Session
 from cluster._entrances.gym import shop, state
 from cluster._entrances.gym.health import SYMPTOMS, examine
@@ -129,4 +129,4 @@ def _as_typed(where: Path, hints: Sequence[str]) -> list[str]:
 def _for_cluster(where: Path, line: str) -> str:
     """Returns a command of the catalogue as this user has to type it."""
     first, _, rest = line.partition(" ")
-    return f"{_command_line(folder=where.parent.parent)} {rest} --name {where.name}" if first == "capstan" else line
+    return f"{command_line(folder=where.parent.parent)} {rest} --name {where.name}" if first == "capstan" else line

@@ -20,7 +20,7 @@ from cluster._base.config import parse
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
-from cluster._base.program import _command_line
+from cluster._base.program import command_line
 from cluster._entrances.admin.context import LiveContext
 from cluster._entrances.admin.session import Session, suggest
 from cluster._entrances.gym.catalogue import catalogue
@@ -34,7 +34,7 @@ OPEN, CLOSED, LOCK = "gym.json", "gym-closed.json", "gym.lock"
 
 def gym_words(where: Path, words: str) -> str:
     name = () if where.name == "gym" else ("--name", where.name)
-    return _command_line("gym", *words.split(), *name, folder=where.parent.parent)
+    return command_line("gym", *words.split(), *name, folder=where.parent.parent)
 
 
 def context_of(session: Session, seed: int) -> LiveContext:

@@ -12,16 +12,16 @@ import yaml
 
 from cluster._base.documents.reader import parse_manifest, value_of
 from cluster._base.errors import UsageError
-from cluster._base.program import _cluster_command
+from cluster._base.program import cluster_command
 from cluster._base.units import format_duration
 from cluster._entrances.admin.session import folder
 from cluster._entrances.ui.draft import Click
 from cluster._entrances.ui.objects import Object
 from cluster._entrances.ui.picture import Picture
-from cluster._experiments.execution import injector as _injector
+from cluster._experiments.execution import injector
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import ClusterShape, Step
-from cluster._experiments.scenario.target import LEASES, _names_pods
+from cluster._experiments.scenario.target import LEASES, names_pods
 from cluster._experiments.scenario.writer import step_to_dict
 from cluster._kubernetes.api.meta import controller_of, labels_of, namespace_of
 
@@ -46,7 +46,7 @@ def read_click(entry: Mapping[str, Any], shape: ClusterShape) -> Step:
     actions = [key for key in entry if key not in ("for", "cluster")]
     if len(actions) != 1 or actions[0] not in OFFERED:
         raise UsageError("not an action of the page", place="entry", remedy=f"one of {', '.join(OFFERED)}")
-    step = _injector.read(entry, shape).timeline[0]
+    step = injector.read(entry, shape).timeline[0]
     if ACTIONS[step.action].reversible and not 0 < step.lasting <= MAX_SECONDS:
         raise UsageError(f"how long does {step.action} last?", place="for", remedy="up to 1h")
     return step
@@ -61,7 +61,7 @@ def apply_entry(manifest: str, file: str) -> dict[str, Any]:
 
 
 def command_line(cluster: str, *words: str) -> str:
-    return _cluster_command(folder(cluster), *words)
+    return cluster_command(folder(cluster), *words)
 
 
 def kubectl_line(cluster: str, *words: str) -> str:
@@ -103,7 +103,7 @@ def _by_name(step: Step, picture: Picture, pod: Object | None) -> dict[str, Any]
     if step.action == "delete" and labels and owner and owner["kind"] != "StatefulSet":
         fields = {key: value for key, value in entry["delete"].items() if key != "name"}
         return {"delete": fields | {"labels": ",".join(labels), "amount": "one"}}
-    if _names_pods(step.args.get("targets") or ()) and labels and owner and owner["kind"] != "StatefulSet":
+    if names_pods(step.args.get("targets") or ()) and labels and owner and owner["kind"] != "StatefulSet":
         alike = f"one of pods:{namespace_of(pod or {})}/{'+'.join(labels)}"
         return {step.action: _renamed(entry[step.action], {step.args["targets"][0].text: alike})}
     if step.action == "drain" and labels:
@@ -147,7 +147,7 @@ def _words(value: Any) -> Iterator[str]:
             yield from _words(item)
 
 
-def _kept(time: float, step: Step, picture: Picture, pod: Object | None, command: str = "") -> Click:
+def kept(time: float, step: Step, picture: Picture, pod: Object | None, command: str = "") -> Click:
     """Returns a click in both of the forms between which the draft chooses."""
     named, leader = _by_name(step, picture, pod), picture.values.get("headline", {}).get("leader", "")
     by_role, masters = portable(step, picture, pod), _masters_in(named, picture)

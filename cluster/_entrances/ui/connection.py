@@ -17,17 +17,17 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin.component_logs import ComponentLog
 from cluster._entrances.admin.context import LiveContext
 from cluster._entrances.admin.session import Session, hides_faults
-from cluster._entrances.gym import moves as _moves
+from cluster._entrances.gym import moves
 from cluster._entrances.ui.clients import Clients
 from cluster._entrances.ui.network import Fault
-from cluster._entrances.ui.picture import _HIDDEN, Picture
+from cluster._entrances.ui.picture import HIDDEN, Picture
 from cluster._entrances.ui.requests import Requests
 from cluster._entrances.ui.strikes import Strikes
 from cluster._entrances.ui.watches import Watches
 from cluster._entrances.ui.world_picture import WorldPicture
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.report.beliefs import HUB_KINDS
-from cluster._experiments.scenario.model import ClusterShape, _MemberShape
+from cluster._experiments.scenario.model import ClusterShape, MemberShape
 from cluster._experiments.scenario.semantics import POD_ADDONS
 from cluster._kubernetes.api.federation import names
 from cluster._world.journal_text import describe
@@ -39,7 +39,7 @@ from cluster._world.rpc import Rpc
 TICK = 0.1
 """Seconds between two looks at the journals."""
 STATUS_TIMEOUT = 1.0
-_POLICIES = (
+POLICIES = (
     *(names.PROPAGATION_POLICY, names.CLUSTER_PROPAGATION_POLICY),
     *(names.OVERRIDE_POLICY, names.CLUSTER_OVERRIDE_POLICY),
 )
@@ -70,7 +70,7 @@ class Connection:
         self.context = LiveContext(session)
         self.strikes = Strikes(self.context, self.world, on_end)
         self.clients = Clients(self.context, picture)
-        more = (*HUB_KINDS, *_POLICIES) if session.spec.federation else ()
+        more = (*HUB_KINDS, *POLICIES) if session.spec.federation else ()
         self.watches = Watches(self.context.api_client(rpc), picture, session.spec.timing, self.world.time, more)
         sources = partial(self._sources, picture, self.context)
         self._requests = Requests(self.watches.cache, picture, self.world.layout.network, sources)
@@ -101,7 +101,7 @@ class Connection:
         for name, member in spec.federation.members.items():
             if name in self._picture.beliefs.clusters:
                 own = self.context.in_cluster(name).spec
-                members[name] = _MemberShape(replace(member, masters=own.masters, workers=own.workers))
+                members[name] = MemberShape(replace(member, masters=own.masters, workers=own.workers))
         return replace(shape, members=members, failover=spec.federation.failover)
 
     def in_cluster(self, cluster: str) -> _Observed:
@@ -192,7 +192,7 @@ class Connection:
                     picture.date_election(name, member["term"], time)
 
     def show_round(self) -> None:
-        self._picture.put("round", _moves.standing(self.session.folder))
+        self._picture.put("round", moves.standing(self.session.folder))
 
     async def refresh(self) -> list[Fault]:
         """Ask the supervisor for processes and faults. Returns those in force."""
@@ -269,7 +269,7 @@ class Connection:
 
         async def ask(name: str) -> None:
             fields = {"role": "silent"}
-            if picture.values.get(f"host/{name}", {}).get("state", "running") in ("running", _HIDDEN):
+            if picture.values.get(f"host/{name}", {}).get("state", "running") in ("running", HIDDEN):
                 with suppress(StatusError):
                     fields = (await store.status(name, timeout=STATUS_TIMEOUT))._asdict()
                     del fields["name"]

@@ -15,7 +15,7 @@ from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.scenario import reader
 from cluster._experiments.scenario.model import ClusterShape
 from cluster._experiments.scenario.sections import FORMAT
-from cluster._experiments.scenario.writer import _member
+from cluster._experiments.scenario.writer import member_fields
 
 LEAD_IN = 3.0
 LONGEST_PAUSE = 10.0
@@ -97,7 +97,7 @@ class Draft:
         shape, (timeline, end) = self.shape, self.timeline()
         cluster = {key: getattr(shape, key) for key in ("masters", "workers", "engine", "profile", "zones", "objects")}
         if shape.members is not None:
-            members = {name: _member(member) for name, member in shape.members.items()}
+            members = {name: member_fields(member) for name, member in shape.members.items()}
             cluster |= {"workers": (), "members": members, "failover": shape.failover}
         more = f", and {len(self.clicks) - 1} more" if len(self.clicks) > 1 else ""
         data = {

@@ -19,7 +19,7 @@ from cluster._entrances.admin.component_logs import ComponentLog
 from cluster._entrances.admin.objects.pods import container_of, kubelet_of
 from cluster._entrances.admin.session import Session, folder
 from cluster._entrances.ui import clicks, objects
-from cluster._entrances.ui.connection import _POLICIES, Connection
+from cluster._entrances.ui.connection import POLICIES, Connection
 from cluster._entrances.ui.draft import Click, Draft
 from cluster._entrances.ui.history import History, encode
 from cluster._entrances.ui.strikes import OWN
@@ -119,7 +119,7 @@ class Live:
         if step.action == "apply":
             click = Click(connection.world.time(), dict(entry), "", command)
         else:
-            click = clicks._kept(
+            click = clicks.kept(
                 connection.world.time(), step, picture.of(step.cluster), self._pod_hit_by(step), command
             )
         result = await connection.strikes.strike(step, click)
@@ -149,7 +149,7 @@ class Live:
         if shape.members is None:
             return replace(shape, objects=made_in(HUB))
         members = {name: replace(member, objects=made_in(name)) for name, member in shape.members.items()}
-        return replace(shape, objects=made_in(HUB, *_POLICIES), members=members)
+        return replace(shape, objects=made_in(HUB, *POLICIES), members=members)
 
     def _pod_hit_by(self, step: Step) -> objects.Object | None:
         cache, args = self.connection.in_cluster(step.cluster).watches.cache, step.args

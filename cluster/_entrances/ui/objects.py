@@ -70,7 +70,7 @@ def _holds(obj: Object, type: str) -> bool:
     return (condition(obj, type) or {}).get("status") == "True"
 
 
-def _routes(spec: Object) -> list[tuple[str, str, str]]:
+def ingress_routes(spec: Object) -> list[tuple[str, str, str]]:
     """Returns host, path and Service of each rule of an Ingress, and last of its default backend."""
     found = [
         (rule.get("host") or "", path.get("path") or "/", path.get("backend") or {})
@@ -82,7 +82,7 @@ def _routes(spec: Object) -> list[tuple[str, str, str]]:
 
 
 def _ingress(spec: Object, status: Object) -> dict[str, Any]:
-    routes = _routes(spec)
+    routes = ingress_routes(spec)
     services = sorted({service for _, _, service in routes if service})
     if not (status.get("loadBalancer") or {}).get("ingress"):
         return {"status": "no controller serves it", "tone": "unknown", "services": services}

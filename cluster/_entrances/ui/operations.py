@@ -13,9 +13,9 @@ from typing import Any
 
 from cluster._base.cluster_names import HUB
 from cluster._base.errors import UsageError
-from cluster._base.program import _command_line, program
+from cluster._base.program import command_line, program
 from cluster._entrances.admin.session import SPEC, STATE, folder
-from cluster._entrances.gym import moves as _moves
+from cluster._entrances.gym import moves
 from cluster._entrances.gym.catalogue import PARTS
 from cluster._entrances.gym.catalogue import catalogue as gym_catalogue
 from cluster._entrances.gym.round import Answer
@@ -161,15 +161,15 @@ class Operations:
         where = connection.session.folder
         match body.id:
             case "check":
-                move = await _moves.check(where, _moves.WITHIN)
+                move = await moves.check(where, moves.WITHIN)
             case "answer":
-                move = await _moves.answer(where, Answer(body.name, tuple(body.text.replace(",", " ").split())))
+                move = await moves.answer(where, Answer(body.name, tuple(body.text.replace(",", " ").split())))
             case "repair" if body.name in PARTS:
-                move = await _moves.repair(where, body.name, body.text)
+                move = await moves.repair(where, body.name, body.text)
             case "hint":
-                move = await _moves.hint(where)
+                move = await moves.hint(where)
             case "give-up":
-                move = await _moves.give_up(where)
+                move = await moves.give_up(where)
             case _:
                 remedy = f"check, answer, hint, give-up, or repair with one of {', '.join(PARTS)}"
                 raise UsageError("not a move of the gym", place=body.id[:80], remedy=remedy)
@@ -197,7 +197,7 @@ class Operations:
 
     async def _save(self, body: Body) -> dict[str, str]:
         path = _write_new(body.name, self._draft(body))
-        return {"text": f"saved as {path}", "command": _command_line("run", path)}
+        return {"text": f"saved as {path}", "command": command_line("run", path)}
 
     async def _run(self, body: Body) -> dict[str, str]:
         """The shipped scenario `id`, or the draft. `on`: in the cluster that the page shows."""

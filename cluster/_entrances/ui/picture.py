@@ -23,7 +23,7 @@ KEPT_EVENTS = 100
 """Of the API's Events, and as many of the others: a rollout does not push an election out."""
 MAX_TEXT = 1000
 FOLLOWS_FROM_FAULTS = ("strike", "heal", "process")
-_HIDDEN = "not shown"
+HIDDEN = "not shown"
 """The state of every process while faults are concealed: that one is dead or frozen is a cause, not a symptom."""
 _LAG_SECONDS, _LAG_ENTRIES = 3.0, 10
 """A member lags if it lacks what was committed so long ago, and so many entries. Members are asked once a second."""
@@ -103,8 +103,8 @@ class Picture:
         """Records a host as running, paused or down. `program` names the program of Kubernetes' own that the host
         runs."""
         before = self.values.get(f"host/{name}")
-        state = _HIDDEN if self.concealed else state
-        if before and before["state"] not in (state, _HIDDEN):
+        state = HIDDEN if self.concealed else state
+        if before and before["state"] not in (state, HIDDEN):
             self.event(now, "process", f"{name} is {state}", machine)
             if before["state"] == "down" and self._members.get(name, {}).get("role") == "leader":
                 self.member(now, name, role="follower")
@@ -138,7 +138,7 @@ class Picture:
         found = {}
         for name, member in sorted(self._members.items()):
             host = self.values.get(f"host/{name}", {"state": "running", "machine": ""})
-            role = member["role"] if host["state"] in ("running", _HIDDEN) else host["state"]
+            role = member["role"] if host["state"] in ("running", HIDDEN) else host["state"]
             commit, (_, settled), (_, newest) = member["commit"], self._commits[0], self._commits[-1]
             lags = self.engine != "eventual" and commit < settled and newest - commit >= _LAG_ENTRIES
             found[name] = {**member, "role": role, "machine": host["machine"], "lags": lags}

@@ -47,7 +47,7 @@ def destination(id: str, cache: Cache) -> Destination:
         raise UsageError("there is no such Service or Ingress", place=id)
     host, path = "", "/"
     if kind == "Ingress":
-        if not (routes := objects._routes(obj["spec"])):
+        if not (routes := objects.ingress_routes(obj["spec"])):
             raise UsageError("it has no rule", place=id)
         host, path, name = routes[0]
         if not (obj := cache.get("Service", "kube-system", ingress.NAME)):

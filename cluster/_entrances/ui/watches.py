@@ -10,7 +10,7 @@ from functools import partial
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError
 from cluster._entrances.ui.objects import KEPT
-from cluster._entrances.ui.picture import _HIDDEN, Picture
+from cluster._entrances.ui.picture import HIDDEN, Picture
 from cluster._kubernetes.api.meta import parse_time
 from cluster._kubernetes.client.cache import Cache, Object
 from cluster._kubernetes.client.client import Client
@@ -82,5 +82,5 @@ class Watches:
         values, names = self._picture.values, list(self._client.servers.names)
         sides = (side for side in values.get("sides", ()) if side["tone"] != "fail")
         machines = [machine for side in sides for machine in side["machines"]]
-        good = [{"machine": machine, "state": state} for machine in machines for state in ("running", _HIDDEN)]
+        good = [{"machine": machine, "state": state} for machine in machines for state in ("running", HIDDEN)]
         return [name for name in names if values.get(f"host/{name}") in good] or names

@@ -23,7 +23,7 @@ from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
 from cluster._world.faults import Link
 from cluster._world.journal import DELIVER, DROP, Record
-from cluster._world.member_world import _renamed
+from cluster._world.member_world import renamed
 
 _MOST_HOSTS = 60
 """The state of a link between clusters is taken from this many hosts of each."""
@@ -140,7 +140,7 @@ class WorldPicture(Picture):
         super().faults(now, faults)
         for name, part in self.parts.items():
             inward = partial(seen_from, name)
-            part.faults(now, [replace(f, rules=tuple(_renamed(rule, inward) for rule in f.rules)) for f in faults])
+            part.faults(now, [replace(f, rules=tuple(renamed(rule, inward) for rule in f.rules)) for f in faults])
 
     def lose_sight(self, now: float, healed: str) -> None:
         self.set_members(None)

@@ -10,7 +10,7 @@ from typing import Protocol
 
 from cluster._base.errors import UsageError
 from cluster._base.state_folder import make_output_folder
-from cluster._experiments.campaign.job import _A_BUG
+from cluster._experiments.campaign.job import A_BUG
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.shrink import ShrinkResult
 from cluster._experiments.checkers.checker import Verdict
@@ -58,10 +58,10 @@ def write_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> list[s
         file.write_text(failing.scenario.text)
     except OSError as error:
         raise UsageError(str(error.strerror), place=str(file), remedy="another --out") from None
-    replay = files._run_command(str(file), "sim", failing.seed, failing.schedule)
+    replay = files.run_command(str(file), "sim", failing.seed, failing.schedule)
     scenario = replace(files.parse(failing.scenario.text, str(file), place), own_images=before.own_images)
     smallest = _progress(size(before), size(scenario), shrunk)
-    if shrunk.reason.startswith(_A_BUG):  # its run would raise here too, so there is none to record
+    if shrunk.reason.startswith(A_BUG):  # its run would raise here too, so there is none to record
         return [smallest, shrunk.reason, f"file: {file}", f"again: {replay}"]
     verdict = _write(scenario, failing.seed, failing.schedule, replay, place / "run")
     failed = [j.finding.check for j in verdict.results if not j.as_expected and j.finding.outcome != "unknown"]

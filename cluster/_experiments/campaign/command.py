@@ -52,7 +52,7 @@ class CampaignOptions:
 
     def replay(self, seed: int, schedule: str | None = None) -> str:
         """The one command that does a seed again."""
-        return files._run_command(
+        return files.run_command(
             self.file, "sim", seed, self.schedule if schedule is None else schedule, more=self.more
         )
 
@@ -102,7 +102,7 @@ def run(scenario: Scenario, options: CampaignOptions) -> int:
     shrunk, place = None, Path()
     summarized = False
     try:
-        with _executor(_job(scenario, options), options, tally) as executor:
+        with open_executor(campaign_job(scenario, options), options, tally) as executor:
             campaign.run(executor)
             teller.summary()
             summarized = True
@@ -116,21 +116,21 @@ def run(scenario: Scenario, options: CampaignOptions) -> int:
         if not summarized:
             teller.summary()
     if options.as_json:
-        print(json.dumps({**tally.data(), "kept": kept, "shrunk": _data(shrunk, place)}, indent=1))
+        print(json.dumps({**tally.data(), "kept": kept, "shrunk": campaign_data(shrunk, place)}, indent=1))
     return INTERRUPTED if tally.interrupted else tally.status
 
 
-def _folder(options: CampaignOptions) -> str:
+def scenario_folder(options: CampaignOptions) -> str:
     return str(files.find(options.file).absolute().parent)
 
 
-def _job(scenario: Scenario, options: CampaignOptions) -> Job:
-    folder, own = _folder(options), scenario.own_images
+def campaign_job(scenario: Scenario, options: CampaignOptions) -> Job:
+    folder, own = scenario_folder(options), scenario.own_images
     return scenario_job.job(scenario.text, options.file, folder, options.schedule, own_images=own)
 
 
 @contextmanager
-def _executor(job: Job, options: CampaignOptions, statistics: CampaignStatistics) -> Iterator[Executor]:
+def open_executor(job: Job, options: CampaignOptions, statistics: CampaignStatistics) -> Iterator[Executor]:
     """Where the runs are made; nothing is left of it."""
     executor: Executor | None = None
     try:
@@ -162,7 +162,7 @@ def _shrink(
         return None, Path()
     say(f"shrinking seed {chosen.seed}: {chosen.kind}")
     first = None if scenario.nemesis else scenario_job.simulate_and_judge(scenario, chosen.seed, options.schedule)[0]
-    shrinker = Shrinker(executor, chosen, options.file, _folder(options))
+    shrinker = Shrinker(executor, chosen, options.file, scenario_folder(options))
     shrinker.on_progress = lambda runs, best: printer.shrinking(runs, artifacts.size(best.scenario))
     scenario = for_seed(scenario, chosen.seed)
     shrunk = shrinker.shrink(FailingCase(scenario, scenario.seed, options.schedule), first)
@@ -179,7 +179,7 @@ def choose(statistics: CampaignStatistics) -> Result | None:
     return min(violated, key=lambda r: (-statistics.checks[r.kind], r.seed), default=None)
 
 
-def _data(shrunk: ShrinkResult | None, place: Path) -> Any:
+def campaign_data(shrunk: ShrinkResult | None, place: Path) -> Any:
     if shrunk is None:
         return None
     failing = shrunk.failing

@@ -63,7 +63,7 @@ def run(scenario: Scenario, options: HuntOptions) -> int:
     hunt.on_finding, hunt.on_failure, hunt.on_tick = printer.finding, printer.note_guesses, printer.bar
     shrunk: dict[str, Any] = {}
     try:
-        with command._executor(command._job(scenario, order), order, hunt.statistics) as executor:
+        with command.open_executor(command.campaign_job(scenario, order), order, hunt.statistics) as executor:
             hunt.run(executor)
             printer.summary()
             if order.shrink and hunt.findings and not hunt.statistics.interrupted:
@@ -100,14 +100,14 @@ def _shrink_all(
     for number, finding in enumerate(list(hunt.findings.values())[:_MOST_SHRUNK], 1):
         printer.say(f"\nshrinking {number} of {len(hunt.findings)}: {finding.kind}, seed {finding.first.seed}")
         drawn = for_seed(scenario, finding.first.seed)
-        shrinker = Shrinker(executor, finding.first, order.file, command._folder(order))
+        shrinker = Shrinker(executor, finding.first, order.file, command.scenario_folder(order))
         shrinker.seconds, shrinker.batch = options.shrink_seconds, hunt.statistics.workers
         shrinker.on_progress = lambda runs, best: printer.shrinking(runs, artifacts.size(best.scenario))
         result = shrinker.shrink(FailingCase(drawn, drawn.seed, order.schedule), None)
         place = base / f"{number}-{'-'.join(re.findall('[a-z0-9]+', finding.kind.lower()))[:48]}"
         for line in artifacts.write_minimal(drawn, result, place):
             printer.say(f"    {line}")
-        shrunk[finding.kind] = command._data(result, place)
+        shrunk[finding.kind] = command.campaign_data(result, place)
         if shrinker.interrupted:
             raise KeyboardInterrupt
     if len(hunt.findings) > _MOST_SHRUNK:

@@ -20,7 +20,7 @@ from cluster._experiments.campaign.result import Result, unknown
 from cluster._world.journal import Record
 
 SeedFunction = Callable[[int, bool], tuple[Result, Sequence[Record]]]
-_A_BUG = "a bug at"
+A_BUG = "a bug at"
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +86,6 @@ def run_task(runs: SeedFunction, task: Task, worker: str) -> TaskResult:
     except Exception as error:
         at = traceback.extract_tb(error.__traceback__)[-1]
         where = f"{at.filename.rsplit('/', 1)[-1]}:{at.lineno}"
-        kind = f"{_A_BUG} {where}: {type(error).__name__}"
+        kind = f"{A_BUG} {where}: {type(error).__name__}"
         result = replace(unknown(task.seed, f"{kind}: {error}"), findings=(kind,))
     return TaskResult(task, replace(result, real=time.perf_counter() - began, worker=worker), records)

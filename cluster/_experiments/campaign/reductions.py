@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 from cluster._experiments.campaign.ddmin import lower, without
-from cluster._experiments.scenario.model import ClusterShape, Scenario, Step, Workload, _MemberShape
+from cluster._experiments.scenario.model import ClusterShape, MemberShape, Scenario, Step, Workload
 from cluster._experiments.scenario.semantics import minimum_duration
 
 SHORTEST = 1.0
@@ -42,7 +42,7 @@ def reduced_scenarios(scenario: Scenario) -> Iterator[Scenario]:
         yield rounded
 
 
-def _reduced_plans(scenario: Scenario, check: str) -> Iterator[Scenario]:
+def reduced_plans(scenario: Scenario, check: str) -> Iterator[Scenario]:
     """Yields smaller versions of a scenario that a nemesis drew, and in which `check` is violated.
 
     The other entries, the time to settle, and a cluster's machines and objects stay. Without them a run would fail for
@@ -129,7 +129,7 @@ def _shapes(shape: ClusterShape) -> Iterator[ClusterShape]:
         yield replace(shape, zones=())
 
 
-def _federations(shape: ClusterShape, members: Mapping[str, _MemberShape]) -> Iterator[ClusterShape]:
+def _federations(shape: ClusterShape, members: Mapping[str, MemberShape]) -> Iterator[ClusterShape]:
     for names in without(tuple(members)):
         if names:
             yield replace(shape, members={name: members[name] for name in names})

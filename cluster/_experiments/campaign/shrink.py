@@ -16,7 +16,7 @@ from cluster._experiments.campaign.ddmin import minimize
 from cluster._experiments.campaign.job import Task, TaskResult
 from cluster._experiments.campaign.pinned_timeline import pin_timeline
 from cluster._experiments.campaign.pool import Executor
-from cluster._experiments.campaign.reductions import _reduced_plans, reduced_scenarios
+from cluster._experiments.campaign.reductions import reduced_plans, reduced_scenarios
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.history.run import Run
 from cluster._experiments.scenario.model import Scenario
@@ -117,7 +117,7 @@ class Shrinker:
 
     def _smaller(self, failing: FailingCase) -> Iterator[FailingCase]:
         scenario = failing.scenario
-        for smaller in _reduced_plans(scenario, self.check) if self._drawn else reduced_scenarios(scenario):
+        for smaller in reduced_plans(scenario, self.check) if self._drawn else reduced_scenarios(scenario):
             if self._exhausted:
                 return
             yield replace(failing, scenario=smaller)

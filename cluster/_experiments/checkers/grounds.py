@@ -22,21 +22,20 @@ from dataclasses import replace
 from functools import cached_property
 
 from cluster._base.cluster_names import HUB
-from cluster._experiments.checkers import clusters as _clusters
-from cluster._experiments.checkers import own_clients as _own_clients
-from cluster._experiments.checkers import run_validity
+from cluster._experiments.checkers import clusters as member_clusters
+from cluster._experiments.checkers import own_clients, run_validity
 from cluster._experiments.checkers.checker import Check, Finding
-from cluster._experiments.checkers.clients.availability import _of_these_clients
+from cluster._experiments.checkers.clients.availability import of_these_clients
 from cluster._experiments.checkers.clients.requests import requests_of, workload_of
 from cluster._experiments.checkers.fault_windows import add_causes, fault_end
 from cluster._experiments.checkers.observation import Observation, observation_of
 from cluster._experiments.checkers.options import Options
 from cluster._experiments.checkers.stand_ins import StandIn, stand_ins, unenforced
 from cluster._experiments.history.members import of_cluster
-from cluster._experiments.history.record import _FINAL, Operation
-from cluster._experiments.history.run import _EVENTS, ObjectEvent, Run, TimelineEvent, _Gap
+from cluster._experiments.history.record import FINAL_MODE, Operation
+from cluster._experiments.history.run import EVENT_SPOOLING, Gap, ObjectEvent, Run, TimelineEvent
 from cluster._kubernetes.api.federation import names
-from cluster._world.journal import _JOURNAL, _notes
+from cluster._world.journal import JOURNAL_SPOOLING, notes
 
 _BY_KINDS = {
     "": "created-once finalizers-held status-apart foreground-waits namespaces-emptied garbage-collected "
@@ -94,7 +93,7 @@ class Grounds:
     def __init__(self, run: Run, misses_expected: bool = False, availability: Sequence[Options] = ()) -> None:
         self._recorded = run
         self._availability = availability
-        self._missed = None if misses_expected else run_validity._first_missed(run)
+        self._missed = None if misses_expected else run_validity.first_missed(run)
 
     @cached_property
     def run(self) -> Run:
@@ -105,9 +104,9 @@ class Grounds:
         """Returns what the check finds, or unknown with the ground that is missing."""
         members = tuple(self._recorded.members)
         kinds = _history_read(name, check, options)
-        if why := _clusters.refusal(options.values.get("cluster", ""), members, kinds or ()):
+        if why := member_clusters.refusal(options.values.get("cluster", ""), members, kinds or ()):
             return Finding(name, "unknown", why)
-        clusters = _clusters.judged_by(name, options, members, kinds or ())
+        clusters = member_clusters.judged_by(name, options, members, kinds or ())
         if not clusters:
             gap = self._first_gap(name, kinds, self._parts)
             return self._judge(name, check, options, self._whole(kinds), gap)
@@ -123,12 +122,12 @@ class Grounds:
                     idle.append(cluster)
             # The numbers in evidence count the operations and records of one cluster, and a report has those of all.
             findings[cluster] = replace(finding, evidence={})
-        return _clusters.joined(findings, idle)
+        return member_clusters.joined(findings, idle)
 
-    def _judge(self, name: str, check: Check, options: Options, run: Run, gap: _Gap | None) -> Finding:
+    def _judge(self, name: str, check: Check, options: Options, run: Run, gap: Gap | None) -> Finding:
         finding = check.judge(run, options)
         if finding.outcome == "unknown":
-            return self._explained(finding, _own_clients.judged_by(name, options, run))
+            return self._explained(finding, own_clients.judged_by(name, options, run))
         if gap is not None and not (finding.outcome == "violated" and _found_before(gap, finding, check, run, options)):
             return _unknown(finding, _describe(gap))
         why = self._missing(name, options, finding)
@@ -143,9 +142,9 @@ class Grounds:
 
     def _events(self, cluster: str, kinds: Sequence[str]) -> Sequence[ObjectEvent]:
         events = self._observations[cluster].events
-        return _EVENTS.select(events, kinds) if kinds else events
+        return EVENT_SPOOLING.select(events, kinds) if kinds else events
 
-    def _first_gap(self, name: str, kinds: Sequence[str] | None, clusters: Iterable[str]) -> _Gap | None:
+    def _first_gap(self, name: str, kinds: Sequence[str] | None, clusters: Iterable[str]) -> Gap | None:
         if kinds is None:
             return None
         gaps = [gap for each in clusters for gap in self._observations[each].gaps if not kinds or gap.kind in kinds]
@@ -167,8 +166,8 @@ class Grounds:
     def _missing(self, name: str, options: Options, finding: Finding) -> str:
         """Returns the missing ground. A broken promise of the cluster needs no fault, and no application."""
         meta, ok = self._recorded.meta, finding.outcome == "ok"
-        measures = name in _own_clients.MEASURES and self._asks_pods(options["workload"])
-        own = _own_clients.judged_by(name, options, self._recorded)
+        measures = name in own_clients.MEASURES and self._asks_pods(options["workload"])
+        own = own_clients.judged_by(name, options, self._recorded)
         of_pods = measures or own or name in _OF_CONTAINERS or (name == "failover" and options["workload"])
         expects_effect = name.endswith("failover") or (name == "availability" and options["atMost"] is not None)
         if ok and not finding.looked_at:
@@ -193,14 +192,14 @@ class Grounds:
         return self._idle_client(own, each_kind=not measures) or ("" if measures else self._without_data(own))
 
     def _without_data(self, workloads: Iterable[str]) -> str:
-        return next(filter(None, (_own_clients.never_read_back(self._recorded, each) for each in workloads)), "")
+        return next(filter(None, (own_clients.never_read_back(self._recorded, each) for each in workloads)), "")
 
     def _broken_client(self, workloads: Iterable[str]) -> str:
-        problems = (_own_clients.report_of(self._recorded, each).get("problem") for each in workloads)
+        problems = (own_clients.report_of(self._recorded, each).get("problem") for each in workloads)
         return next(filter(None, problems), "")
 
     def _idle_client(self, workloads: Iterable[str], *, each_kind: bool) -> str:
-        sentences = (_own_clients.never_done(self._recorded, each, each_kind=each_kind) for each in workloads)
+        sentences = (own_clients.never_done(self._recorded, each, each_kind=each_kind) for each in workloads)
         return next(filter(None, sentences), "")
 
     def _asks_pods(self, only: str) -> bool:
@@ -220,7 +219,7 @@ class Grounds:
         found: dict[str, str] = {}
         run = self._recorded
         first = min((fault.since for fault in run.strikes), default=-math.inf)
-        answered = {workload_of(o) for o in run.operations if o.outcome == "ok" and o.mode != _FINAL}
+        answered = {workload_of(o) for o in run.operations if o.outcome == "ok" and o.mode != FINAL_MODE}
         for operation in run.operations:
             name = workload_of(operation)
             early = self._of_pods(operation) and operation.error and operation.start < first - IN_FLIGHT
@@ -282,7 +281,7 @@ class Grounds:
             if moment.about == "operations" and _workload_in(moment) in ("", workload) and not of_any_answers:
                 return True
         requests = requests_of(o for o in run.operations if workload_of(o) == workload)
-        return any(_of_these_clients(run, request, options) for request in requests for options in self._availability)
+        return any(of_these_clients(run, request, options) for request in requests for options in self._availability)
 
     @cached_property
     def caveats(self) -> tuple[str, ...]:
@@ -301,7 +300,7 @@ class Grounds:
         if not self._recorded.members:
             return {HUB: self._recorded}
         # No check reads the records of messages, which are most of a journal and would all have to be renamed.
-        run = replace(self._recorded, records=_notes(self._recorded.records))
+        run = replace(self._recorded, records=notes(self._recorded.records))
         return {name: of_cluster(run, name) for name in (HUB, *run.members)}
 
     @cached_property
@@ -345,24 +344,26 @@ def _is_condition(moment: TimelineEvent) -> bool:
     return bool(moment.place)
 
 
-def _found_before(gap: _Gap, finding: Finding, check: Check, run: Run, options: Options) -> bool:
+def _found_before(gap: Gap, finding: Finding, check: Check, run: Run, options: Options) -> bool:
     """Returns whether the check finds one of the same violations in the part of the run before the gap."""
 
     def until_gap(events: Sequence[ObjectEvent]) -> Sequence[ObjectEvent]:
-        return _EVENTS.derive(events, (event for event in events if event.time < gap.since))
+        return EVENT_SPOOLING.derive(events, (event for event in events if event.time < gap.since))
 
     before = replace(
         run,
         meta=replace(run.meta, seconds=gap.since),
         events=until_gap(run.events),
         members={name: replace(each, events=until_gap(each.events)) for name, each in run.members.items()},
-        records=_JOURNAL.derive(run.records, (record for record in _notes(run.records) if record[0] < gap.since)),
+        records=JOURNAL_SPOOLING.derive(
+            run.records, (record for record in notes(run.records) if record[0] < gap.since)
+        ),
     )
     early = check.judge(before, options)
     return early.outcome == "violated" and (early.because or [early.summary])[0] in (*finding.because, finding.summary)
 
 
-def _describe(gap: _Gap) -> str:
+def _describe(gap: Gap) -> str:
     until = "the end" if gap.until == math.inf else f"{gap.until:.1f} s"
     return f"the observer had a gap in its view of {gap.kind} objects from {gap.since:.1f} s to {until} ({gap.why})"
 

@@ -11,7 +11,7 @@ from typing import Any
 
 from cluster._base.spool import Spool
 from cluster._experiments.checkers.checker import Finding, nothing_to_check
-from cluster._experiments.history.run import _EVENTS, ObjectEvent, Run
+from cluster._experiments.history.run import EVENT_SPOOLING, ObjectEvent, Run
 from cluster._kubernetes.api import meta
 
 Object = Mapping[str, Any]
@@ -76,7 +76,7 @@ class ObjectCache:
 
 def observer_events(run: Run, *kinds: str) -> Iterator[ObjectEvent]:
     """Events that the run's own observer saw, of these kinds (none given: of all)."""
-    for event in _EVENTS.select(run.events, kinds) if kinds else run.events:
+    for event in EVENT_SPOOLING.select(run.events, kinds) if kinds else run.events:
         if event.observer == "observer":
             yield event
 

@@ -14,7 +14,7 @@ from itertools import chain
 from typing import NamedTuple
 
 from cluster._experiments.checkers.object_checks import journal_events, observer_events
-from cluster._experiments.history.run import _EVENTS, ObjectEvent, Run, _Gap
+from cluster._experiments.history.run import EVENT_SPOOLING, Gap, ObjectEvent, Run
 from cluster._kubernetes.api.meta import key_of, revision_of
 
 LATE = 1.5
@@ -46,8 +46,8 @@ class Observation:
     were written. In `gaps` it missed changes, and in `delays` it had not seen a change yet."""
 
     events: Sequence[ObjectEvent]
-    gaps: Sequence[_Gap]
-    delays: Sequence[_Gap]
+    gaps: Sequence[Gap]
+    delays: Sequence[Gap]
 
     def in_cluster(self, name: str) -> Observation:
         """Returns the same with the cluster's name in the reason of each gap and delay."""
@@ -64,7 +64,7 @@ def observation_of(run: Run) -> Observation:
         if "kind" in data and "key" in data
     ]
     if not writes:  # a change that was made up for has no time then
-        return Observation(_EVENTS.derive(run.events, observer_events(run)), [*run.gaps, *_omissions(run)], ())
+        return Observation(EVENT_SPOOLING.derive(run.events, observer_events(run)), [*run.gaps, *_omissions(run)], ())
     seen = [
         _Sighting(event.time, event.kind, revision_of(event.object), number)
         for number, event in enumerate(run.events)
@@ -76,18 +76,20 @@ def observation_of(run: Run) -> Observation:
     gaps.sort(key=lambda gap: gap.since)
     if run.meta.engine == "eventual" or len({write.revision for write in writes}) < len(writes):
         # Replicas, or a store that has lost data, use a revision twice.
-        return Observation(_EVENTS.derive(run.events, observer_events(run)), gaps, ())
+        return Observation(EVENT_SPOOLING.derive(run.events, observer_events(run)), gaps, ())
     first = gaps[0].since if gaps else math.inf
     whole, rest = [e for e in seen if e.time < first], [e for e in seen if e.time >= first]
     written = _write_times(whole, writes)
     delays = [
-        _Gap(e.kind, written[e.revision], e.time, "the observer saw it late")
+        Gap(e.kind, written[e.revision], e.time, "the observer saw it late")
         for e in whole
         if e.time - written[e.revision] > LATE
     ]
     whole.sort(key=lambda e: (written[e.revision], e.revision))
     in_time = (replace(run.events[e.number], time=written[e.revision]) for e in whole)
-    return Observation(_EVENTS.derive(run.events, chain(in_time, (run.events[e.number] for e in rest))), gaps, delays)
+    return Observation(
+        EVENT_SPOOLING.derive(run.events, chain(in_time, (run.events[e.number] for e in rest))), gaps, delays
+    )
 
 
 def _write_times(seen: Sequence[_Sighting], writes: Sequence[_Write]) -> dict[int, float]:
@@ -101,7 +103,7 @@ def _write_times(seen: Sequence[_Sighting], writes: Sequence[_Write]) -> dict[in
     return times
 
 
-def _unseen(run: Run, seen: Sequence[_Sighting], writes: Sequence[_Write]) -> Iterator[_Gap]:
+def _unseen(run: Run, seen: Sequence[_Sighting], writes: Sequence[_Write]) -> Iterator[Gap]:
     """Yields a gap for each write that no event shows. It lasts until the observer learns the object's state."""
     kinds = {event.kind for event in seen}
     shown = {(event.kind, event.revision) for event in seen}
@@ -116,10 +118,10 @@ def _unseen(run: Run, seen: Sequence[_Sighting], writes: Sequence[_Write]) -> It
         later = [e.time for e in versions.get((write.kind, write.key), ()) if e.revision > write.revision]
         later += [gap.until for gap in run.gaps if gap.kind == write.kind and gap.until > write.time]
         why = f"it never saw revision {write.revision} of {write.key}"
-        yield _Gap(write.kind, write.time, min(later, default=math.inf), why)
+        yield Gap(write.kind, write.time, min(later, default=math.inf), why)
 
 
-def _omissions(run: Run) -> Iterator[_Gap]:
+def _omissions(run: Run) -> Iterator[Gap]:
     """Yields the times at which a fault falsified the watches of the only apiserver."""
     if sum(host.startswith("apiserver-") for host in run.meta.machines) != 1:
         return
@@ -127,4 +129,4 @@ def _omissions(run: Run) -> Iterator[_Gap]:
         if fault.action == "api" and (way := fault.args.get("way")) in ("missed", "stale") and not fault.error:
             until = math.inf if way == "missed" or fault.until is None else fault.until
             for kind in dict.fromkeys(event.kind for event in run.events):
-                yield _Gap(kind, fault.since, until, f"its only apiserver was under the fault {fault.name}")
+                yield Gap(kind, fault.since, until, f"its only apiserver was under the fault {fault.name}")

@@ -8,7 +8,7 @@ from typing import Any
 
 from cluster._experiments.checkers.clients.sessions import GUARANTEES, written_value
 from cluster._experiments.checkers.options import Options
-from cluster._experiments.history.record import _FINAL, Operation
+from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import Run
 
 MEASURES = ("availability", "latency")
@@ -40,7 +40,7 @@ def never_done(run: Run, workload: str, *, each_kind: bool) -> str:
     A history in which every write failed has a legal order and loses nothing, but shows nothing either."""
     tried: dict[str, list[Operation]] = {}
     for o in run.operations:
-        if o.workload == workload and o.mode != _FINAL and (o.outcome == "ok" or o.error):
+        if o.workload == workload and o.mode != FINAL_MODE and (o.outcome == "ok" or o.error):
             tried.setdefault(_kind(o) if each_kind else "operation", []).append(o)
     for kind, found in tried.items():
         if all(o.outcome != "ok" for o in found):

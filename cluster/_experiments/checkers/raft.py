@@ -14,7 +14,7 @@ from typing import Any
 from cluster._experiments.checkers.checker import Check, Finding, Violation, nothing_to_check, summarize
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
-from cluster._world.journal import _JOURNAL, Record
+from cluster._world.journal import JOURNAL_SPOOLING, Record
 
 RaftViolation = tuple[str, list[int]]
 """A sentence, and numbers of records in the journal."""
@@ -46,7 +46,7 @@ def raft_events(records: Iterable[Record], event: str) -> list[RaftEvent]:
 
 def _stream(records: Iterable[Record], event: str) -> Iterator[RaftEvent]:
     """Yields the same one by one. A long run has too many states of logs for a list."""
-    for number, r in _JOURNAL.numbered(records, (event,)):
+    for number, r in JOURNAL_SPOOLING.numbered(records, (event,)):
         if len(r) == 6 and isinstance(r[5], Mapping) and type(r[5].get("term")) is int:
             yield RaftEvent(number, float(r[0]), str(r[2]), int(r[3]), r[5])
 

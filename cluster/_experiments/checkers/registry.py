@@ -8,10 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Protocol
 
 from cluster._base.errors import UsageError
-from cluster._experiments.checkers import clusters as _clusters
-from cluster._experiments.checkers import failover, raft, run_validity
-from cluster._experiments.checkers import inspection as _inspection
-from cluster._experiments.checkers import own_clients as _own_clients
+from cluster._experiments.checkers import clusters, failover, inspection, own_clients, raft, run_validity
 from cluster._experiments.checkers.checker import Check, CheckOutcome, CheckResult, Finding, Verdict
 from cluster._experiments.checkers.clients import (
     availability,
@@ -47,7 +44,7 @@ from cluster._experiments.checkers.kubernetes import (
 from cluster._experiments.checkers.linearizability import check as linearizability_check
 from cluster._experiments.checkers.options import Clock, Options, resolve
 from cluster._experiments.checkers.transactions import check as transactions_check
-from cluster._experiments.history.run import _EVENTS, Run
+from cluster._experiments.history.run import EVENT_SPOOLING, Run
 from cluster._kubernetes.api.meta import revision_of
 
 
@@ -94,7 +91,7 @@ _MODULES = (
     watches,
     run_validity,
     raft,
-    _inspection,
+    inspection,
     failover,
     daemonsets,
     pod_identity,
@@ -120,7 +117,7 @@ _MODULES = (
 )
 _OF_DATA = (linearizability_check, transactions_check, sessions, lost_writes, staleness)
 CHECKS: Mapping[str, Check] = {
-    name: _clusters.with_option(name, for_one_workload(check) if module in _OF_DATA else check)
+    name: clusters.with_option(name, for_one_workload(check) if module in _OF_DATA else check)
     for module in _MODULES
     for name, check in module.CHECKS.items()
 }
@@ -158,10 +155,10 @@ def evaluate(run: Run, checks: Sequence[CheckRequest], clock: Clock | None = Non
 
 def verdict_of(run: Run, results: tuple[CheckResult, ...]) -> Verdict:
     """What the results of checks add up to."""
-    return _verdict(_grounds_of(run, results), results)
+    return _verdict(grounds_of(run, results), results)
 
 
-def _grounds_of(run: Run, results: Sequence[CheckResult]) -> Grounds:
+def grounds_of(run: Run, results: Sequence[CheckResult]) -> Grounds:
     """Returns the grounds for results, which do not keep their options. So a check counts as one of all workloads."""
     measured = [_options_of(ManualCheckRequest("availability")) for r in results if r.finding.check == "availability"]
     return Grounds(run, any(r.finding.check == "faults-hit" and r.expected != "ok" for r in results), measured)
@@ -174,7 +171,7 @@ def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
 
 
 def _pods_ran(run: Run) -> bool:
-    statuses = (event.object.get("status") or {} for event in _EVENTS.select(run.events, ("Pod",)))
+    statuses = (event.object.get("status") or {} for event in EVENT_SPOOLING.select(run.events, ("Pod",)))
     return any(
         "running" in state or "terminated" in state
         for status in statuses
@@ -230,7 +227,7 @@ def _find(grounds: Grounds, name: str, options: Options, revisions: Mapping[str,
     finding = grounds.judge(name, check, options)
     if run.members:
         return finding  # each cluster counts its own revisions
-    if _own_clients.judged_by(name, options, run):
+    if own_clients.judged_by(name, options, run):
         only = options.values.get("workload")
         if not any(o.revision for o in run.operations if not only or workload_of(o) == only):
             return finding  # the store's revision says nothing about the system that an own client speaks to
@@ -241,7 +238,7 @@ def _with_workload(finding: Finding, request: CheckRequest, checks: Sequence[Che
     """Returns the finding with its workload's name in front, if the same check is also made for other workloads."""
     name = request.options.get("workload")
     alone = all(other.options.get("workload") == name for other in checks if other.check == request.check)
-    if not name or alone or request.check not in _own_clients.READ_BY or finding.summary.startswith(COULD_NOT_START):
+    if not name or alone or request.check not in own_clients.READ_BY or finding.summary.startswith(COULD_NOT_START):
         return finding
     summary = f"workload {name}: {finding.summary}"
     because = tuple(summary if sentence == finding.summary else sentence for sentence in finding.because)

@@ -44,11 +44,11 @@ def _check_faults_hit(run: Run, options: Options) -> Finding:
 
 def missed_entry(run: Run) -> str:
     """The first entry of the timeline that hit nothing in any of its repetitions, in words; "" if there is none."""
-    missed = _first_missed(run)
+    missed = first_missed(run)
     return f"{missed.place}: {_describe_fault(missed)}" if missed else ""
 
 
-def _first_missed(run: Run) -> InjectedFault | None:
+def first_missed(run: Run) -> InjectedFault | None:
     hit = {(fault.place, fault.action) for fault in run.strikes if fault.proof == "confirmed"}
     return next((fault for fault in _demanded(run) if (fault.place, fault.action) not in hit), None)
 

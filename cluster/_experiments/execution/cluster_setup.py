@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from cluster._base.config import ClusterSpec, _labs_in
+from cluster._base.config import ClusterSpec, labs_in
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.context import API_TIMEOUT, RunContext, gather_all
 from cluster._experiments.execution.nemesis.objects import write_all
@@ -20,16 +20,16 @@ from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
 from cluster._experiments.execution.observer import Observer, leader_of
 from cluster._experiments.execution.workloads.objects import KIND, LABEL, NAMESPACE
 from cluster._experiments.execution.workloads.register import PREFIX
-from cluster._experiments.scenario import inspection as _inspection
-from cluster._experiments.scenario.actions import _RAFT_GROUPS, ACTIONS
+from cluster._experiments.scenario import inspection
+from cluster._experiments.scenario.actions import ACTIONS, RAFT_GROUPS
 from cluster._experiments.scenario.federation import refusals
 from cluster._experiments.scenario.model import ClusterShape, Scenario, Step
-from cluster._experiments.scenario.semantics import _NO_COMMANDS, POD_ADDONS, _misfits, _queries
+from cluster._experiments.scenario.semantics import NO_COMMANDS, POD_ADDONS, misfits, queries
 from cluster._experiments.scenario.upstream import check_wipe, programs_of
 from cluster._kubernetes.api.meta import condition, name_of
 from cluster._kubernetes.api.scheduling.configuration import profiles_of
 from cluster._kubernetes.client.client import Client
-from cluster._kubernetes.topology import ClusterPaths, Placement, _programs, apiservers, placements
+from cluster._kubernetes.topology import ClusterPaths, Placement, apiservers, placements, upstream_programs
 from cluster._world.interface import Spec, World
 from cluster._world.rpc import Rpc
 from store.client.client import prefix_end
@@ -41,7 +41,7 @@ CONTROL_ACTIONS = ("wait", "await", "heal", "parallel", "sequence", "say")
 """Actions that the timeline carries out itself."""
 WORKER_ACTIONS = ("join", "leave", "cordon", "drain")
 """Actions on worker machines, which a cluster of the store alone does not have."""
-_RESHAPING_ACTIONS = ("grow", "shrink", "replaceMember", "join", "leave")
+RESHAPING_ACTIONS = ("grow", "shrink", "replaceMember", "join", "leave")
 
 
 def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None = None) -> None:
@@ -57,12 +57,12 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
         raise UsageError(f"the simulator cannot run {programs[0]}", place=scenario.place, remedy="--world proc")
     if world != "proc" and scenario.real_images:
         raise UsageError("the simulator runs no real images", place=scenario.place, remedy="--world proc")
-    if (world != "proc" or (joined and joined.runtime == "simulated")) and (places := _queries(scenario)):
+    if (world != "proc" or (joined and joined.runtime == "simulated")) and (places := queries(scenario)):
         remedy = "--world proc" if world != "proc" else "a cluster whose workers are neither packed nor simulated"
-        raise UsageError(_NO_COMMANDS, place=places[0], remedy=remedy)
+        raise UsageError(NO_COMMANDS, place=places[0], remedy=remedy)
     for _, text, remedy in refusals(scenario.shape):  # options of `run` may have changed the shape
         raise UsageError(text, place=scenario.place, remedy=remedy)
-    for place, text, remedy in _inspection.refusals(scenario, world):
+    for place, text, remedy in inspection.refusals(scenario, world):
         raise UsageError(text, place=place, remedy=remedy)
     engine(scenario.shape.engine)
     if joined is not None:
@@ -89,7 +89,7 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
         remedy = "give it a `cluster:` section that fits this cluster, or run it in a new one (without --on)"
         raise UsageError(text, place=scenario.place, remedy=remedy)
     if shape != scenario.shape:  # its targets were validated for another one
-        for place, text in _misfits(replace(scenario, shape=shape)):
+        for place, text in misfits(replace(scenario, shape=shape)):
             raise UsageError(text, place=place, remedy="run it in a cluster that has this, or in a new one")
 
 
@@ -137,13 +137,13 @@ def _check_step(step: Step, scenario: Scenario, world: str, joined: bool) -> Non
     if world not in action.worlds:
         text = f"{step.action} cannot be done in {world}: {action.world_reason}"
         raise UsageError(text, place=step.place, remedy=f"run it with --world {action.worlds[0]}")
-    if joined and step.action in _RESHAPING_ACTIONS:
+    if joined and step.action in RESHAPING_ACTIONS:
         text = f"{step.action} would change the members or workers that the cluster's file lists"
         raise UsageError(text, place=step.place, remedy="leave out --on to run it in a new cluster, or use `strike`")
-    if action.group in _RAFT_GROUPS and scenario.shape.engine != "raft":
+    if action.group in RAFT_GROUPS and scenario.shape.engine != "raft":
         text = f"{step.action} is not possible with engine {scenario.shape.engine}"
         raise UsageError(text, place=step.place, remedy="cluster: {engine: raft}")
-    if action.group in _RAFT_GROUPS and "store" in _labs_in(scenario.shape.replace):
+    if action.group in RAFT_GROUPS and "store" in labs_in(scenario.shape.replace):
         text = f"{step.action} is not possible with a lab's Raft"
         raise UsageError(text, place=step.place, remedy="leave it out, or run the scenario on our Raft")
     check_wipe(step, scenario.shape)
@@ -209,14 +209,14 @@ async def wait_ready(context: RunContext, observer: Observer) -> None:
 
 
 async def _wait_members(context: RunContext, observer: Observer) -> None:
-    from cluster._experiments.execution import federation as _federation
+    from cluster._experiments.execution import federation
 
     for name in context.member_names:
         try:
             await wait_ready(context.in_cluster(name), observer.in_cluster(name))
         except TimeoutError as error:
             raise TimeoutError(f"{name}: {error}") from None
-    await _federation.wait_ready(await context.client(), context.member_names)
+    await federation.wait_ready(await context.client(), context.member_names)
     loop = asyncio.get_running_loop()
     end = loop.time() + READY_TIMEOUT
     for cluster in context.clusters():  # the manager defines their kinds one after the other
@@ -226,12 +226,12 @@ async def _wait_members(context: RunContext, observer: Observer) -> None:
             await observer.wait_change(0.05)
 
 
-async def _wait_controllers(client: Client, spec: ClusterSpec) -> None:
+async def wait_controllers(client: Client, spec: ClusterSpec) -> None:
     """Waits until kube-controller-manager, which takes seconds to start, has begun its work. Raises TimeoutError.
 
     No pod can be created before the first ServiceAccount exists. And the taint that a new node has goes from one node
     after the other, so that earlier pods would all be placed on the first."""
-    if "kube-controller-manager" not in _programs(spec).values():
+    if "kube-controller-manager" not in upstream_programs(spec).values():
         return
     try:
         async with asyncio.timeout(2 * READY_TIMEOUT):

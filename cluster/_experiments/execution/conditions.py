@@ -19,15 +19,14 @@ from typing import Any
 
 from cluster._base.cluster_names import HUB, MEMBERS
 from cluster._base.errors import StatusError, UsageError
-from cluster._experiments.execution import federation_conditions as _federation_conditions
-from cluster._experiments.execution import pod_answers as _pod_answers
+from cluster._experiments.execution import federation_conditions, pod_answers
 from cluster._experiments.execution.kinds import kind_named
 from cluster._experiments.execution.observer import POLL_INTERVAL, PROBE_TIMEOUT, Observer, leader_of
 from cluster._experiments.execution.readiness import unready
 from cluster._experiments.execution.subjects import unmatched
 from cluster._experiments.execution.targets import TargetResolver
 from cluster._experiments.history.run import ObjectEvent
-from cluster._experiments.scenario.model import Condition, _PodQuery
+from cluster._experiments.scenario.model import Condition, PodQuery
 from cluster._experiments.scenario.target import parse
 from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.api.federation.names import BINDING, CLUSTER, CLUSTER_BINDING, is_available
@@ -110,7 +109,7 @@ class ConditionEvaluator:
         if condition.cluster != MEMBERS:
             return values[0]
         if not _compares(condition):
-            return _federation_conditions.in_all(values, condition.negated)
+            return federation_conditions.in_all(values, condition.negated)
         counts = [value for part, value in zip(parts, values, strict=True) if not part.lacks(condition)]
         return None if not counts or None in counts else sum(float(count or 0) for count in counts)
 
@@ -118,9 +117,9 @@ class ConditionEvaluator:
         context = self.observer.context
         if context.hub is not context and condition.subject in (*CACHED_KINDS, "object"):
             hosts = await context.world.host_statuses()
-            self.dark = _federation_conditions.is_dark(hosts)
+            self.dark = federation_conditions.is_dark(hosts)
             if self.dark:
-                return _federation_conditions.in_the_dark(condition, hosts)
+                return federation_conditions.in_the_dark(condition, hosts)
         if condition.subject in CACHED_KINDS and not self.observer.is_current():
             return None
         return await SUBJECT[condition.subject](self, condition)
@@ -266,7 +265,7 @@ class ConditionEvaluator:
 
     async def placement(self, c: Condition) -> ConditionValue:
         bindings = (*self.observer.objects(BINDING), *self.observer.objects(CLUSTER_BINDING))
-        return _federation_conditions.of_placement(_federation_conditions.binding_of(c.name, bindings), c)
+        return federation_conditions.of_placement(federation_conditions.binding_of(c.name, bindings), c)
 
     async def nodes(self, c: Condition) -> ConditionValue:
         nodes = list(self.observer.objects("Node"))
@@ -305,7 +304,7 @@ class ConditionEvaluator:
             return not self.unready[c.text] if seen else None
         return await self._count_printing(c, c.query, pods) if c.query else float(POD_COUNTS[c.predicate](pods))
 
-    async def _count_printing(self, c: Condition, query: _PodQuery, pods: Sequence[Object]) -> float | None:
+    async def _count_printing(self, c: Condition, query: PodQuery, pods: Sequence[Object]) -> float | None:
         """Counts the pods that print the line. Returns None if those without an answer could change the comparison."""
         if (answers := await self._ask(c, query, pods)) is None:
             return None
@@ -315,14 +314,14 @@ class ConditionEvaluator:
         outcomes = {COMPARE[c.operator](possible, c.value) for possible in range(least, most + 1)}
         return float(least) if len(outcomes) == 1 else None
 
-    async def _ask(self, c: Condition, query: _PodQuery, pods: Sequence[Object]) -> list[_pod_answers.Answer] | None:
+    async def _ask(self, c: Condition, query: PodQuery, pods: Sequence[Object]) -> list[pod_answers.Answer] | None:
         context, ordered = self.observer.context, sorted(pods, key=key_of)
         try:
-            answers = await _pod_answers.ask(context, ordered, query, _pod_answers.CONDITION_TIMEOUT)
+            answers = await pod_answers.ask(context, ordered, query, pod_answers.CONDITION_TIMEOUT)
         except UsageError as error:
             self.printed[c.text] = str(error)
             return None
-        self.printed[c.text] = _pod_answers.describe(answers)
+        self.printed[c.text] = pod_answers.describe(answers)
         return answers
 
     async def pod(self, c: Condition) -> ConditionValue:

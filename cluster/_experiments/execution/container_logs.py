@@ -10,7 +10,7 @@ from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.context import OBSERVER, RunContext
-from cluster._experiments.history.run import _ContainerLog
+from cluster._experiments.history.run import ContainerLog
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.pod_health import container_statuses, is_well
 
@@ -26,18 +26,18 @@ TIMEOUT = 5.0
 Object = Mapping[str, Any]
 
 
-async def collect(context: RunContext, pods: Iterable[Object]) -> list[_ContainerLog]:
+async def collect(context: RunContext, pods: Iterable[Object]) -> list[ContainerLog]:
     """Returns the logs that are not empty. Pods that are not well come first, and those of kube-system last."""
     ranked = sorted(pods, key=lambda pod: (is_well(pod), meta.namespace_of(pod) == "kube-system", meta.key_of(pod)))
     away = {name for name, status in (await context.world.host_statuses()).items() if status.state != "running"}
     wanted = [(pod, *attempt) for pod in ranked if _kubelet(pod) not in away for attempt in _attempts(pod)]
-    found: list[_ContainerLog] = []
+    found: list[ContainerLog] = []
 
     async def keep(pod: Object, container: str, previous: bool) -> None:
         with suppress(StatusError, TimeoutError):
             async with asyncio.timeout(TIMEOUT):
                 if lines := await _read(context, pod, container, previous):
-                    found.append(_ContainerLog(meta.key_of(pod), container, previous, lines))
+                    found.append(ContainerLog(meta.key_of(pod), container, previous, lines))
 
     await asyncio.gather(*(keep(*each) for each in wanted[:MAX_LOGS]))
     return sorted(found, key=lambda log: (log.pod, log.container, log.previous))

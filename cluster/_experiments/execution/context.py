@@ -17,16 +17,16 @@ from cluster._base.config import PROFILES, ClusterSpec, Etcd, default_pack
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.holds import Holds
 from cluster._experiments.execution.run_log import RunLog
-from cluster._experiments.scenario.model import ClusterShape, Scenario, _MemberShape
+from cluster._experiments.scenario.model import ClusterShape, MemberShape, Scenario
 from cluster._kubernetes.api.meta import revision_of
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import (
-    _LAB_TARGETS,
+    LAB_TARGETS,
     ClusterPaths,
     Placement,
-    _configured,
-    _etcd_of,
     apiservers,
+    configured,
+    etcd_of,
     members,
     store_machines,
     workers,
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 OBSERVER = "observer"
 """Host and machine from which the run observes the cluster. It is outside of the cluster, and no fault applies to
 it."""
-_COMMANDS = "client"
+COMMANDS = "client"
 """Machine from which commands such as `get` reach a cluster that is up."""
 CLIENTS = "clients"
 """Machine of the workload clients for which the scenario names no machine. No fault applies to it either."""
@@ -191,9 +191,9 @@ class RunContext:
     def for_this_run(self, placed: Placement) -> Placement:
         """Returns the host as this run needs it: simulated proxies tell their rules only if requests will use them."""
         http = self.environment.name == "sim" and self.may_get_requests()
-        if not http or placed.spec.target not in ("nodes._proxy.component:run", _LAB_TARGETS["proxy"]):
+        if not http or placed.spec.target not in ("nodes._proxy.component:run", LAB_TARGETS["proxy"]):
             return placed
-        return replace(placed, spec=_configured(placed.spec, simulated_path=True))
+        return replace(placed, spec=configured(placed.spec, simulated_path=True))
 
     def may_get_requests(self) -> bool:
         return any(each.type == "http" for each in self.scenario.workloads)
@@ -221,7 +221,7 @@ class RunContext:
             return base
         if self.inspector is not None:
             base = Spec("cluster._experiments.execution.inspection.member:run", base.config)
-        return _configured(base, **{"trace": TRACE_INTERVAL, **self.scenario.shape.options})
+        return configured(base, **{"trace": TRACE_INTERVAL, **self.scenario.shape.options})
 
     def __post_init__(self) -> None:
         for machine in workers(self.spec):
@@ -265,7 +265,7 @@ class RunContext:
         members = {}
         for name, member in spec.federation.members.items():
             count = sum(machine.startswith(f"{name}.worker-") for machine in machines)
-            members[name] = _MemberShape(replace(member, workers=count))
+            members[name] = MemberShape(replace(member, workers=count))
         return replace(shape, members=members, failover=spec.federation.failover)
 
     # ── clients ──────────────────────────────────────────────────────────────────────────────────────────────
@@ -282,7 +282,7 @@ class RunContext:
 
     @property
     def etcd(self) -> Etcd | None:
-        return _etcd_of(self.spec, self.environment.folders.pki if self.environment.folders else "")
+        return etcd_of(self.spec, self.environment.folders.pki if self.environment.folders else "")
 
     def store_client(self, rpc: Rpc, prefer: Address | None = None, timeout: float = 1.0) -> Store:
         from store.engines import engine  # a slow import that few commands need

@@ -21,7 +21,7 @@ from cluster._experiments.history.run import InjectedFault, LinkCount, Proof, Ti
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._world.container_rules import OUT_OF_REACH
 from cluster._world.faults import POD
-from cluster._world.journal import _JOURNAL, DELIVER, DROP, Record
+from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, Record
 from cluster._world.ruleset import Count, is_traffic
 
 ENDS = ("crash", "exited", "poweroff")
@@ -83,7 +83,7 @@ def confirm_faults(
     records: Sequence[Record],
 ) -> list[InjectedFault]:
     """The faults with their links, proof and effect filled in. Times of `records`: seconds since the run began."""
-    rare = _JOURNAL.select(records, {*ENDS, "pause", "boot", "unreached", DROP})
+    rare = JOURNAL_SPOOLING.select(records, {*ENDS, "pause", "boot", "unreached", DROP})
     host_events = [r for r in rare if r[4] != DROP]
     drops = [r for r in rare if r[4] == DROP and r[8] in UNDELIVERED]
     stops = [fault for number, fault in enumerate(faults) if number in results and results[number].evidence == "stops"]
@@ -96,7 +96,7 @@ def confirm_faults(
             continue
         match result.evidence:
             case "rules":
-                links = _rule_links(result, evidence)
+                links = rule_links(result, evidence)
                 effect = _describe_counts(fault, links)
             case "ends":
                 ended = _hosts_with_event(fault, host_events, ENDS)
@@ -141,7 +141,7 @@ def _names_pods(fault: InjectedFault) -> bool:
 
 def unexpected_ends(faults: Sequence[InjectedFault], records: Iterable[Record]) -> list[TimelineEvent]:
     """Hosts that ended by themselves although no fault was injected into their disks. Each is a violation."""
-    with_disk_faults = _with_broken_disks(faults)
+    with_disk_faults = with_broken_disks(faults)
     return [
         TimelineEvent(r[0], f"{r[2]} ended by itself: {r[5].get('error') or 'it returned'}", "", "violated")
         for r in records
@@ -149,13 +149,13 @@ def unexpected_ends(faults: Sequence[InjectedFault], records: Iterable[Record]) 
     ]
 
 
-def _with_broken_disks(faults: Iterable[InjectedFault]) -> set[str]:
+def with_broken_disks(faults: Iterable[InjectedFault]) -> set[str]:
     """Returns the hosts that have a reason to stop. A slow disk is none."""
     broken = (f for f in faults if f.action in ("disk", "loseUnsynced", "loseDisk") and f.args.get("way") != "slow")
     return {name for fault in broken for name in fault.targets}
 
 
-def _rule_links(result: ActionResult, evidence: Mapping[str, Sequence[Count]]) -> list[LinkCount]:
+def rule_links(result: ActionResult, evidence: Mapping[str, Sequence[Count]]) -> list[LinkCount]:
     """Adds up, for each link, the counts of all rules of one fault and its own `hits`. What the run itself asked for is
     no evidence."""
     counts: dict[tuple[str, str], list[int]] = {}
@@ -220,7 +220,7 @@ def _deliveries_during(faults: Iterable[InjectedFault], records: Sequence[Record
         for host in fault.targets:
             windows.setdefault(host, []).append((fault.since - SLACK, inf if fault.until is None else fault.until))
     edges = {host: [edge for window in merge_windows(own) for edge in window] for host, own in windows.items()}
-    deliveries = _JOURNAL.select(records, (DELIVER,)) if edges else ()
+    deliveries = JOURNAL_SPOOLING.select(records, (DELIVER,)) if edges else ()
     return [r for r in deliveries if r[2] in edges and bisect_right(edges[r[2]], r[0]) % 2]
 
 
@@ -234,7 +234,7 @@ def _pause_links(fault: InjectedFault, paused: Mapping[str, float], deliveries: 
     return [LinkCount(host, "paused", 1, passed) for host, passed in counts.items()]
 
 
-def _data_path_outages(records: Iterable[Record]) -> list[TimelineEvent]:
+def data_path_outages(records: Iterable[Record]) -> list[TimelineEvent]:
     """Returns the times at which the data path was away. Each makes the verdict unknown, because what the run then saw
     of pods' traffic was not the work of its faults."""
     words = {"exited": "ended by itself", "standstill": "was stopped by a signal"}

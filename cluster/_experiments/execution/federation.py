@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 
 from cluster._base.addresses import BALANCER, machine_ip
-from cluster._base.config import ClusterSpec, _Member
+from cluster._base.config import ClusterSpec, Member
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.cluster_setup import READY_TIMEOUT, initial_placements, wait_nodes_ready
 from cluster._experiments.execution.context import RunContext, gather_all
@@ -15,7 +15,7 @@ from cluster._kubernetes.addons.install import install
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.meta import name_of
 from cluster._kubernetes.client.client import Client, Object
-from cluster._kubernetes.topology import API_PORT, ClusterPaths, Placement, _agent_hosts, placements, workers
+from cluster._kubernetes.topology import API_PORT, ClusterPaths, Placement, agent_hosts, placements, workers
 from cluster._world.interface import World
 from cluster._world.member_world import MemberWorld
 
@@ -23,14 +23,14 @@ _POLL_INTERVAL = 0.1
 
 
 def hosts_of(
-    hub: ClusterSpec, member: _Member, spec: ClusterSpec, folders: ClusterPaths | None = None
+    hub: ClusterSpec, member: Member, spec: ClusterSpec, folders: ClusterPaths | None = None
 ) -> list[Placement]:
     """Returns all hosts of a member, under its own names."""
     return [*placements(spec, folders), *_agents(hub, member, spec)]
 
 
-def _agents(hub: ClusterSpec, member: _Member, spec: ClusterSpec) -> list[Placement]:
-    return _agent_hosts(hub, spec) if member.pull else []
+def _agents(hub: ClusterSpec, member: Member, spec: ClusterSpec) -> list[Placement]:
+    return agent_hosts(hub, spec) if member.pull else []
 
 
 async def start(world: World, name: str, hosts: Iterable[Placement]) -> None:
@@ -39,7 +39,7 @@ async def start(world: World, name: str, hosts: Iterable[Placement]) -> None:
     await gather_all(*(view.start(host.name, host.machine, host.spec) for host in hosts))
 
 
-async def admit(hub: Client, own: Client, name: str, member: _Member, spec: ClusterSpec) -> None:
+async def admit(hub: Client, own: Client, name: str, member: Member, spec: ClusterSpec) -> None:
     """Registers a member once its nodes are Ready, so that the first status of its Cluster counts them all."""
     try:
         await wait_nodes_ready(own, workers(spec), READY_TIMEOUT)
@@ -68,7 +68,7 @@ async def boot_members(context: RunContext) -> None:
     assert context.spec.federation is not None
     hub = await context.client()
 
-    async def boot(name: str, member: _Member) -> None:
+    async def boot(name: str, member: Member) -> None:
         own = context.in_cluster(name)
         await start(context.world, name, [*initial_placements(own), *_agents(context.spec, member, own.spec)])
         await admit(hub, await own.client(), name, member, own.spec)
@@ -76,7 +76,7 @@ async def boot_members(context: RunContext) -> None:
     await gather_all(*(boot(name, member) for name, member in context.spec.federation.members.items()))
 
 
-def cluster_object(name: str, member: _Member, spec: ClusterSpec) -> Object:
+def cluster_object(name: str, member: Member, spec: ClusterSpec) -> Object:
     """Returns the Cluster that stands for a member in the hub."""
     places = {"provider": member.provider, "region": member.region, "zones": list(member.zones)}
     return {
@@ -91,6 +91,6 @@ def cluster_object(name: str, member: _Member, spec: ClusterSpec) -> Object:
     }
 
 
-async def register(hub: Client, name: str, member: _Member, spec: ClusterSpec) -> None:
+async def register(hub: Client, name: str, member: Member, spec: ClusterSpec) -> None:
     """Creates a member's Cluster as soon as the hub serves that kind. One that exists stays as it is."""
     await install(hub, [cluster_object(name, member, spec)])

@@ -7,7 +7,7 @@ import asyncio
 from typing import Any
 
 from cluster._base.errors import StatusError
-from cluster._experiments.execution import member_states as _member_states
+from cluster._experiments.execution import member_states
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.workloads.register import PREFIX
 from store.client.client import prefix_end
@@ -78,12 +78,12 @@ async def _digests_of_keys(context: RunContext) -> tuple[dict[str, Any], dict[st
     """Hashes the keys of etcd's members here. etcd's own hash covers the history too, so it depends on how far a
     member has come with a compaction, and it is refused at the compacted revision."""
     store, seen, unanswered = await context.store(), dict[str, Any](), dict[str, str]()
-    for member, at in (await _member_states.comparable_revisions(store, context.members, REQUEST_TIMEOUT)).items():
+    for member, at in (await member_states.comparable_revisions(store, context.members, REQUEST_TIMEOUT)).items():
         try:
             if isinstance(at, StatusError):
                 raise at
-            state = await _member_states.read_state(store, member, at, REQUEST_TIMEOUT)
-            seen[member] = {"revision": at, "hash": _member_states.digest(at, state)}
+            state = await member_states.read_state(store, member, at, REQUEST_TIMEOUT)
+            seen[member] = {"revision": at, "hash": member_states.digest(at, state)}
         except StatusError as error:
             unanswered[member] = str(error)
     return seen, unanswered
@@ -96,10 +96,10 @@ async def _differences(context: RunContext, replicas: dict[str, Any]) -> dict[st
     while loop.time() < end:
         try:
             states = {
-                member: await _member_states.read_state(store, member, row["revision"], REQUEST_TIMEOUT)
+                member: await member_states.read_state(store, member, row["revision"], REQUEST_TIMEOUT)
                 for member, row in replicas.items()
             }
-            return {"differences": _member_states.differences(states, PREFIX.encode())}
+            return {"differences": member_states.differences(states, PREFIX.encode())}
         except StatusError:
             await asyncio.sleep(POLL_INTERVAL)
     return {}

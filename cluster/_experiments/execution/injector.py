@@ -17,9 +17,9 @@ from typing import Any
 
 from cluster._base.cluster_names import in_world
 from cluster._base.errors import StatusError, UsageError
-from cluster._experiments.execution.cluster_setup import _RESHAPING_ACTIONS, check_supported
+from cluster._experiments.execution.cluster_setup import RESHAPING_ACTIONS, check_supported
 from cluster._experiments.execution.context import RunContext
-from cluster._experiments.execution.evidence import _rule_links
+from cluster._experiments.execution.evidence import rule_links
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.nemesis.containers import ON_PODS
 from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
@@ -30,10 +30,10 @@ from cluster._experiments.scenario import reader
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import ClusterShape, Scenario, Step
 from cluster._experiments.scenario.semantics import walk_steps
-from cluster._experiments.scenario.target import _names_machines_by_pods, _names_pods, parse
+from cluster._experiments.scenario.target import names_machines_by_pods, names_pods, parse
 from cluster._experiments.scenario.yaml_source import FileError
 from cluster._world.container_rules import OUT_OF_REACH
-from cluster._world.member_world import _renamed
+from cluster._world.member_world import renamed
 
 Entry = str | Mapping[str, Any]
 """One entry of a timeline, as YAML text or as data: {"kill": "leader:store"}."""
@@ -87,14 +87,14 @@ def _in_world(own: ActionResult, cluster: str) -> ActionResult:
     targets, groups = tuple(map(rename, own.targets)), tuple(tuple(map(rename, group)) for group in own.groups)
     result = replace(own, name=f"{own.name} in {cluster}", targets=targets, groups=groups, hits=hits(), revision=0)
     result.undo = undo_own if own.undo else None
-    result.installed = {id: _renamed(rule, rename) for id, rule in own.installed.items()}
+    result.installed = {id: renamed(rule, rename) for id, rule in own.installed.items()}
     return result
 
 
 async def _act(action: ActionContext) -> ActionResult:
     name, targets = action.step.action, action.step.args.get("targets") or ()
     try:
-        acting = (ON_PODS[name] if name in ON_PODS and _names_pods(targets) else ACTION_FUNCTIONS[name])(action)
+        acting = (ON_PODS[name] if name in ON_PODS and names_pods(targets) else ACTION_FUNCTIONS[name])(action)
         outlives_us = action.context.environment.name == "proc" and ACTIONS[name].group not in ("objects", "control")
         result = await (_finish_if_cancelled(action, acting) if outlives_us else acting)
     except BaseException:
@@ -104,7 +104,7 @@ async def _act(action: ActionContext) -> ActionResult:
         raise
     result.installed = action.installed
     result.hits += action.out_of_reach
-    if ACTIONS[name].group in ("clock", "disk") and _names_machines_by_pods(targets):
+    if ACTIONS[name].group in ("clock", "disk") and names_machines_by_pods(targets):
         why = f"its containers have a {ACTIONS[name].group} of their own; name them with pod: or pods:"
         result.hits.append((", ".join(target.text for target in targets), OUT_OF_REACH + why, 0, 1))
     return result
@@ -153,7 +153,7 @@ class Injector:
         scenario = read(entry, await self.context.shape(), place)
         check_supported(scenario, self.context.environment.name)
         for step in walk_steps(scenario.timeline):
-            if step.cluster and step.action in _RESHAPING_ACTIONS:
+            if step.cluster and step.action in RESHAPING_ACTIONS:
                 text = f"{step.action} changes what a running member consists of, which its hub does not keep"
                 raise UsageError(text, place=place, remedy=f"leave out `cluster`, and give it to {step.cluster} itself")
         return scenario
@@ -169,7 +169,7 @@ class Injector:
 
     async def links(self, result: ActionResult) -> list[LinkCount]:
         """Returns the counts of the messages, requests, processes or objects that an action has met so far."""
-        return _rule_links(result, await self.context.world.fault_counts() if result.rules else {})
+        return rule_links(result, await self.context.world.fault_counts() if result.rules else {})
 
     async def find(self, target: str) -> tuple[str, ...]:
         """Returns the hosts, machines or pods that a target means now. Raises UsageError if it means none."""

@@ -11,9 +11,9 @@ from cluster._base.cluster_names import in_world, seen_from
 from cluster._base.spool import Spool
 from cluster._experiments.execution.context import RunContext, RunEnvironment
 from cluster._experiments.execution.run_log import RunLog
-from cluster._experiments.history.run import _EVENTS
+from cluster._experiments.history.run import EVENT_SPOOLING
 from cluster._experiments.scenario.federation import member_shape
-from cluster._kubernetes.topology import _member_spec
+from cluster._kubernetes.topology import member_spec
 from cluster._world.host import Address
 from cluster._world.interface import Spec
 from cluster._world.member_world import MemberWorld
@@ -27,7 +27,7 @@ class MemberLog(RunLog):
 
     def __init__(self, whole: RunLog) -> None:
         self._whole = whole
-        self.events, self.gaps, self.watches, self.finals = Spool(_EVENTS), [], [], {}
+        self.events, self.gaps, self.watches, self.finals = Spool(EVENT_SPOOLING), [], [], {}
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._whole, name)
@@ -43,7 +43,7 @@ class MemberContext(RunContext):
         assert hub.spec.federation is not None
         members, self._of_hub = hub.spec.federation.members, hub
         environment = environment_of(hub, name)
-        spec = environment.spec or _member_spec(hub.spec, members[name], environment.subnet)
+        spec = environment.spec or member_spec(hub.spec, members[name], environment.subnet)
         scenario = replace(hub.scenario, shape=member_shape(hub.scenario.shape, name))
         world = MemberWorld(hub.world, name)
         super().__init__(world, scenario, spec, environment, hub.seed, MemberLog(hub.log), hub.deadline)
@@ -75,5 +75,5 @@ def environment_of(hub: RunContext, name: str) -> RunEnvironment:
     if given := whole.members.get(name):
         return replace(whole, spec=given.spec, folders=given.folders, subnet=given.subnet, members={})
     subnet = (hub.spec.subnet + list(members).index(name)) % 254 + 1
-    spec = whole.spec and _member_spec(hub.spec, members[name], subnet)
+    spec = whole.spec and member_spec(hub.spec, members[name], subnet)
     return replace(whole, spec=spec, folders=None, subnet=subnet, members={})

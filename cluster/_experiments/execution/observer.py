@@ -11,12 +11,12 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from cluster._base.cluster_names import HUB
-from cluster._base.config import ClusterSpec, _labs_in
+from cluster._base.config import ClusterSpec, labs_in
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.context import OBSERVER, RunContext
 from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.execution.store_history import changes
-from cluster._experiments.history.run import _Gap
+from cluster._experiments.history.run import Gap
 from cluster._kubernetes.api.federation import names as federation
 from cluster._kubernetes.api.kinds import KINDS as _KINDS
 from cluster._kubernetes.api.meta import revision_of
@@ -299,7 +299,7 @@ class RecordingInformer(Informer):
         changed = self.has_synced and any(event.kind == self.kind for event in self._log.events[logged:])
         if self._observer == OBSERVER and (missing or changed):
             why = f"its watch broke off, and {missing or 'it read the changes from the store afterwards'}"
-            self._log.gaps.append(_Gap(self.kind, since, self._current_at, why, made_up=not missing))
+            self._log.gaps.append(Gap(self.kind, since, self._current_at, why, made_up=not missing))
         self._mark_synced(revision)
 
     async def _make_up(self, until: int) -> str:
@@ -353,5 +353,5 @@ def leader_of(statuses: Mapping[Address, MemberStatus], spec: ClusterSpec | None
     newest = max(leading, key=lambda status: status.term)
     voters = newest.members
     following = [n for n, s in statuses.items() if n in voters and s.term == newest.term and s.leader == newest.name]
-    tie_breaker = spec is not None and "store" in _labs_in(spec.replace)
+    tie_breaker = spec is not None and "store" in labs_in(spec.replace)
     return newest.name if 2 * len(following) + tie_breaker > len(voters) else ""

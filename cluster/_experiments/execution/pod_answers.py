@@ -14,8 +14,8 @@ from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.context import OBSERVER, RunContext
-from cluster._experiments.scenario import pod_query as _pod_query
-from cluster._experiments.scenario.model import _PodQuery
+from cluster._experiments.scenario import pod_query
+from cluster._experiments.scenario.model import PodQuery
 from cluster._kubernetes.api import meta, views
 
 TARGET_TIMEOUT, CONDITION_TIMEOUT = 10.0, 3.0
@@ -45,7 +45,7 @@ class Answer:
     seen: str
 
 
-async def ask(context: RunContext, pods: Sequence[Object], query: _PodQuery, timeout: float) -> list[Answer]:
+async def ask(context: RunContext, pods: Sequence[Object], query: PodQuery, timeout: float) -> list[Answer]:
     """Runs the command in all pods at once. Raises UsageError if there are too many, or if they run no programs."""
     if context.spec.runtime == "simulated":
         remedy = "use real processes, without packed workers"
@@ -70,10 +70,10 @@ async def ask(context: RunContext, pods: Sequence[Object], query: _PodQuery, tim
     return await asyncio.gather(*map(one, pods))
 
 
-async def _execute(context: RunContext, kubelet: str, pod: Object, query: _PodQuery, timeout: float) -> Answer:
+async def _execute(context: RunContext, kubelet: str, pod: Object, query: PodQuery, timeout: float) -> Answer:
     rpc = await context.connect(OBSERVER, OBSERVER)
     place = {"namespace": meta.namespace_of(pod), "pod": meta.name_of(pod), "container": query.container}
-    body = {**place, "argv": _pod_query.argv(query), "timeout": timeout}
+    body = {**place, "argv": pod_query.argv(query), "timeout": timeout}
     try:
         done = await rpc.call(kubelet, "kubelet.exec", body, timeout=timeout + 1.0)
     except StatusError as error:
@@ -85,7 +85,7 @@ async def _execute(context: RunContext, kubelet: str, pod: Object, query: _PodQu
     return judge(pod, query, out, errors, int(done["code"]))
 
 
-def judge(pod: Object, query: _PodQuery, out: str, errors: str, status: int) -> Answer:
+def judge(pod: Object, query: PodQuery, out: str, errors: str, status: int) -> Answer:
     """Returns the answer that a command's output and exit status amount to."""
     if failure := _NOT_RUN.search(f"{errors}\n{out}" if "2>&1" in query.command else errors):
         return Answer(pod, None, f"could not run a command: {_excerpt(failure[0])}")

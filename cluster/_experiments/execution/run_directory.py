@@ -33,22 +33,22 @@ from cluster._base.errors import UsageError
 from cluster._base.state_folder import make_output_folder
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.execution.source import source
-from cluster._experiments.history.record import _OF_RUNS, NEVER, Operation, _read_turns, freeze
+from cluster._experiments.history.record import NEVER, OF_RUNS, Operation, freeze, read_turns
 from cluster._experiments.history.run import (
-    _EVENTS,
+    EVENT_SPOOLING,
+    ContainerLog,
+    Gap,
     InjectedFault,
     LinkCount,
+    MemberRecord,
     Meta,
     ObjectEvent,
     Run,
     StoreWatchEvent,
     TimelineEvent,
-    _ContainerLog,
-    _Gap,
-    _MemberRecord,
 )
 from cluster._experiments.report.verdict import from_data, to_data
-from cluster._world.journal import _JOURNAL, Reader, frame
+from cluster._world.journal import JOURNAL_SPOOLING, Reader, frame
 
 FORMAT = 1
 CHUNK = 1 << 20
@@ -79,7 +79,7 @@ def scenario_path(directory: Path) -> str:
     return str(_read_json(directory / SUMMARY).get("place") or "")
 
 
-def _recorded_by(directory: Path) -> Literal["this", "another", "earlier"]:
+def recorded_by(directory: Path) -> Literal["this", "another", "earlier"]:
     """Returns which version of Capstan has recorded the run. Early releases did not write their source's digest."""
     recorded = _read_json(directory / SUMMARY).get("source")
     return "earlier" if not recorded else "this" if recorded == _this_source() else "another"
@@ -101,7 +101,7 @@ def write(run: Run, verdict: Verdict | None, directory: Path) -> None:
     _write_summary(directory, run, place)
 
 
-def _write_observed(directory: Path, seen: Run | _MemberRecord) -> None:
+def _write_observed(directory: Path, seen: Run | MemberRecord) -> None:
     directory.mkdir(parents=True, exist_ok=True)
     objects = (("object", e.time, e.kind, e.type, e.object, e.observer) for e in seen.events)
     watches = (("store", w.time, w.watcher, w.revision, w.key, w.type, w.value, w.mode) for w in seen.watches)
@@ -120,7 +120,7 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
         meta = _meta(data["meta"])
         strikes = tuple(_strike(row) for row in data["strikes"])
         moments = tuple(TimelineEvent(**row) for row in data["moments"])
-        gaps = tuple(_Gap(**row) for row in data.get("gaps", ()))
+        gaps = tuple(Gap(**row) for row in data.get("gaps", ()))
         members = {name: _member(directory, name, row) for name, row in data.get(_MEMBERS, {}).items()}
     except (AttributeError, KeyError, TypeError) as error:
         remedy = "repeat the run: the file is damaged"
@@ -132,7 +132,7 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
         tuple(_operation(row, directory / HISTORY) for row in _read_rows(directory / HISTORY)),
         strikes,
         moments,
-        _JOURNAL.collect(_read_rows(directory / JOURNAL)),
+        JOURNAL_SPOOLING.collect(_read_rows(directory / JOURNAL)),
         events,
         watches,
         data.get("finals") or {},
@@ -143,10 +143,10 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
     return run, _verdict(directory / VERDICT)
 
 
-def _member(directory: Path, name: str, row: dict[str, Any]) -> _MemberRecord:
+def _member(directory: Path, name: str, row: dict[str, Any]) -> MemberRecord:
     check_member_name(name, str(directory / SUMMARY))
-    folder, gaps = directory / _MEMBERS / name, tuple(_Gap(**gap) for gap in row["gaps"])
-    return _MemberRecord(*_events(folder / EVENTS), row["finals"], gaps, _read_logs(folder))
+    folder, gaps = directory / _MEMBERS / name, tuple(Gap(**gap) for gap in row["gaps"])
+    return MemberRecord(*_events(folder / EVENTS), row["finals"], gaps, _read_logs(folder))
 
 
 def missing_parts(directory: Path, run: Run) -> list[str]:
@@ -192,7 +192,7 @@ def _write_summary(directory: Path, run: Run, place: str) -> None:
     _replace_text(directory / SUMMARY, json.dumps(data, indent=1, default=_plain))
 
 
-def _member_summary(member: _MemberRecord) -> dict[str, Any]:
+def _member_summary(member: MemberRecord) -> dict[str, Any]:
     counts = {"events": len(member.events), "watches": len(member.watches)}
     return {"finals": dict(member.finals), "gaps": [asdict(gap) for gap in member.gaps], "counts": counts}
 
@@ -283,11 +283,11 @@ def _operation_row(operation: Operation) -> tuple[Any, ...]:
 
 def _operation(row: tuple[Any, ...], path: Path) -> Operation:
     """Rows of earlier releases lack the last fields."""
-    if len(row) not in (len(_OPERATION_FIELDS) - lacking for lacking in (0, 1, len(_OF_RUNS))):
+    if len(row) not in (len(_OPERATION_FIELDS) - lacking for lacking in (0, 1, len(OF_RUNS))):
         text = f"an operation has {len(row)} fields, and this version reads {len(_OPERATION_FIELDS)}"
         raise UsageError(text, place=str(path), remedy="repeat the run with this version")
     values = dict(zip(_OPERATION_FIELDS, row, strict=False))
-    values["turns"] = _read_turns(values.get("turns"), str(path))
+    values["turns"] = read_turns(values.get("turns"), str(path))
     values["end"] = NEVER if values["end"] is None else values["end"]
     return Operation(**{**values, "value": freeze(values["value"]), "result": freeze(values["result"])})
 
@@ -302,7 +302,7 @@ def _events(path: Path) -> tuple[Sequence[ObjectEvent], tuple[StoreWatchEvent, .
             else:
                 watches.append(StoreWatchEvent(*row[1:]))
 
-    return _EVENTS.collect(objects()), tuple(watches)
+    return EVENT_SPOOLING.collect(objects()), tuple(watches)
 
 
 def _verdict(path: Path) -> Verdict | None:
@@ -312,7 +312,7 @@ def _verdict(path: Path) -> Verdict | None:
 # ── logs of containers ───────────────────────────────────────────────────────────────────────────────────────
 
 
-def _write_logs(directory: Path, logs: Iterable[_ContainerLog]) -> None:
+def _write_logs(directory: Path, logs: Iterable[ContainerLog]) -> None:
     for log in logs:
         folder = directory / _POD_LOGS / log.pod if log.pod else directory / _CLIENT_LOGS
         path = folder / f"{log.container}{_PREVIOUS * log.previous}.log"
@@ -320,14 +320,14 @@ def _write_logs(directory: Path, logs: Iterable[_ContainerLog]) -> None:
         path.write_bytes("".join(f"{time:.3f} {text}\n" for time, text in log.lines).encode())
 
 
-def _read_logs(directory: Path) -> tuple[_ContainerLog, ...]:
+def _read_logs(directory: Path) -> tuple[ContainerLog, ...]:
     logs, pods = [], directory / _POD_LOGS
     for path in (*pods.glob("*/*/*.log"), *(directory / _CLIENT_LOGS).glob("*.log")):
         lines = re.findall(r"^(-?\d+\.\d+) (.*)", path.read_bytes().decode(errors="replace"), re.MULTILINE)
         pod = path.parent.relative_to(pods).as_posix() if path.is_relative_to(pods) else ""
         container = path.stem.removesuffix(_PREVIOUS)
         timed = tuple((float(time), text) for time, text in lines)
-        logs.append(_ContainerLog(pod, container, container != path.stem, timed))
+        logs.append(ContainerLog(pod, container, container != path.stem, timed))
     return tuple(sorted(logs, key=lambda log: (log.pod, log.container, log.previous)))
 
 
@@ -340,12 +340,12 @@ def write_reports(run: Run, verdict: Verdict, directory: Path) -> None:
     """Write junit.xml, the Chaos Toolkit journal and report.html."""
     from cluster._experiments.report.chaostoolkit_journal import write_journal
     from cluster._experiments.report.junit import junit
-    from cluster._experiments.report.page import _report_in_pieces
+    from cluster._experiments.report.page import report_in_pieces
 
     journal = write_journal(run, verdict, _experiment(run), platform.platform(), platform.node())
     _write_text(directory / TOOLKIT, json.dumps(journal, indent=1, ensure_ascii=False, default=str))
     _write_text(directory / JUNIT, junit(run, verdict))
-    pieces = _report_in_pieces(run, verdict)
+    pieces = report_in_pieces(run, verdict)
     with _replacing(directory / REPORT) as file:
         file.writelines(piece.encode() for piece in pieces)
 

@@ -9,7 +9,14 @@ from typing import Any
 
 from cluster._base.spool import Spool
 from cluster._experiments.history.record import Recorder
-from cluster._experiments.history.run import _EVENTS, InjectedFault, ObjectEvent, StoreWatchEvent, TimelineEvent, _Gap
+from cluster._experiments.history.run import (
+    EVENT_SPOOLING,
+    Gap,
+    InjectedFault,
+    ObjectEvent,
+    StoreWatchEvent,
+    TimelineEvent,
+)
 
 ProgressCallback = Callable[[float, str], None]
 """Called with the time and a line of text for each event of the run."""
@@ -28,8 +35,8 @@ class RunLog:
         self.recorder = Recorder()
         self.faults: list[InjectedFault] = []
         self.timeline_events: list[TimelineEvent] = []
-        self.events = Spool(_EVENTS)
-        self.gaps: list[_Gap] = []
+        self.events = Spool(EVENT_SPOOLING)
+        self.gaps: list[Gap] = []
         self.watches: list[StoreWatchEvent] = []
         self.phases: dict[str, tuple[float, float]] = {}
         self.finals: dict[str, Any] = {}

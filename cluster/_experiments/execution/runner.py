@@ -15,22 +15,21 @@ from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.spool import Spool
-from cluster._experiments.execution import cluster_setup, final_state
-from cluster._experiments.execution import container_logs as _container_logs
+from cluster._experiments.execution import cluster_setup, container_logs, final_state
 from cluster._experiments.execution.context import SIM, RunContext, RunEnvironment, cluster_spec
-from cluster._experiments.execution.evidence import _data_path_outages, confirm_faults, unexpected_ends
+from cluster._experiments.execution.evidence import confirm_faults, data_path_outages, unexpected_ends
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.run_log import ProgressCallback, RunLog, ignore_progress
 from cluster._experiments.execution.timeline import Timeline
 from cluster._experiments.execution.workloads.runner import WorkloadRunner
 from cluster._experiments.history.record import Operation
-from cluster._experiments.history.run import _EVENTS, Meta, Run, _ContainerLog, _Marks, _MemberRecord
-from cluster._experiments.scenario import inspection as _inspection
+from cluster._experiments.history.run import EVENT_SPOOLING, ContainerLog, Marks, MemberRecord, Meta, Run
+from cluster._experiments.scenario import inspection
 from cluster._experiments.scenario.model import Condition, Scenario, Step
-from cluster._kubernetes.topology import _programs
+from cluster._kubernetes.topology import upstream_programs
 from cluster._world.host import Address
 from cluster._world.interface import World
-from cluster._world.journal import _JOURNAL, Record
+from cluster._world.journal import JOURNAL_SPOOLING, Record
 from cluster._world.sim import SimWorld
 
 MARGIN = 120.0
@@ -66,7 +65,7 @@ class Runner:
         self._timeline.abort = self.workloads.abort
         self._machines: dict[Address, str] = {}
         self._complete = False
-        self._container_logs: dict[str, list[_ContainerLog]] = {}
+        self._container_logs: dict[str, list[ContainerLog]] = {}
         cluster_setup.check_supported(scenario, environment.name, environment.spec)
 
     async def run(self) -> None:
@@ -92,7 +91,7 @@ class Runner:
 
     async def _boot(self) -> None:
         self.log.start_phase("boot")
-        if any(_inspection.users(self.scenario)):
+        if any(inspection.users(self.scenario)):
             self._start_inspector()
         if self.context.environment.spec is None:
             await cluster_setup.boot(self.context)
@@ -104,7 +103,7 @@ class Runner:
         if self.context.environment.spec is not None:
             await cluster_setup.delete_workload_data(self.context)
         elif self.context.spec.replace and self.context.has_apiservers:
-            await cluster_setup._wait_controllers(await self.context.client(), self.context.spec)
+            await cluster_setup.wait_controllers(await self.context.client(), self.context.spec)
         await cluster_setup.start_addons(self.context, self._observer)
         await cluster_setup.apply_objects(self.context)
 
@@ -196,7 +195,7 @@ class Runner:
         for cluster in self.context.clusters():
             observer = self._observer.in_cluster(cluster.cluster)
             if "Pod" in observer.cache.kinds():
-                self._container_logs[cluster.cluster] = await _container_logs.collect(cluster, observer.objects("Pod"))
+                self._container_logs[cluster.cluster] = await container_logs.collect(cluster, observer.objects("Pod"))
 
     async def _record_machines(self) -> None:
         for name, status in (await self.world.host_statuses()).items():
@@ -214,17 +213,17 @@ class Runner:
     def without_operations(self, journal: Any, evidence: Mapping[str, Any], digest: str) -> Run:
         began = self._began
         if began:
-            records = _JOURNAL.derive(journal, (_relative(r, began) for r in journal if r[0] >= began))
+            records = JOURNAL_SPOOLING.derive(journal, (_relative(r, began) for r in journal if r[0] >= began))
         else:
             records = journal.snapshot() if isinstance(journal, Spool) else tuple(journal)
-        ends = _JOURNAL.select(records, ("exit", "exited", "standstill"))
+        ends = JOURNAL_SPOOLING.select(records, ("exit", "exited", "standstill"))
         log = self.log
         faults = confirm_faults(log.faults, self._timeline.results, evidence, records)
         return Run(
             meta=self._meta(digest),
             scenario=self.scenario.text,
             strikes=tuple(faults),
-            moments=(*log.timeline_events, *unexpected_ends(faults, ends), *_data_path_outages(ends)),
+            moments=(*log.timeline_events, *unexpected_ends(faults, ends), *data_path_outages(ends)),
             records=records,
             events=log.events.snapshot(),
             watches=tuple(log.watches),
@@ -235,21 +234,21 @@ class Runner:
             marks=self._marks(),
         )
 
-    def _marks(self) -> _Marks:
+    def _marks(self) -> Marks:
         if not isinstance(self.world, SimWorld):
-            return _Marks()
+            return Marks()
         marks = self.world.marks
         times = {name: [time - self._began for time in each] for name, each in marks.times.items()}
-        return _Marks(dict(marks.counts), times, tuple(marks.successions))
+        return Marks(dict(marks.counts), times, tuple(marks.successions))
 
-    def _member_record(self, name: str) -> _MemberRecord:
+    def _member_record(self, name: str) -> MemberRecord:
         log, logs = self.context.in_cluster(name).log, self._container_logs.get(name, ())
-        return _MemberRecord(log.events.snapshot(), tuple(log.watches), dict(log.finals), tuple(log.gaps), tuple(logs))
+        return MemberRecord(log.events.snapshot(), tuple(log.watches), dict(log.finals), tuple(log.gaps), tuple(logs))
 
     def spill(self) -> None:
         self.log.recorder.spill()
         for cluster in self.context.clusters():
-            cluster.log.events.in_memory = _EVENTS.block
+            cluster.log.events.in_memory = EVENT_SPOOLING.block
             cluster.log.events.spill()
 
     def _federation(self) -> dict[str, Any]:
@@ -284,7 +283,7 @@ class Runner:
             stand_ins=scenario.stand_ins,
             own_images=scenario.own_images if context.environment.name == "sim" else (),
             own_clients={each.name or each.type: each.type for each in scenario.workloads if each.client},
-            programs=_programs(context.spec),
+            programs=upstream_programs(context.spec),
             scheduler_config=context.spec.scheduler_config,
             federation=self._federation(),
         )

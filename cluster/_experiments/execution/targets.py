@@ -15,14 +15,14 @@ from typing import Any, Literal
 from cluster._base.cluster_names import HUB, MEMBERS, cluster_of, in_world, split
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import listed
-from cluster._experiments.execution import pod_answers as _pod_answers
+from cluster._experiments.execution import pod_answers
 from cluster._experiments.execution.observer import Observer, leader_of
-from cluster._experiments.scenario.model import Target, TargetTerm, _PodQuery
-from cluster._experiments.scenario.target import LEASES, _or_pod, describe, parse
+from cluster._experiments.scenario.model import PodQuery, Target, TargetTerm
+from cluster._experiments.scenario.target import LEASES, describe, or_pod, parse
 from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.api.meta import labels_of, name_of, namespace_of
 from cluster._kubernetes.api.pod_selectors import parse_pods, split_namespace
-from cluster._kubernetes.topology import _programs
+from cluster._kubernetes.topology import upstream_programs
 from cluster._world.faults import POD
 from cluster._world.host import Address
 from cluster._world.interface import HostStatus
@@ -32,7 +32,7 @@ TargetKind = Literal["hosts", "machines", "any", "ends"]
 stays the host, machine or pod that it names."""
 Lookup = Callable[["TargetResolver", str], Awaitable[Sequence[str]]]
 """Finds the hosts or machines that have a role. The text is what follows the colon, as in `zone:a`."""
-_Drawn = dict[tuple[str, bool], Sequence[str]]
+Drawn = dict[tuple[str, bool], Sequence[str]]
 """What targets have meant, by their text and by whether they were the far end of a link."""
 _POD_ROLES = {"node-of": "pod", "zone-of": "pod", "nodes-of": "pods"}
 """The role that finds the pods for each role that finds machines by pods."""
@@ -53,7 +53,7 @@ class TargetResolver:
         rng: Random,
         want: TargetKind = "any",
         *,
-        drawn: _Drawn | None = None,
+        drawn: Drawn | None = None,
         avoid: Collection[str] = (),
         far_end: bool = False,
     ) -> tuple[str, ...]:
@@ -78,7 +78,7 @@ class TargetResolver:
         return tuple(found)
 
     async def resolve_groups(
-        self, groups: Sequence[Sequence[Target]], rng: Random, *, drawn: _Drawn | None = None
+        self, groups: Sequence[Sequence[Target]], rng: Random, *, drawn: Drawn | None = None
     ) -> tuple[tuple[str, ...], ...]:
         """The sides of a partition. `rest` means all machines that no other group names. Only a pod may be on several
         sides, and is then cut off from the others on each of them."""
@@ -172,15 +172,15 @@ class TargetResolver:
         remedy = f"write {term.role}:{plain} with `--name {member}`, or with `cluster: {member}` in a scenario"
         return UsageError("a hub runs no pods; they are in its members", place=describe(term), remedy=remedy)
 
-    async def _asked(self, term: TargetTerm, query: _PodQuery) -> Sequence[str]:
+    async def _asked(self, term: TargetTerm, query: PodQuery) -> Sequence[str]:
         """Returns what a term means if only the pods that print the query's line count, and logs those pods."""
         role = _POD_ROLES.get(term.role, term.role)
         names = sorted(filter(None, await LOOKUPS[role](self, term.arg)))
         pods = [pod for name in names if (pod := self.observer.object("Pod", name.removeprefix(POD)))]
         if not pods:
             return []
-        answers = await _pod_answers.ask(self.context, pods, query, _pod_answers.TARGET_TIMEOUT)
-        chosen, seen = [self._pod_name(each.pod) for each in answers if each.prints], _pod_answers.describe(answers)
+        answers = await pod_answers.ask(self.context, pods, query, pod_answers.TARGET_TIMEOUT)
+        chosen, seen = [self._pod_name(each.pod) for each in answers if each.prints], pod_answers.describe(answers)
         if not chosen:
             raise UsageError(f"no pod prints that line: {seen}", place=describe(term), status=1)
         if term.single and len(chosen) > 1:
@@ -255,7 +255,7 @@ class TargetResolver:
         known = [*self._machines(), *self._hosts]
         near = difflib.get_close_matches(word, known, n=1)
         remedy = f"did you mean {near[0]!r}?" if near else f"one of {listed(known)}"
-        raise UsageError(f"there is no machine or host {word!r}", remedy=_or_pod(remedy, word, near))
+        raise UsageError(f"there is no machine or host {word!r}", remedy=or_pod(remedy, word, near))
 
     async def by_kind(self, word: str) -> Sequence[str]:
         """All hosts of a component: kubelet-0, kubelet-1, ... for "kubelet"."""
@@ -358,7 +358,7 @@ class TargetResolver:
         if pattern == "store-*" and self.context.spec.engine == "etcd":
             remedy = "name a member, such as store-0 or leader:store"
             raise UsageError("the journal does not show which member of etcd a host asks", remedy=remedy, status=1)
-        if _programs(self.context.spec).get(host, "").startswith("kube-"):
+        if upstream_programs(self.context.spec).get(host, "").startswith("kube-"):
             return [self.machine(host).replace("master", "apiserver")]
         return [await self.context.world.latest_peer(host, pattern)]
 

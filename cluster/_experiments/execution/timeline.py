@@ -13,13 +13,13 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._experiments.execution import injector as _injector
+from cluster._experiments.execution import injector
 from cluster._experiments.execution.conditions import ConditionEvaluator
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.evidence import describe_changes, proof_of
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.observer import Observer
-from cluster._experiments.execution.targets import TargetResolver, _Drawn
+from cluster._experiments.execution.targets import Drawn, TargetResolver
 from cluster._experiments.history.run import InjectedFault, LinkCount
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Condition, Step
@@ -57,7 +57,7 @@ class Timeline:
         self.before_first_fault: Callable[[], Awaitable[None]] | None = None
         self.abort: Callable[[], None] | None = None
         """Ends the timeline of a run that could not start. It is None from the first fault on."""
-        self._drawn: dict[str, _Drawn] = {}
+        self._drawn: dict[str, Drawn] = {}
         """The targets that each entry drew when it last acted, by the entry's path."""
         outer = (step for step in walk_steps(context.scenario.timeline) if step.may_miss)
         self._may_miss = {id(step) for step in walk_steps(outer)}
@@ -210,7 +210,7 @@ class Timeline:
         if action.group not in NON_FAULT_GROUPS:
             await self.conditions.record_baseline(self._changes)
         try:
-            result = await _injector.act(act)
+            result = await injector.act(act)
         except UsageError as problem:
             place = "" if problem.place == step.place else problem.place
             error = str(UsageError(problem.args[0], place=place, remedy=problem.remedy))
@@ -285,7 +285,7 @@ class Timeline:
         self._active_faults.remove(fault)
         began = min(self._log.now(), fault.expires)
         try:
-            await _injector.undo(fault.result)
+            await injector.undo(fault.result)
         except (StatusError, UsageError, OSError) as error:  # TimeoutError is an OSError
             self._log.report_progress(f"undoing {fault.result.name}: {type(error).__name__}: {error}")
             if not last_try:

@@ -7,8 +7,8 @@ from dataclasses import replace
 from functools import cache, partial
 
 from cluster._base.cluster_names import HUB, cluster_of, seen_from
-from cluster._experiments.history.run import InjectedFault, Run, _MemberRecord
-from cluster._world.journal import _JOURNAL, DELIVER, DROP, SEND, Record
+from cluster._experiments.history.run import InjectedFault, MemberRecord, Run
+from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, SEND, Record
 
 
 def of_cluster(run: Run, name: str) -> Run:
@@ -25,12 +25,14 @@ def of_cluster(run: Run, name: str) -> Run:
         meta=replace(run.meta, machines=machines, federation={}),
         operations=tuple(each for each in run.operations if cluster_of_client(run, each.client) == name),
         strikes=tuple(_renamed_fault(fault, run.meta.machines, rename) for fault in run.strikes),
-        records=_JOURNAL.derive(run.records, (_renamed_record(r, rename) for r in run.records if owner(r[2]) == name)),
+        records=JOURNAL_SPOOLING.derive(
+            run.records, (_renamed_record(r, rename) for r in run.records if owner(r[2]) == name)
+        ),
         members={},
     )
     if name == HUB:
         return alone
-    own = run.members.get(name, _MemberRecord())
+    own = run.members.get(name, MemberRecord())
     return replace(alone, events=own.events, watches=own.watches, finals=own.finals, gaps=own.gaps, logs=own.logs)
 
 

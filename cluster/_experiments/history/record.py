@@ -41,16 +41,16 @@ OUTCOMES: tuple[Outcome, ...] = ("ok", "fail", "unknown")
 FORMAT = 1
 NEVER = math.inf
 """`end` of an operation of unknown outcome: it may take effect at any time after its start."""
-_CLIENT_OFF = "the client's machine was switched off"
+CLIENT_OFF = "the client's machine was switched off"
 """The error of an operation that was open at that moment. It says nothing about the service."""
-_FINAL = "final"
+FINAL_MODE = "final"
 """The mode of the reads with which a run finds out what is left after healing."""
-_WITH_OLD_READ = "old-read"
+WITH_OLD_READ = "old-read"
 """The mode of a write whose transaction also reads an old revision."""
-_MOST_TURNS = 10**7
+MOST_TURNS = 10**7
 
 
-class _Turns(NamedTuple):
+class Turns(NamedTuple):
     """The requests that one operation stands for: `number` of them, due every `interval` seconds from `due` on.
 
     There are several if they fell due while their client waited for an earlier answer. They share the operation's
@@ -111,7 +111,7 @@ class Operation:
     revision: int = 0
     workload: str = ""
     service: str = ""
-    turns: _Turns | None = None
+    turns: Turns | None = None
     answered_by: str = ""
 
     @property
@@ -127,7 +127,7 @@ class Operation:
             return f"compaction to revision {self.value} {by}"
         if self.kind == "watch":
             return f"watch of revisions {self.value[0]} to {self.value[1]} {by}"
-        if self.mode == _WITH_OLD_READ:
+        if self.mode == WITH_OLD_READ:
             return f'write of {self.value!r} to "{self.key}" with a read of an old revision {by}'
         if self.kind in ("write", "append"):
             return f'{self.kind} of {self.value!r} to "{self.key}" {by}'
@@ -183,7 +183,7 @@ class _Call:
     site: str
     workload: str
     service: str
-    turns: _Turns | None = None
+    turns: Turns | None = None
     answered_by: str = ""
 
     def ended(self, outcome: Outcome, end: float, result: Any = None, error: str = "", revision: int = 0) -> Operation:
@@ -199,7 +199,7 @@ def _sharing_values(numbered: Iterable[tuple[int, Operation]]) -> Iterator[tuple
     """Yields operations whose equal keys and times are one object each. That saves a quarter of their memory."""
     shared = lru_cache(maxsize=4096, typed=True)(lambda value: value)
     for number, o in numbered:
-        turns = o.turns and _Turns(*map(shared, o.turns))
+        turns = o.turns and Turns(*map(shared, o.turns))
         yield number, replace(o, key=shared(o.key), start=shared(o.start), turns=turns)
 
 
@@ -237,7 +237,7 @@ class Recorder:
         self._open[self._count] = _Call(call, mode, site, workload, service)
         return self._count
 
-    def stands_for(self, number: int, turns: _Turns) -> None:
+    def stands_for(self, number: int, turns: Turns) -> None:
         """Notes when an open operation was due."""
         self._open[number].turns = turns
 
@@ -340,7 +340,7 @@ def operation_to_dict(operation: Operation) -> dict[str, Any]:
     data = {name: getattr(operation, name) for name in _NAMES}
     data["end"] = None if operation.end == NEVER else operation.end
     of_run = (operation.workload, operation.service, list(operation.turns or ()), operation.answered_by)
-    return data | {name: value for name, value in zip(_OF_RUNS, of_run, strict=True) if value}
+    return data | {name: value for name, value in zip(OF_RUNS, of_run, strict=True) if value}
 
 
 def _object(line: str, place: str) -> dict[str, Any]:
@@ -357,9 +357,9 @@ def _object(line: str, place: str) -> dict[str, Any]:
     return data
 
 
-_OF_RUNS = ("workload", "service", "turns", "answered_by")
-_NAMES = tuple(field.name for field in fields(Operation) if field.name not in _OF_RUNS)
-_FIELDS = frozenset((*_NAMES, *_OF_RUNS))
+OF_RUNS = ("workload", "service", "turns", "answered_by")
+_NAMES = tuple(field.name for field in fields(Operation) if field.name not in OF_RUNS)
+_FIELDS = frozenset((*_NAMES, *OF_RUNS))
 _NEEDED = ("client", "process", "kind", "key", "start", "outcome")
 _DEFAULTS = {"value": None, "end": None, "result": None, "mode": "", "site": "", "error": "", "revision": 0}
 _in_order = itemgetter(*_NAMES)
@@ -370,7 +370,7 @@ _PLAIN = frozenset({int, str, bool, type(None)})
 _NUMBERS = (float, int)
 _LISTS = (list, tuple)
 _Draft = make_dataclass(
-    "_Draft", [*_NAMES, *((name, Any, None if name == "turns" else "") for name in _OF_RUNS)], slots=True
+    "_Draft", [*_NAMES, *((name, Any, None if name == "turns" else "") for name in OF_RUNS)], slots=True
 )
 """An `Operation` before it is frozen: to fill a frozen dataclass takes as long as to parse its line."""
 MAX_SHARED = 4_000
@@ -386,9 +386,9 @@ class OperationBuilder:
 
     def from_dict(self, data: Mapping[str, Any], place: str) -> Operation:
         if "workload" in data or "service" in data or "turns" in data or "answered_by" in data:
-            plain = self.from_dict({name: value for name, value in data.items() if name not in _OF_RUNS}, place)
-            texts: dict[str, Any] = {name: str(data.get(name) or "") for name in _OF_RUNS if name != "turns"}
-            return replace(plain, **texts, turns=_read_turns(data.get("turns"), place))
+            plain = self.from_dict({name: value for name, value in data.items() if name not in OF_RUNS}, place)
+            texts: dict[str, Any] = {name: str(data.get(name) or "") for name in OF_RUNS if name != "turns"}
+            return replace(plain, **texts, turns=read_turns(data.get("turns"), place))
         whole = data if len(data) == len(_NAMES) else {**_DEFAULTS, **data}
         try:
             values = _in_order(whole)
@@ -465,14 +465,14 @@ class OperationBuilder:
         return tuple(steps)
 
 
-def _read_turns(given: Any, place: str) -> _Turns | None:
+def read_turns(given: Any, place: str) -> Turns | None:
     match given:
         case None:
             return None
         case [int() | float() as due, int(number), int() | float() as interval, int(expired)] if (
-            math.isfinite(due) and 0 <= interval < NEVER and 0 <= expired < number <= _MOST_TURNS
+            math.isfinite(due) and 0 <= interval < NEVER and 0 <= expired < number <= MOST_TURNS
         ):
-            return _Turns(due, number, interval, expired)
+            return Turns(due, number, interval, expired)
     remedy = "[due, number, interval, expired] as a run has written it, or leave it out"
     raise UsageError(f"invalid turns {given!r}", place=place, remedy=remedy)
 

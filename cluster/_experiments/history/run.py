@@ -125,7 +125,7 @@ class TimelineEvent:
 
 
 @dataclass(frozen=True, slots=True)
-class _Gap:
+class Gap:
     """A time in which the run's observer did not see the changes of one kind of objects as they happened."""
 
     kind: str
@@ -137,7 +137,7 @@ class _Gap:
 
 
 @dataclass(frozen=True, slots=True)
-class _ContainerLog:
+class ContainerLog:
     """The last lines that a container wrote, each with its time. `pod` is NAMESPACE/NAME.
 
     Without a pod it is the standard error of a workload's own client, whose name is `container`."""
@@ -161,7 +161,7 @@ class ObjectEvent:
     observer: str = "observer"
 
 
-_EVENTS: Spooling[ObjectEvent] = Spooling(attrgetter("kind"), in_memory=4096, block=512)
+EVENT_SPOOLING: Spooling[ObjectEvent] = Spooling(attrgetter("kind"), in_memory=4096, block=512)
 """The events of a long run are kept in a temporary file, by kind. That of a Lease takes about 2 KB in memory."""
 
 
@@ -182,18 +182,18 @@ class StoreWatchEvent:
 
 
 @dataclass(frozen=True, slots=True)
-class _MemberRecord:
+class MemberRecord:
     """The record of one member of a federation. The fields are those of `Run`, with the member's own names."""
 
     events: Sequence[ObjectEvent] = ()
     watches: tuple[StoreWatchEvent, ...] = ()
     finals: Mapping[str, Any] = field(default_factory=dict)
-    gaps: tuple[_Gap, ...] = ()
-    logs: tuple[_ContainerLog, ...] = ()
+    gaps: tuple[Gap, ...] = ()
+    logs: tuple[ContainerLog, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
-class _Marks:
+class Marks:
     """The rare states that the components of a simulated run have reached (`Host.mark`)."""
 
     counts: Mapping[str, int] = field(default_factory=dict)
@@ -228,14 +228,14 @@ class Run:
     writes that an eventual store reports as dropped, "keys": {key: value} as finally read. "clients" has for each
     workload with an own client: the "names" of its clients, the "restarts" of their processes, the seconds of
     "starting" these, its "problem", and as "lookAlikes" a pod for each image that only resembled a database."""
-    gaps: tuple[_Gap, ...] = ()
+    gaps: tuple[Gap, ...] = ()
     """The gaps that the observer has noticed itself."""
-    logs: tuple[_ContainerLog, ...] = ()
+    logs: tuple[ContainerLog, ...] = ()
     """The ends of the logs of the containers that existed when the run ended."""
-    members: Mapping[str, _MemberRecord] = field(default_factory=dict)
+    members: Mapping[str, MemberRecord] = field(default_factory=dict)
     """The members of a federation, by name. The fields above are then the hub's, but the journal, the faults and the
     operations are those of all clusters."""
-    marks: _Marks = field(default_factory=_Marks, compare=False)
+    marks: Marks = field(default_factory=Marks, compare=False)
     """The rare states that the run reached. Only campaigns use them, so a run's folder does not keep them."""
 
     def __repr__(self) -> str:

@@ -15,7 +15,7 @@ from typing import Any
 from cluster._experiments.checkers.checker import CheckResult, Verdict
 from cluster._experiments.history.run import InjectedFault, Run, TimelineEvent
 from cluster._experiments.report.explanation import explanation_lines
-from cluster._experiments.report.verdict import _could_not_start, _outcome_word, _reason
+from cluster._experiments.report.verdict import could_not_start, outcome_word, reason
 
 TOOLKIT_VERSION = "1.44.0"
 """The version of Chaos Toolkit's library that writes this format."""
@@ -36,7 +36,7 @@ def write_journal(
     when = _Timestamps(began, run.meta.seconds)
     before, after = _steady(run.moments, BEFORE, when), _steady(run.moments, AFTER, when)
     checks = [_check(judged, when) for judged in verdict.results]
-    if _could_not_start(verdict):
+    if could_not_start(verdict):
         probes = [*(before["probes"] if before else ()), _false_start(run, verdict, when)]
         before, after = {"steady_state_met": False, "probes": probes}, None
     elif after is None and checks:
@@ -109,9 +109,9 @@ def _steady(moments: Sequence[TimelineEvent], prefix: str, when: _Timestamps) ->
 
 
 def _false_start(run: Run, verdict: Verdict, when: _Timestamps) -> dict[str, Any]:
-    activity: Activity = {"type": "probe", "name": _outcome_word(verdict), "tolerance": True}
+    activity: Activity = {"type": "probe", "name": outcome_word(verdict), "tolerance": True}
     activity["provider"] = _provider("start", {})
-    output = {"reason": _reason(verdict), "explanation": explanation_lines(run, verdict)}
+    output = {"reason": reason(verdict), "explanation": explanation_lines(run, verdict)}
     return when.run(activity, 0.0, when.seconds, output, True) | {"tolerance_met": False}
 
 

@@ -26,10 +26,10 @@ _PIECE = 3 << 14
 def pack(header: Mapping[str, Any], tables: Mapping[str, Mapping[str, Sequence[int]]]) -> str:
     """`tables`: columns by table and name; those of a table have the same length. A "+" before a column's name stores
     its differences, which is shorter for numbers that grow, such as times; `unpack` returns the name without it."""
-    return "".join(_pack_in_pieces(header, tables))
+    return "".join(pack_in_pieces(header, tables))
 
 
-def _pack_in_pieces(header: Mapping[str, Any], tables: Mapping[str, Mapping[str, Sequence[int]]]) -> Iterator[str]:
+def pack_in_pieces(header: Mapping[str, Any], tables: Mapping[str, Mapping[str, Sequence[int]]]) -> Iterator[str]:
     """Returns the text of `pack` in pieces. The header and the tables are not needed after the call."""
     data = _deflated(_pieces(header, tables))
     return (base64.b64encode(data[at : at + _PIECE]).decode("ascii") for at in range(0, len(data), _PIECE))

@@ -48,8 +48,8 @@ def drawings(finding: Finding, run: Run, limits: Limits) -> list[Drawing]:
         cycle = layout_cycle(evidence["cycle"], run, limits.nodes)
         if cycle.nodes:
             found.append(cycle)
-    numbers = _numbers(evidence.get("operations"), run.operations)
-    order = _numbers(evidence.get("order"), run.operations)
+    numbers = valid_indexes(evidence.get("operations"), run.operations)
+    order = valid_indexes(evidence.get("order"), run.operations)
     if numbers or order:
         found.append(operation_lanes(numbers, order, run, limits.operations))
     if evidence.get("intervals"):
@@ -62,7 +62,7 @@ def drawings(finding: Finding, run: Run, limits: Limits) -> list[Drawing]:
     return found
 
 
-def _numbers(named: Any, things: Sequence[Any]) -> list[int]:
+def valid_indexes(named: Any, things: Sequence[Any]) -> list[int]:
     """The entries of `named` that are indexes of `things`."""
     listed = named if isinstance(named, list | tuple) else ()
     return [n for n in listed if type(n) is int and 0 <= n < len(things)]
@@ -70,11 +70,11 @@ def _numbers(named: Any, things: Sequence[Any]) -> list[int]:
 
 def _tables(finding: Finding, run: Run, most: int) -> list[Table]:
     found = []
-    records = [run.records[n] for n in _numbers(finding.evidence.get("records"), run.records)]
+    records = [run.records[n] for n in valid_indexes(finding.evidence.get("records"), run.records)]
     if records:
         rows = [(r[0], f"{r[2]} (boot {r[3]})", f"{r[4]} {_rest(r)}".strip()) for r in records[:most]]
         found.append(Table(rows, "Journal records", max(0, len(records) - most)))
-    watches = [run.watches[n] for n in _numbers(finding.evidence.get("watches"), run.watches)]
+    watches = [run.watches[n] for n in valid_indexes(finding.evidence.get("watches"), run.watches)]
     if watches:
         rows = [(w.time, w.watcher, f"{w.mode or w.type} {w.key}, revision {w.revision}") for w in watches[:most]]
         found.append(Table(rows, "Watch events", max(0, len(watches) - most)))

@@ -18,11 +18,11 @@ from typing import NamedTuple
 
 from cluster._base.spool import Spool
 from cluster._experiments.checkers.fault_windows import Window, merge_windows
-from cluster._experiments.history.run import _EVENTS, ObjectEvent, Run
+from cluster._experiments.history.run import EVENT_SPOOLING, ObjectEvent, Run
 from cluster._experiments.report.failover_clocks import RENEWALS
-from cluster._experiments.report.messages import Message, _match_in_parts, match_messages
+from cluster._experiments.report.messages import Message, match_in_parts, match_messages
 from cluster._experiments.report.traffic import Traffic, traffic
-from cluster._world.journal import _JOURNAL, Record, _notes
+from cluster._world.journal import JOURNAL_SPOOLING, Record, notes
 
 LOG_STATES = 1000
 """Outside the periods that a page draws, it has about so many states of each member's log."""
@@ -61,11 +61,11 @@ def excerpt_of(run: Run, most: int = 0, violations: Sequence[float] = (), faults
         return Excerpt(traffic(messages, run.operations), messages, messages, sum(not m.copy for m in messages))
     kept: list[_Part] = []
     renewals: list[Message] = []
-    needs_renewals = not _EVENTS.select(run.events, ("Lease",))
+    needs_renewals = not EVENT_SPOOLING.select(run.events, ("Lease",))
 
     def messages_of_all_parts() -> Iterator[Message]:
         until, length = run.meta.seconds, 0
-        for age, part in enumerate(filter(None, _match_in_parts(run.records, _JOURNAL.block))):
+        for age, part in enumerate(filter(None, match_in_parts(run.records, JOURNAL_SPOOLING.block))):
             yield from part
             renewals.extend(m for m in (part if needs_renewals else ()) if m.kind in RENEWALS)
             period, until = (part[0].sent, until), part[0].sent
@@ -98,7 +98,7 @@ def without_routine(run: Run, periods: Sequence[Window]) -> Run:
     """Returns the run without the records of messages. If there are periods, it also lacks what goes on all the time
     outside of them: the changes of Leases, the progress of watch caches, and most states of the members' logs."""
     if not periods:
-        return replace(run, records=_notes(run.records))
+        return replace(run, records=notes(run.records))
     logged_at: dict[str, float] = {}
 
     def is_drawn(time: float) -> bool:
@@ -113,11 +113,11 @@ def without_routine(run: Run, periods: Sequence[Window]) -> Run:
         return is_drawn(time) or not (event in ("log", "cached") or (event == "write" and data.get("kind") == "Lease"))
 
     def kept(events: Sequence[ObjectEvent]) -> Sequence[ObjectEvent]:
-        return _EVENTS.collect(event for event in events if event.kind != "Lease" or is_drawn(event.time))
+        return EVENT_SPOOLING.collect(event for event in events if event.kind != "Lease" or is_drawn(event.time))
 
     return replace(
         run,
-        records=tuple(filter(is_kept, _notes(run.records))),
+        records=tuple(filter(is_kept, notes(run.records))),
         events=kept(run.events),
         members={name: replace(member, events=kept(member.events)) for name, member in run.members.items()},
     )

@@ -15,7 +15,7 @@ from cluster._base.cluster_names import in_world, seen_from
 from cluster._base.config import Timing
 from cluster._base.spool import Spool
 from cluster._experiments.checkers.failover_timeline import STEPS, FailoverStep, FailoverTimeline
-from cluster._experiments.history.run import _EVENTS, Run
+from cluster._experiments.history.run import EVENT_SPOOLING, Run
 from cluster._experiments.report.fault_bands import Band, fault_bands
 from cluster._experiments.report.federation import clusters_of
 from cluster._experiments.report.messages import Message
@@ -100,7 +100,7 @@ def _of_member(name: str, run: Run, messages: Sequence[Message]) -> list[NodeFai
 def _nodes(band: Band, run: Run) -> list[str]:
     """Nodes among the targets of the fault; for a partition, nodes on a side without a majority of the store."""
     machines = run.meta.machines
-    nodes = {name_of(e.object) for e in _EVENTS.select(run.events, ("Node",))}
+    nodes = {name_of(e.object) for e in EVENT_SPOOLING.select(run.events, ("Node",))}
     named = set(band.strike.targets)
     if band.strike.groups:
         members = [host for host in machines if host.rpartition("-")[0] == "store"]
@@ -162,7 +162,7 @@ def _is_back(node: Mapping[str, Any]) -> bool:
 def _as_of(run: Run, time: float) -> _Objects:
     """Pods by uid and Services by key, as observed until `time`."""
     found: _Objects = {"Pod": {}, "Service": {}}
-    for event in _EVENTS.select(run.events, found):
+    for event in EVENT_SPOOLING.select(run.events, found):
         if event.time > time:
             continue
         key = uid_of(event.object) if event.kind == "Pod" else key_of(event.object)

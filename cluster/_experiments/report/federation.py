@@ -13,7 +13,7 @@ from cluster._experiments.checkers.object_checks import journal_events
 from cluster._experiments.history.members import of_cluster
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.beliefs import HUB_KINDS, JOURNAL_EVENTS, MEMBER_KINDS, Beliefs, Spread, readiness_word
-from cluster._world.journal import _notes
+from cluster._world.journal import notes
 
 STEP = 0.01
 """Changes within this many seconds count as one."""
@@ -137,5 +137,5 @@ def clusters_of(run: Run, *, journal: bool = True) -> dict[str, Run]:
     """Returns the run of the hub and of each member, as if it had stood alone.
 
     The records of messages are left out, and without `journal` all records are."""
-    whole = replace(run, records=_notes(run.records) if journal else ())
+    whole = replace(run, records=notes(run.records) if journal else ())
     return {name: of_cluster(whole, name) for name in (HUB, *run.members)}

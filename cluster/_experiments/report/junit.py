@@ -7,10 +7,10 @@ import re
 from xml.etree import ElementTree
 
 from cluster._experiments.checkers.checker import CheckResult, Verdict
-from cluster._experiments.checkers.registry import _grounds_of
+from cluster._experiments.checkers.registry import grounds_of
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.explanation import explanation_lines
-from cluster._experiments.report.verdict import _could_not_start, _outcome_word
+from cluster._experiments.report.verdict import could_not_start, outcome_word
 
 _NOT_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 """Characters that XML 1.0 cannot contain, not even as references."""
@@ -81,9 +81,9 @@ def _whole(suite: ElementTree.Element, run: Run, verdict: Verdict) -> ElementTre
     case = ElementTree.SubElement(
         suite, "testcase", classname=_clean(run.meta.scenario), name="the run", time=f"{run.meta.seconds:.3f}"
     )
-    conditions = _grounds_of(run, verdict.results).run.moments
+    conditions = grounds_of(run, verdict.results).run.moments
     moments = [f"{m.time:.3f} s {m.place} {m.text}: {m.outcome}" for m in conditions if m.outcome not in ("", "ok")]
-    if _could_not_start(verdict):
+    if could_not_start(verdict):
         moments.insert(0, verdict.reason)
     elif not run.meta.complete:
         moments.insert(0, f"the run did not finish: {run.meta.problem or 'it was interrupted'}")
@@ -91,7 +91,7 @@ def _whole(suite: ElementTree.Element, run: Run, verdict: Verdict) -> ElementTre
     by_checks = any(not judged.as_expected for judged in verdict.results)
     if moments or (verdict.outcome != "holds" and not by_checks):
         tag = "failure" if verdict.outcome == "violated" else "error"
-        wrong = ElementTree.SubElement(case, tag, type=_outcome_word(verdict), message=_clean(verdict.reason))
+        wrong = ElementTree.SubElement(case, tag, type=outcome_word(verdict), message=_clean(verdict.reason))
         wrong.text = _clean("\n".join([*(moments or [verdict.reason]), *explanation]))
     elif explanation:
         ElementTree.SubElement(case, "system-out").text = _clean("\n".join(explanation))

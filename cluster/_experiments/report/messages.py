@@ -88,7 +88,7 @@ def match_messages(records: Iterable[Record]) -> list[Message]:
     return messages
 
 
-def _match_in_parts(records: Sequence[Record], size: int) -> Iterator[list[Message]]:
+def match_in_parts(records: Sequence[Record], size: int) -> Iterator[list[Message]]:
     """Yields the messages that were sent in each `size` records of a journal in the order of time, the last part first.
 
     A message may arrive long after it was sent. Going backwards, its arrival is carried along until its part comes."""

@@ -19,7 +19,7 @@ from cluster._base.documents.composer import Rules
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.clients.requests import EXPIRED, interrupted, requests_of
-from cluster._experiments.checkers.registry import _grounds_of
+from cluster._experiments.checkers.registry import grounds_of
 from cluster._experiments.history.run import Run
 from cluster._experiments.report import (
     availability,
@@ -34,11 +34,11 @@ from cluster._experiments.report import (
     traffic,
 )
 from cluster._experiments.report import fault_bands as faults
-from cluster._experiments.report import federation as _federation
+from cluster._experiments.report import federation as federation_parts
 from cluster._experiments.report.counterexample import Limits
 from cluster._experiments.report.excerpt import excerpt_of, without_routine
 from cluster._experiments.report.explanation import Section, explain
-from cluster._experiments.report.verdict import _could_not_start, _outcome_word, _reason, _runtime_text
+from cluster._experiments.report.verdict import could_not_start, outcome_word, reason, runtime_text
 
 __all__ = ["Limits", "render_report"]
 
@@ -60,10 +60,10 @@ SECTIONS = (
 def render_report(run: Run, verdict: Verdict, limits: Limits | None = None, *, around: float | None = None) -> str:
     """Returns the page. If a simulated run has more messages than the `limits` allow, it draws those `around` a time,
     or else those closest to violations and faults."""
-    return "".join(_report_in_pieces(run, verdict, limits, around))
+    return "".join(report_in_pieces(run, verdict, limits, around))
 
 
-def _report_in_pieces(
+def report_in_pieces(
     run: Run, verdict: Verdict, limits: Limits | None = None, around: float | None = None
 ) -> Iterator[str]:
     """Returns the page in pieces, because a long run's page takes several times its size as one text."""
@@ -84,32 +84,32 @@ def _report_in_pieces(
         edges = [0.0, *chain.from_iterable(excerpt.periods), run.meta.seconds]
         header["omitted"] = [gap for gap in zip(edges[::2], edges[1::2], strict=True) if gap[0] < gap[1]]
     sections = [SECTIONS[0], *([("why", "Why")] if explanation else []), *SECTIONS[1:]]
-    federation = _federation.history_of(run) if run.members else None
+    federation = federation_parts.history_of(run) if run.members else None
     if federation:
         header["federation"] = federation.data()
         sections.insert(sections.index(SECTIONS[2]), ("clusters", "Clusters"))
-    data = column_codec._pack_in_pieces(header, tables)
+    data = column_codec.pack_in_pieces(header, tables)
     del header, tables
     values: dict[str, Any] = {
         "sections": sections,
         "federation": federation,
         "explanation": explanation,
         "kept_logs": len(run.logs),
-        "word": _outcome_word(verdict),
-        "unfinished": not run.meta.complete and not _could_not_start(verdict),
+        "word": outcome_word(verdict),
+        "unfinished": not run.meta.complete and not could_not_start(verdict),
         "meta": run.meta,
         "outcome": verdict.outcome,
-        "reason": _reason(verdict),
+        "reason": reason(verdict),
         "teaches": scenario_description(run),
         "facts": [
             *run_facts(run),
-            *([("Runtime", _runtime_text(verdict))] if verdict.runtime else []),
+            *([("Runtime", runtime_text(verdict))] if verdict.runtime else []),
             *(("Not real", sentence) for sentence in verdict.caveats),
         ],
         "judged": verdict.results,
         "violated": any(j.finding.outcome == "violated" for j in verdict.results),
         "drawn": drawn,
-        "moments": _grounds_of(run, verdict.results).run.moments,
+        "moments": grounds_of(run, verdict.results).run.moments,
         "text": run.scenario,
         "operations": run.operations,
         "errors": Counter(
@@ -136,7 +136,7 @@ def _report_in_pieces(
         "script": templates.script(*templates.SCRIPTS),
         "css": templates.style(),
     }
-    return templates._render_in_pieces("page.html.j2", values)
+    return templates.render_in_pieces("page.html.j2", values)
 
 
 def _troubles(run: Run, verdict: Verdict, explanation: Sequence[Section]) -> list[float]:
@@ -144,8 +144,8 @@ def _troubles(run: Run, verdict: Verdict, explanation: Sequence[Section]) -> lis
     times = [time for section in explanation for time in (section.since, section.until)]
     times += [moment.time for moment in run.moments if moment.outcome == "violated"]
     for finding in (judged.finding for judged in verdict.results if judged.finding.outcome == "violated"):
-        operations = counterexample._numbers(finding.evidence.get("operations"), run.operations)
-        records = counterexample._numbers(finding.evidence.get("records"), run.records)
+        operations = counterexample.valid_indexes(finding.evidence.get("operations"), run.operations)
+        records = counterexample.valid_indexes(finding.evidence.get("records"), run.records)
         times += [*(run.operations[n].start for n in operations[-1:]), *(run.records[n][0] for n in records[-1:])]
     return times
 

@@ -14,16 +14,15 @@ from cluster._experiments.checkers.clients.requests import (
     requests_of,
 )
 from cluster._experiments.checkers.numbers import percent
-from cluster._experiments.checkers.registry import _grounds_of
+from cluster._experiments.checkers.registry import grounds_of
 from cluster._experiments.history.run import Run
-from cluster._experiments.report import federation as _federation
-from cluster._experiments.report import latency, templates
+from cluster._experiments.report import federation, latency, templates
 from cluster._experiments.report.explanation import explanation_lines
 from cluster._experiments.report.fault_bands import fault_bands
 from cluster._experiments.report.page import downgrade_incomplete
 from cluster._experiments.report.printable import printable
-from cluster._experiments.report.verdict import _could_not_start, _outcome_word, _reason, _runtime_text
-from cluster._world.journal import _JOURNAL
+from cluster._experiments.report.verdict import could_not_start, outcome_word, reason, runtime_text
+from cluster._world.journal import JOURNAL_SPOOLING
 
 _COLOURS = {"holds": "32", "ok": "32", "violated": "31", "unknown": "33"}
 SENTENCES = 4
@@ -43,24 +42,26 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     def painted(word: str, text: str) -> str:
         return f"\x1b[1;{_COLOURS[word]}m{text}\x1b[0m" if colour else text
 
-    word = painted(verdict.outcome, _outcome_word(verdict).upper())
+    word = painted(verdict.outcome, outcome_word(verdict).upper())
     head = [f"{meta.world}, seed {meta.seed}, engine {meta.engine}, {meta.seconds:.1f} s, {len(run.records):,} records"]
     if meta.programs:
-        lease = max((record[5]["lease"] for record in _JOURNAL.select(run.records, ("program-starts",))), default=0)
+        lease = max(
+            (record[5]["lease"] for record in JOURNAL_SPOOLING.select(run.records, ("program-starts",))), default=0
+        )
         leases = f"; their Leases lasted up to {lease} s" if lease else ""
         head.append(f"Kubernetes' own programs: {', '.join(dict.fromkeys(meta.programs.values()))}{leases}")
     if verdict.runtime == "process":
-        head.append(f"runtime {_runtime_text(verdict)}")
+        head.append(f"runtime {runtime_text(verdict)}")
     head += [f"not real: {sentence}" for sentence in verdict.caveats]
-    if not meta.complete and not _could_not_start(verdict):
+    if not meta.complete and not could_not_start(verdict):
         head.append(f"the run did not finish: {meta.problem or 'it was interrupted'}")
     rest = [*_faults(run), *_members(run), *_operations(run), *_failed_conditions(run, verdict)]
     rest += explanation_lines(run, verdict)
     if meta.replay:
         rest.append(f"replay: {meta.replay}")
     # That a check is unknown says nothing new about a run that could not start.
-    results = [r for r in verdict.results if r.finding.outcome != "unknown" or not _could_not_start(verdict)]
-    first = f"{word}  " + printable(f"{meta.title or meta.scenario}: {_reason(verdict)}")
+    results = [r for r in verdict.results if r.finding.outcome != "unknown" or not could_not_start(verdict)]
+    first = f"{word}  " + printable(f"{meta.title or meta.scenario}: {reason(verdict)}")
     text = "\n".join([first, *map(printable, head), *_checks(results, painted), *map(printable, rest)])
     return _each_error_once(text, run)
 
@@ -76,9 +77,9 @@ def _each_error_once(text: str, run: Run) -> str:
 
 def _failed_conditions(run: Run, verdict: Verdict) -> list[str]:
     """Returns them as the verdict has judged them. The one that kept the run from starting is in the first line."""
-    if _could_not_start(verdict) and not run.meta.complete:
+    if could_not_start(verdict) and not run.meta.complete:
         return []
-    moments = _grounds_of(run, verdict.results).run.moments
+    moments = grounds_of(run, verdict.results).run.moments
     return [f"  {m.time:.1f} s  {m.outcome}: {m.text}" for m in moments if m.outcome in ("violated", "unknown")]
 
 
@@ -112,7 +113,7 @@ def _faults(run: Run) -> list[str]:
 
 def _members(run: Run) -> list[str]:
     """Returns the times in which a member was not Ready for the hub, or did not run what the hub had placed."""
-    periods = _federation.history_of(run).periods() if run.members else []
+    periods = federation.history_of(run).periods() if run.members else []
     lines = []
     for each in periods[:_PERIODS]:
         until = "the end" if each.until is None else f"{each.until:.1f} s"

@@ -15,7 +15,7 @@ from typing import Any
 import jinja2
 from markupsafe import Markup
 
-from cluster._experiments.report.verdict import _outcome_word, _reason
+from cluster._experiments.report.verdict import outcome_word, reason
 
 SCRIPTS = (
     "data.js",
@@ -81,17 +81,17 @@ def _environment() -> jinja2.Environment:
         shorten=shorten,
         signed=signed,
         some_of=some_of,
-        outcome_word=_outcome_word,
-        reason=_reason,
+        outcome_word=outcome_word,
+        reason=reason,
     )
     return environment
 
 
 def render(name: str, values: Mapping[str, Any]) -> str:
-    return "".join(_render_in_pieces(name, values))
+    return "".join(render_in_pieces(name, values))
 
 
-def _render_in_pieces(name: str, values: Mapping[str, Any]) -> Iterator[str]:
+def render_in_pieces(name: str, values: Mapping[str, Any]) -> Iterator[str]:
     return _environment().get_template(name).generate(**values)
 
 

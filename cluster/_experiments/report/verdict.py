@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._base.program import _command_line
+from cluster._base.program import command_line
 from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
 from cluster._experiments.checkers.grounds import COULD_NOT_START
 
@@ -36,23 +36,23 @@ def to_data(verdict: Verdict) -> dict[str, Any]:
     } | {name: value for name, value in (("runtime", verdict.runtime), ("caveats", list(verdict.caveats))) if value}
 
 
-def _runtime_text(verdict: Verdict) -> str:
+def runtime_text(verdict: Verdict) -> str:
     """Returns the runtime under which pods ran, with what the runtime `process` lacks."""
     return f"process: {_WITHOUT_CONTAINERS}" if verdict.runtime == "process" else verdict.runtime
 
 
-def _could_not_start(verdict: Verdict) -> bool:
+def could_not_start(verdict: Verdict) -> bool:
     return verdict.outcome == "unknown" and verdict.reason.startswith(f"{COULD_NOT_START}: ")
 
 
-def _outcome_word(verdict: Verdict) -> str:
+def outcome_word(verdict: Verdict) -> str:
     """Returns the outcome as people read it: "holds", "violated", "unknown" or "could not start"."""
-    return COULD_NOT_START if _could_not_start(verdict) else verdict.outcome
+    return COULD_NOT_START if could_not_start(verdict) else verdict.outcome
 
 
-def _reason(verdict: Verdict) -> str:
-    """Returns the reason, for a text that begins with `_outcome_word`."""
-    return verdict.reason.removeprefix(f"{_outcome_word(verdict)}: ")
+def reason(verdict: Verdict) -> str:
+    """Returns the reason, for a text that begins with `outcome_word`."""
+    return verdict.reason.removeprefix(f"{outcome_word(verdict)}: ")
 
 
 def headline(verdict: Verdict) -> str:
@@ -113,7 +113,7 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
         raise UsageError(
             'outcome is "holds", but the checks do not have their expected outcomes',
             place=place,
-            remedy=f"evaluate the run again: {_command_line('check', Path(place).parent)}",
+            remedy=f"evaluate the run again: {command_line('check', Path(place).parent)}",
         )
     reason, runtime = (str(fields.get(name, "")) for name in ("reason", "runtime"))
     given = fields.get("caveats")

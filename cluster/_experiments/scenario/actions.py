@@ -48,7 +48,7 @@ object: an API object, the path of a manifest, or a list of them: a tuple of obj
 ("1Mbit", "64KB"); cores: a number, or thousandths ("200m"); command: a tuple of a program and its arguments;
 variables: texts by name. The last seven are parts of a scenario, never of an action."""
 
-_LONGEST = 30 * 24 * 3600.0
+LONGEST = 30 * 24 * 3600.0
 """Seconds of a duration, and of a timeline: room for a weekly schedule. More is taken for a typing error."""
 
 
@@ -66,7 +66,7 @@ class FieldSpec:
     """Of a duration: it may be negative."""
     least: float | None = None
     most: float | None = None
-    """The largest value, and of a signed duration the smallest too. A duration without one may be `_LONGEST`."""
+    """The largest value, and of a signed duration the smallest too. A duration without one may be `LONGEST`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,18 +99,18 @@ _CLOCK_DIFFERENCE = FieldSpec("duration", "difference; may be negative", require
 PARTITION_SHAPES = ("isolate", "halves", "majorities-ring", "bridge", "minority-with-leader", "minority", "random")
 DISTRIBUTIONS = ("constant", "uniform", "normal", "exponential")
 DISK_FAULTS = ("full", "write-error", "sync-error", "slow", "lie", "flip", "tear")
-_VOLUME_FAULTS = ("full", "write-error", "sync-error", "slow", "error", "permissions")
+VOLUME_FAULTS = ("full", "write-error", "sync-error", "slow", "error", "permissions")
 """The ways in which the volume of a pod can fail."""
-_VOLUME_CALLS = ("open", "read", "write", "sync", "stat", "list", "mkdir", "remove", "rename")
-_FIRST = "(first)"
+VOLUME_CALLS = ("open", "read", "write", "sync", "stat", "list", "mkdir", "remove", "rename")
+FIRST = "(first)"
 """Stands for the name of each pod's first container."""
-_CONTAINERS = FieldSpec("words", f"of pods: only the containers with these names, or `{_FIRST}`", ())
+_CONTAINERS = FieldSpec("words", f"of pods: only the containers with these names, or `{FIRST}`", ())
 _DISK_AFTER_KILL = ("keep", "synced", "wipe")
 _AMBUSHES = (
     *("vote", "leader", "rivals", "read", "lease", "transfer", "append", "commit", "overwrite", "late-append"),
     *("older-term", "copies", "joint", "old-majority", "two-changes"),
 )
-_RAFT_GROUPS = ("membership", "store")
+RAFT_GROUPS = ("membership", "store")
 """The groups of the actions that need our own Raft."""
 _INSIDE = "it looks inside the store's members"
 API_FAULTS = ("slow", "overloaded", "stale", "error", "missed")
@@ -400,7 +400,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "files": FieldSpec("words", "only these files or folders, from the top of the disk or volume: wal/*", ()),
             "containers": _CONTAINERS,
             "volume": FieldSpec("text", "of pods: only the volume with this mountPath or name", ""),
-            "calls": FieldSpec("words", "of pods: these calls instead of the way's own", (), choices=_VOLUME_CALLS),
+            "calls": FieldSpec("words", "of pods: these calls instead of the way's own", (), choices=VOLUME_CALLS),
             "errno": FieldSpec("integer", "of pods: this error instead of the way's own", 0, least=0, most=133),
             "mode": FieldSpec("word", "permissions: those that `stat` reports, in octal", ""),
         },

@@ -14,7 +14,7 @@ from cluster._base.errors import UsageError
 from cluster._experiments.scenario import yaml_source
 from cluster._experiments.scenario.condition import parse as condition
 from cluster._experiments.scenario.model import CheckSpec, Scenario, Workload
-from cluster._experiments.scenario.parse_context import _expand_lists, gateway_kind
+from cluster._experiments.scenario.parse_context import expand_lists, gateway_kind
 from cluster._kubernetes.api.meta import dict_or_empty, list_or_empty, name_of, namespace_of
 
 Object = Mapping[str, Any]
@@ -36,7 +36,7 @@ def read_manifests(paths: Sequence[str]) -> tuple[Object, ...]:
             raise UsageError("there is no such file or folder", place=str(path), remedy="-f takes manifests")
         inside = sorted(f for f in path.glob("*") if f.suffix in (".yaml", ".yml", ".json"))
         files = inside if path.is_dir() else [path]
-        objects = [obj for f in files for obj in _expand_lists(yaml_source.compose_manifest(read_text(f), str(f)))]
+        objects = [obj for f in files for obj in expand_lists(yaml_source.compose_manifest(read_text(f), str(f)))]
         if not objects:
             raise UsageError("it holds no objects", place=str(path), remedy="-f takes manifests")
         found += objects

@@ -6,7 +6,7 @@
 
     condition := ["not"] [subject] [name] ["on" where] predicate [operator number | word] ["in" cluster]
 
-The labels of `pods` may be followed by `where` and a query, which `_pod_query` reads.
+The labels of `pods` may be followed by `where` and a query, which `pod_query` reads.
 
 `is not`, `are not` and `has no` negate as well; `is gone` is `not exists`. The subject may be left out before a role
 (leader:store), a host (kubelet-2) or a machine (worker-2): the predicate tells what is meant.
@@ -22,9 +22,8 @@ from dataclasses import replace
 
 from cluster._base.cluster_names import MEMBERS, split
 from cluster._base.errors import UsageError
-from cluster._experiments.scenario import pod_query as _pod_query
-from cluster._experiments.scenario import target
-from cluster._experiments.scenario.condition_subjects import _OF_THE_WHOLE, SUBJECTS, Predicate
+from cluster._experiments.scenario import pod_query, target
+from cluster._experiments.scenario.condition_subjects import OF_THE_WHOLE, SUBJECTS, Predicate
 from cluster._experiments.scenario.model import Condition
 from cluster._kubernetes.api.pod_selectors import TERM, union_of
 
@@ -36,7 +35,7 @@ _NUMBER = re.compile(r"\d+(\.\d+)?", re.ASCII)
 _SELECTOR = rf"([-a-z0-9.]+/|([-a-z0-9.]+/)?{TERM}([,+]{TERM})*)"
 _LABELS = re.compile(f"({union_of(_SELECTOR)})?", re.ASCII)
 _WORD = re.compile(r"[A-Za-z0-9][-A-Za-z0-9_./:=]*", re.ASCII)
-_POD_PRINTS = re.compile(rf"(?P<negated>not )?pod (?P<name>\S+) {_pod_query.PRINTS} for {_pod_query.COMMAND}")
+_POD_PRINTS = re.compile(rf"(?P<negated>not )?pod (?P<name>\S+) {pod_query.PRINTS} for {pod_query.COMMAND}")
 _IN_CLUSTER = re.compile(r"(\S+ .+) in ([-\w]+)", re.DOTALL)
 _QUALIFIED = re.compile(rf"[-a-z0-9]+\.(?:{_HOST.pattern}|{_MACHINE.pattern})", re.ASCII)
 _BEFORE_HOSTS = ("node", "host", "machine", "on", "is", "not", "by")
@@ -46,7 +45,7 @@ _OTHER_WORDS = {"is gone": ("exists", True), "has no leader": ("has a leader", T
 
 def parse(text: str) -> Condition:
     """The condition that `text` is. UsageError (without a place) with what would be right."""
-    written = _pod_query.tidy(text)
+    written = pod_query.tidy(text)
     if not written:
         raise UsageError("an empty condition", remedy="such as `store has a leader` or `pods app=nginx ready >= 3`")
     said, cluster = written, ""
@@ -54,7 +53,7 @@ def parse(text: str) -> Condition:
         said, cluster = match[1], match[2]
     said, cluster = _without_qualifiers(said, cluster, written)
     found = _parse(said, written)
-    if cluster and found.subject in _OF_THE_WHOLE:
+    if cluster and found.subject in OF_THE_WHOLE:
         raise UsageError(f"{found.subject} belongs to no member in {written!r}", remedy=f"leave out `in {cluster}`")
     if cluster == MEMBERS and found.query:
         raise UsageError(f"a command cannot run in all members in {written!r}", remedy="name one: in east")
@@ -66,7 +65,7 @@ def parse(text: str) -> Condition:
 
 def _without_qualifiers(said: str, cluster: str, written: str) -> tuple[str, str]:
     """Reads `east.worker-0 is Ready` as `worker-0 is Ready`, and returns that with the cluster in which it is meant."""
-    words = _pod_query.split(said, " ")
+    words = pod_query.split(said, " ")
     for at, word in enumerate(words):
         if _QUALIFIED.fullmatch(word) and words[at - 1 : at] in ([], *([each] for each in _BEFORE_HOSTS)):
             stated, words[at] = split(word)
@@ -78,15 +77,15 @@ def _without_qualifiers(said: str, cluster: str, written: str) -> tuple[str, str
 
 def _parse(said: str, written: str) -> Condition:
     if match := _POD_PRINTS.fullmatch(said):
-        name, asked = _checked_name("pod", match["name"], written), _pod_query.query_of(match, written)
+        name, asked = _checked_name("pod", match["name"], written), pod_query.query_of(match, written)
         return Condition(written, "pod", name, "prints", negated=bool(match["negated"]), query=asked)
-    before, query, after = _pod_query.take(said, written)
+    before, query, after = pod_query.take(said, written)
     words = _words(f"{before} {after}")
     if query is None and "prints" not in words[2:]:
         return _sentence(words, written)
     if query and "pods" in words[:2] and (found := _sentence(words, written)).operator:
         return replace(found, query=query)
-    forms = f"`pods app=redis {_pod_query.EXAMPLE} = 1` or `{SUBJECTS['pod'].predicates['prints'].example}`"
+    forms = f"`pods app=redis {pod_query.EXAMPLE} = 1` or `{SUBJECTS['pod'].predicates['prints'].example}`"
     raise UsageError(f"{written!r} neither counts pods nor says what one pod prints", remedy=f"such as {forms}")
 
 

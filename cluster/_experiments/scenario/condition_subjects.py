@@ -270,7 +270,7 @@ SUBJECTS: Mapping[str, Subject] = {
     ),
 }
 
-_OF_THE_WHOLE = ("cluster", "placement", "operations")
+OF_THE_WHOLE = ("cluster", "placement", "operations")
 """These subjects belong to no member of a federation."""
 UNCOUNTED = ("nodes", "pods", "endpoints", "placement", "operations")
 """Subjects whose `count` may be left out."""

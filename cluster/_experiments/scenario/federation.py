@@ -7,14 +7,14 @@ from dataclasses import replace
 from typing import Any
 
 from cluster._base.cluster_names import HUB, check_member_name, seen_from
-from cluster._base.config import _MAX_MEMBERS, _Federation, _Member
+from cluster._base.config import MAX_MEMBERS, FederationMembers, Member
 from cluster._base.errors import UsageError
-from cluster._experiments.scenario.model import ClusterShape, _MemberShape
+from cluster._experiments.scenario.model import ClusterShape, MemberShape
 from cluster._experiments.scenario.yaml_source import Problems, YamlPart
 from cluster._kubernetes.api.formats import label_value, qualified_name
 
 
-def member_of(name: str, found: Mapping[str, Any], part: YamlPart, problems: Problems) -> _MemberShape:
+def member_of(name: str, found: Mapping[str, Any], part: YamlPart, problems: Problems) -> MemberShape:
     """Returns the member that these fields describe, and notes what is wrong with them."""
     given, found = part.fields(), dict(found)
     try:
@@ -28,21 +28,21 @@ def member_of(name: str, found: Mapping[str, Any], part: YamlPart, problems: Pro
         elif why := qualified_name(str(key)) or label_value(value):
             problems.add(given["labels"], f"{key}={value} is no label: {why}", "such as {tier: a}")
     objects, pull = found.pop("objects", ()), found.pop("mode", "") == "pull"
-    return _MemberShape(_Member(**found, pull=pull, labels=labels), objects)
+    return MemberShape(Member(**found, pull=pull, labels=labels), objects)
 
 
-def federation_of(shape: ClusterShape) -> _Federation | None:
+def federation_of(shape: ClusterShape) -> FederationMembers | None:
     """Returns the hub's part of a `ClusterSpec`, or None for a single cluster."""
     if shape.members is None:
         return None
-    return _Federation({name: each.member for name, each in shape.members.items()}, shape.failover)
+    return FederationMembers({name: each.member for name, each in shape.members.items()}, shape.failover)
 
 
 def member_shape(shape: ClusterShape, name: str) -> ClusterShape:
     """Returns the shape of one cluster of a federation, under that cluster's own names."""
     if name in ("", HUB):
         return shape
-    own = (shape.members or {}).get(name, _MemberShape())
+    own = (shape.members or {}).get(name, MemberShape())
     hosts = tuple(seen_from(name, host) for host in shape.hosts if host.startswith(f"{name}."))
     alone = ClusterShape(masters=own.member.masters, workers=own.member.workers, objects=own.objects, hosts=hosts)
     return replace(alone, profile=shape.profile, addons=shape.addons, dns=shape.dns)
@@ -72,5 +72,5 @@ def refusals(shape: ClusterShape) -> Iterator[tuple[str, str, str]]:
     ):
         if applies:
             yield field, what, remedy
-    if len(shape.members) > _MAX_MEMBERS:
-        yield "members", f"{len(shape.members)} members are too many", f"at most {_MAX_MEMBERS}"
+    if len(shape.members) > MAX_MEMBERS:
+        yield "members", f"{len(shape.members)} members are too many", f"at most {MAX_MEMBERS}"

@@ -12,15 +12,13 @@ from typing import Any
 
 from cluster._base import units
 from cluster._base.errors import UsageError
-from cluster._experiments.scenario import condition, target
-from cluster._experiments.scenario import federation as _federation
-from cluster._experiments.scenario import scheduler_file as _scheduler_file
-from cluster._experiments.scenario.actions import _LONGEST, FieldSpec
-from cluster._experiments.scenario.condition_subjects import _OF_THE_WHOLE
-from cluster._experiments.scenario.model import Condition, Target, _MemberShape, _OwnClient
+from cluster._experiments.scenario import condition, federation, scheduler_file, target
+from cluster._experiments.scenario.actions import LONGEST, FieldSpec
+from cluster._experiments.scenario.condition_subjects import OF_THE_WHOLE
+from cluster._experiments.scenario.model import Condition, MemberShape, OwnClient, Target
 from cluster._experiments.scenario.parse_context import ParseContext
 from cluster._experiments.scenario.ready_clients import READY_CLIENTS
-from cluster._experiments.scenario.sections import _CLIENT, _MEMBER
+from cluster._experiments.scenario.sections import CLIENT, MEMBER
 from cluster._experiments.scenario.yaml_source import YamlPart, null_part, suggest
 
 INVALID = object()
@@ -45,14 +43,14 @@ def parse_field(spec: FieldSpec, part: YamlPart, reading: ParseContext) -> Any:
 
 
 def _check_bounds(spec: FieldSpec, value: Any, part: YamlPart) -> None:
-    most = _LONGEST if spec.most is None and spec.type == "duration" else spec.most
+    most = LONGEST if spec.most is None and spec.type == "duration" else spec.most
     if most is not None and (abs(value) if spec.signed else value) > most:
-        raise UsageError(f"{part.text} is over the limit", remedy=f"at most {_format_bound(spec, most)}")
+        raise UsageError(f"{part.text} is over the limit", remedy=f"at most {format_bound(spec, most)}")
     if spec.least is not None and value < spec.least:
-        raise UsageError(f"{part.text} is under the limit", remedy=f"at least {_format_bound(spec, spec.least)}")
+        raise UsageError(f"{part.text} is under the limit", remedy=f"at least {format_bound(spec, spec.least)}")
 
 
-def _format_bound(spec: FieldSpec, bound: float) -> str:
+def format_bound(spec: FieldSpec, bound: float) -> str:
     """As a file would have it."""
     write = {"duration": units.format_duration, "bytes": units.format_size}.get(spec.type, units.format_number)
     return write(bound)
@@ -202,7 +200,7 @@ def _any_text(_: FieldSpec, part: YamlPart, __: ParseContext) -> str:
 
 def _condition(_: FieldSpec, part: YamlPart, reading: ParseContext) -> Condition:
     found = replace(condition.parse(_text(part, "a condition")), place=part.place)
-    if not found.cluster and found.subject not in _OF_THE_WHOLE:
+    if not found.cluster and found.subject not in OF_THE_WHOLE:
         found = replace(found, cluster=reading.cluster)
     reading.conditions.append((found, part))
     return found
@@ -220,12 +218,12 @@ def _objects(_: FieldSpec, part: YamlPart, reading: ParseContext) -> tuple[Mappi
 
 def _scheduler(_: FieldSpec, part: YamlPart, reading: ParseContext) -> Mapping[str, Any] | None:
     if part.is_mapping:
-        reading.problems.found += _scheduler_file.errors_of(part)
+        reading.problems.found += scheduler_file.errors_of(part)
         return dict(part.data())
     _text(part, "a KubeSchedulerConfiguration or its path")
     text, file = reading.manifest(part)
     try:
-        return _scheduler_file.read_text(text, file)
+        return scheduler_file.read_text(text, file)
     except UsageError as error:
         raise UsageError(f"{error.place}: {error.args[0]}", remedy=error.remedy) from None
 
@@ -238,7 +236,7 @@ def _mapping(_: FieldSpec, part: YamlPart, __: ParseContext) -> dict[str, Any]:
     return found
 
 
-def _members(spec: FieldSpec, part: YamlPart, reading: ParseContext) -> dict[str, _MemberShape]:
+def _members(spec: FieldSpec, part: YamlPart, reading: ParseContext) -> dict[str, MemberShape]:
     remedy = "such as [east, west] or {east: {workers: 3}, west: {mode: pull}}"
     if part.is_mapping:
         given = part.fields()
@@ -256,7 +254,7 @@ def _members(spec: FieldSpec, part: YamlPart, reading: ParseContext) -> dict[str
         if not item.is_mapping and not item.is_null:
             reading.problems.add(item, f"{item.describe_type()} where the fields of a member are meant", remedy)
         with reading.in_cluster(name):
-            members[name] = _federation.member_of(name, parse_mapping(_MEMBER, item, reading), item, reading.problems)
+            members[name] = federation.member_of(name, parse_mapping(MEMBER, item, reading), item, reading.problems)
     return members
 
 
@@ -286,22 +284,22 @@ def _variables(_: FieldSpec, part: YamlPart, __: ParseContext) -> dict[str, str]
     return {name: _argument(item) for name, item in part.fields().items()}
 
 
-def _client(_: FieldSpec, part: YamlPart, reading: ParseContext) -> _OwnClient:
+def _client(_: FieldSpec, part: YamlPart, reading: ParseContext) -> OwnClient:
     if not part.is_mapping:
         remedy = "such as {use: redis} or {command: [python3, client.py]}"
         raise UsageError(f"{part.describe_type()} where a mapping is meant", remedy=remedy)
-    found, given = parse_mapping(_CLIENT, part, reading), part.fields()
+    found, given = parse_mapping(CLIENT, part, reading), part.fields()
     if ("command" in given) == ("use" in given):
         raise UsageError("a client needs either `command` or `use`", remedy="write exactly one of the two")
     if "use" in given and "pod" in given:
         raise UsageError("a ready client cannot run in a pod", remedy="leave out `pod`, and name machines with `at`")
     if "container" in given and "pod" not in given:
         raise UsageError("`container` needs `pod`", remedy="such as pod: pods:app=client")
-    if "pod" in found and not all(map(target._is_pod, found["pod"].included)):
+    if "pod" in found and not all(map(target.is_pod, found["pod"].included)):
         raise UsageError(f"{found['pod'].text!r} names no pods", remedy="such as pod:NAME or pods:app=client")
     if found.get("use") in READY_CLIENTS and found.get("env"):
         _check_variables(found["use"], given["env"], reading)
-    return _OwnClient(**found, folder=str(reading.folder.absolute()) if reading.folder else "")
+    return OwnClient(**found, folder=str(reading.folder.absolute()) if reading.folder else "")
 
 
 def _check_variables(use: str, env: YamlPart, reading: ParseContext) -> None:

@@ -12,9 +12,8 @@ from typing import Any
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
-from cluster._base.program import _command_line, program
-from cluster._experiments.scenario import application as _application
-from cluster._experiments.scenario import reader, yaml_source
+from cluster._base.program import command_line, program
+from cluster._experiments.scenario import application, reader, yaml_source
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.parse_context import SHIPPED, CheckSchemas
 from cluster._experiments.scenario.yaml_source import YamlPart
@@ -27,7 +26,7 @@ def load(path: str | Path, known: CheckSchemas | None = None) -> Scenario:
     return parse(read_text(file), str(path), file.parent, known)
 
 
-def _load_with_application(
+def load_with_application(
     path: str,
     known: CheckSchemas,
     manifests: Sequence[str],
@@ -39,11 +38,11 @@ def _load_with_application(
 ) -> Scenario:
     """Loads a scenario, and adds manifests and clients for a URL. Its text then holds all of that, so that the run's
     folder is enough to repeat or judge it. `own_cluster`: nothing else will be in the cluster."""
-    file, objects = find(path), _application.read_manifests(manifests)
+    file, objects = find(path), application.read_manifests(manifests)
     text = read_text(file)
     scenario = _parse_resources(yaml_source.compose_all(text, path), text, path, objects, url)
     if scenario is None:
-        scenario = _application.with_objects(parse(text, path, file.parent, known), objects)
+        scenario = application.with_objects(parse(text, path, file.parent, known), objects)
     elif own_cluster and not scenario.shape.objects and (wanted := _selected_pods(scenario)):
         remedy = "bring the application along with -f MANIFEST, or name a running cluster with --on"
         remedy += "; for Capstan's own components, select `namespaces: [kube-system]`"
@@ -59,7 +58,7 @@ def _load_with_application(
         )
         raise UsageError(text, place=option, remedy=remedy)
     if url:
-        scenario = _application.with_clients(scenario, url, at_least, complete=own_cluster)
+        scenario = application.with_clients(scenario, url, at_least, complete=own_cluster)
     from cluster._experiments.scenario import writer
 
     whole = writer.dump(scenario)
@@ -72,7 +71,7 @@ def _selected_pods(scenario: Scenario) -> str:
     return next((name for name in names if not name.startswith("kube-system/")), "")
 
 
-def _conversion_notes(scenario: Scenario) -> list[str]:
+def conversion_notes(scenario: Scenario) -> list[str]:
     """Returns what the reader of another tool's file has noted about the parts that it carried over only partly."""
     return re.findall(r"Note: (.+?)\.(?= Note: |$)", scenario.teaches) if scenario.teaches.startswith("Note: ") else []
 
@@ -100,9 +99,9 @@ def _parse_resources(
 
         return chaosmesh_reader.read(text, place, objects, url)
     if "litmuschaos.io" in groups or ("argoproj.io" in groups and "litmuschaos" in text):
-        from cluster._experiments.scenario import litmus as _litmus
+        from cluster._experiments.scenario import litmus
 
-        return _litmus.read(text, place, objects)
+        return litmus.read(text, place, objects)
     return None
 
 
@@ -117,7 +116,7 @@ def shipped() -> list[Path]:
     return sorted(SHIPPED.glob("*.yaml")) if SHIPPED.is_dir() else []
 
 
-def _listed() -> dict[str, Path]:
+def listed() -> dict[str, Path]:
     """Returns the files that `scenario list` shows, by the names that `run` takes. Those on real software come last."""
     real = {f"real/{file.stem}": file for file in sorted(SHIPPED.glob("real/*.yaml"))}
     return {file.stem: file for file in shipped()} | real
@@ -128,7 +127,7 @@ def find(path: str | Path) -> Path:
     file = Path(path)
     if file.is_file():
         return file
-    names = _listed()
+    names = listed()
     names |= {f"scale/{file.stem}": file for file in SHIPPED.glob("scale/*.yaml")}  # minutes each: by name only
     names |= {f"hunt/{file.stem}": file for file in SHIPPED.glob("hunt/*.yaml")}
     if str(path) in names:
@@ -140,7 +139,7 @@ def find(path: str | Path) -> Path:
     raise UsageError("there is no such scenario", place=str(path), remedy=remedy)
 
 
-def _run_command(
+def run_command(
     file: str,
     world: str,
     seed: int,
@@ -153,4 +152,4 @@ def _run_command(
     `more` are further options."""
     options = [*more, *(("--schedule", schedule) if schedule else ()), *(("--on", on) if on else ())]
     scenario = Path(file) if Path(file).is_file() else file
-    return _command_line("run", scenario, "--world", world, "--seed", str(seed), *options, folder=folder)
+    return command_line("run", scenario, "--world", world, "--seed", str(seed), *options, folder=folder)

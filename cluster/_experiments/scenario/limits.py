@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from cluster._base.units import format_duration
-from cluster._experiments.scenario.actions import _LONGEST
+from cluster._experiments.scenario.actions import LONGEST
 from cluster._experiments.scenario.model import Scenario, Step
 from cluster._experiments.scenario.parse_context import ParseContext
 
@@ -16,8 +16,8 @@ MIN_STORE_INTERVAL, MAX_STORE_OPTION = 0.001, 10**12
 MAX_OWN_CLIENTS = 64
 
 ROWS = (
-    ("a duration, unless its field names a limit", format_duration(_LONGEST)),
-    ("the length of the timeline", format_duration(_LONGEST)),
+    ("a duration, unless its field names a limit", format_duration(LONGEST)),
+    ("the length of the timeline", format_duration(LONGEST)),
     ("actions, with all repetitions", f"{MAX_ACTIONS:,}"),
     ("members that `grow` and `replaceMember` add", f"{MAX_MEMBERS:,}"),
     ("workers that `join` adds", f"{MAX_WORKERS:,}"),

@@ -14,10 +14,10 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from cluster._experiments.scenario import yaml_source
-from cluster._experiments.scenario.actions import _FIRST
-from cluster._experiments.scenario.chaosmesh.faults import MeshConverter, _bytes_per_second, _number
-from cluster._experiments.scenario.chaosmesh.reader import _scenario, _take_objects, _word
-from cluster._experiments.scenario.chaosmesh.selectors import FieldReader, SelectedTargets, _as_target
+from cluster._experiments.scenario.actions import FIRST
+from cluster._experiments.scenario.chaosmesh.faults import MeshConverter, bytes_per_second, number
+from cluster._experiments.scenario.chaosmesh.reader import scenario, take_objects, word
+from cluster._experiments.scenario.chaosmesh.selectors import FieldReader, SelectedTargets, as_target
 from cluster._experiments.scenario.model import Scenario, Step, Target
 from cluster._experiments.scenario.parse_context import ParseContext
 from cluster._experiments.scenario.yaml_source import YamlPart
@@ -63,7 +63,7 @@ class _Experiment:
 
     def number(self, name: str, default: int, most: int = 86400, least: int = 0) -> int:
         found = self.variables.pop(name, None)
-        return default if found is None else _number(found, most, self.mesh, least)
+        return default if found is None else number(found, most, self.mesh, least)
 
     def json(self, name: str, kind: type) -> Any:
         """Returns the list or mapping of texts that a variable holds as JSON."""
@@ -79,7 +79,7 @@ class _Experiment:
         return found
 
     def containers(self) -> tuple[str, ...]:
-        name = self.text("TARGET_CONTAINER") or _FIRST
+        name = self.text("TARGET_CONTAINER") or FIRST
         return () if name == "all" else (name,)
 
     def lasting(self, action: str, args: Mapping[str, Any], seconds: int = 60) -> list[Step]:
@@ -143,7 +143,7 @@ def _share(action: str, variable: str) -> Callable[[_Experiment], list[Step]]:
 def _rate_limit(e: _Experiment) -> list[Step]:
     if shaping := [name for name in ("BURST", "LIMIT", "MIN_BURST", "PEAK_RATE") if e.text(name)]:
         e.mesh.notes.append(f"{', '.join(shaping)} are left out: a link never exceeds its rate, and queues for 1 s")
-    rate = _bytes_per_second(e.variables.pop("NETWORK_BANDWIDTH", None), e.mesh)
+    rate = bytes_per_second(e.variables.pop("NETWORK_BANDWIDTH", None), e.mesh)
     return e.on_links("bandwidth", {"rate": rate or 125_000.0})
 
 
@@ -203,16 +203,16 @@ def read(text: str, place: str, objects: Sequence[Mapping[str, Any]] = ()) -> Sc
     """Returns the scenario, in which all engines of the file begin at the same time. Raises FileError."""
     parts, mesh = yaml_source.compose_all(text, place), MeshConverter(ParseContext(place))
     for part in parts:
-        if _word(part, "apiVersion").startswith("argoproj.io/"):
+        if word(part, "apiVersion").startswith("argoproj.io/"):
             mesh.problem(part, "this is a workflow of Litmus for Argo", "put each ChaosEngine of it into a file")
     mesh.reading.problems.raise_if_any()
-    resources = _take_objects(parts, GROUP, mesh, objects)
+    resources = take_objects(parts, GROUP, mesh, objects)
     groups = [steps for part in resources if (steps := _engine(part, mesh))]
-    return _scenario(resources[0], groups, "Litmus", text, mesh)
+    return scenario(resources[0], groups, "Litmus", text, mesh)
 
 
 def _engine(part: YamlPart, mesh: MeshConverter) -> list[Step]:
-    if (kind := _word(part, "kind")) != "ChaosEngine":
+    if (kind := word(part, "kind")) != "ChaosEngine":
         mesh.problem(part, f"of the files of Litmus only a ChaosEngine is read, and this is a {kind}", "run its engine")
         return []
     if (spec := FieldReader(part, mesh.reading).required("spec", "of a ChaosEngine")) is None:
@@ -228,13 +228,13 @@ def _engine(part: YamlPart, mesh: MeshConverter) -> list[Step]:
     if app is None:
         return []
     info = FieldReader(app, mesh.reading, {"appkind"})
-    namespace = info.text("appns") or _word(part.fields().get("metadata", part), "namespace") or "default"
+    namespace = info.text("appns") or word(part.fields().get("metadata", part), "namespace") or "default"
     labels = info.text("applabel").replace(" ", "")
     info.reject_unread()
     if labels and not all(re.fullmatch(TERM, term, re.ASCII) for term in labels.split(",")):
         mesh.problem(app, f"applabel {labels!r} cannot be said here", "such as app=web")
         return []
-    if _word(app, "appkind"):
+    if word(app, "appkind"):
         mesh.notes.append("pods are selected by applabel alone, whatever the kind of their workload")
     items = _items(experiments, mesh)
     return [step for item in items for step in _experiment(item, namespace, labels.replace(",", "+"), mesh)]
@@ -252,7 +252,7 @@ def _note_own(names: Sequence[str], mesh: MeshConverter) -> None:
 
 
 def _experiment(part: YamlPart, namespace: str, labels: str, mesh: MeshConverter) -> list[Step]:
-    if (name := _word(part, "name")) not in _EXPERIMENTS:
+    if (name := word(part, "name")) not in _EXPERIMENTS:
         text = f"the experiment {name!r} of Litmus cannot be done here"
         mesh.problem(part, text, f"one of {', '.join(_EXPERIMENTS)}")
         return []
@@ -271,7 +271,7 @@ def _experiment(part: YamlPart, namespace: str, labels: str, mesh: MeshConverter
     if node_label := e.text("NODE_LABEL"):
         chosen = replace(chosen, machines=(f"label:{node_label}",))
     amount = {0: "one", 100: "all"}.get(percent, f"{percent}% rounded down")
-    if (target := _as_target(chosen, amount, part, mesh.reading)) is None:
+    if (target := as_target(chosen, amount, part, mesh.reading)) is None:
         return []
     e.targets, ramp = (target,), e.number("RAMP_TIME", 0)
     for each in pods:  # unlike a selector of Chaos Mesh, the target needs every pod that it names

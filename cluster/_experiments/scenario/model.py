@@ -9,18 +9,18 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from cluster._base.config import _Member
+from cluster._base.config import Member
 
 WorldName = Literal["sim", "proc"]
 WORLDS: tuple[WorldName, ...] = ("sim", "proc")
-_HUB_MASTERS = 1
+HUB_MASTERS = 1
 """The hub of a federation has this many masters unless a scenario says otherwise, as with `federation up`."""
 Expected = Literal["ok", "violated", "unknown"]
 """What a check is expected to say: a lesson may be that something breaks."""
 
 
 @dataclass(frozen=True, slots=True)
-class _PodQuery:
+class PodQuery:
     """A command to run in pods, with the line that it should print. Without `container` it runs in the first one."""
 
     command: str
@@ -37,7 +37,7 @@ class TargetTerm:
     role: str
     arg: str = ""
     machine: bool = False
-    query: _PodQuery | None = None
+    query: PodQuery | None = None
     """Only the pods that print its line are meant."""
     single: bool = False
     """It is an error if several pods print that line."""
@@ -78,7 +78,7 @@ class Condition:
     negated: bool = False
     where: str = ""
     place: str = field(default="", compare=False)
-    query: _PodQuery | None = None
+    query: PodQuery | None = None
     """Only the pods that print its line count."""
     cluster: str = ""
     """The member of a federation in which it is judged, or "members" for all. It is empty for the hub."""
@@ -120,10 +120,10 @@ class Step:
 
 
 @dataclass(frozen=True, slots=True)
-class _MemberShape:
+class MemberShape:
     """A member of a federation, with the objects that are applied to it and not to the hub."""
 
-    member: _Member = field(default_factory=_Member)
+    member: Member = field(default_factory=Member)
     objects: tuple[Mapping[str, Any], ...] = ()
 
 
@@ -155,13 +155,13 @@ class ClusterShape:
     """The components in whose place Kubernetes' own programs run, each with the value "upstream"."""
     scheduler: Mapping[str, Any] | None = None
     """The schedulers' KubeSchedulerConfiguration as plain data, or None if the scenario states none."""
-    members: Mapping[str, _MemberShape] | None = None
+    members: Mapping[str, MemberShape] | None = None
     """Maps names to the members of a federation whose hub this cluster is."""
     failover: bool = False
 
 
 @dataclass(frozen=True, slots=True)
-class _OwnClient:
+class OwnClient:
     """A program that performs a workload's operations on the user's system: `command`, or the ready client `use`.
 
     It runs in `container` of a `pod`, or else on a machine, in `folder`. `within` limits the wait for its start."""
@@ -195,7 +195,7 @@ class Workload:
     at: tuple[Target, ...] = ()
     timeout: float = 1.0
     options: Mapping[str, Any] = field(default_factory=dict)
-    client: _OwnClient | None = None
+    client: OwnClient | None = None
     cluster: str = ""
     """The member of a federation that the clients use, and whose names `at` has. It is empty for the hub."""
 
@@ -223,7 +223,7 @@ class CheckSpec:
 
 
 @dataclass(frozen=True, slots=True)
-class _Nemesis:
+class Nemesis:
     """The section that lets each seed draw its own faults. `cluster._experiments.hunt` turns it into a timeline."""
 
     fields: Mapping[str, Any] = field(default_factory=dict)
@@ -260,4 +260,4 @@ class Scenario:
     """Whether it refuses to run unless every other image that it names has been loaded or pulled."""
     own_images: tuple[str, ...] = ()
     """Names of built-in images, such as nginx, under which the user has an image of their own. No file states them."""
-    nemesis: _Nemesis | None = None
+    nemesis: Nemesis | None = None

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
-from cluster._experiments.scenario import http_options as _http_options
+from cluster._experiments.scenario import http_options
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.guesses import guess_notes
 from cluster._experiments.scenario.model import Scenario, Step, Target
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
-from cluster._experiments.scenario.target_semantics import _ignored_fields
+from cluster._experiments.scenario.target_semantics import ignored_fields
 
 WORKER_ROLES = ("workers", "zone", "label", "node-of", "zone-of", "nodes-of")
 
@@ -23,13 +23,13 @@ def notes(scenario: Scenario) -> Iterator[tuple[str, str]]:
     if "sim" in worlds:
         yield from guess_notes(scenario)
     yield from _early_waits(scenario.timeline)
-    yield from _fields_without_effect(scenario)
+    yield from fields_without_effect(scenario)
     http = [workload for workload in scenario.workloads if workload.type == "http"]
     unseen = "; the sim has none: use --world proc" if "sim" in worlds and not http else ""
     for workload in http:
         if scenario.shape.pack:
             yield workload.place, "packed workers run no programs, so http needs `pack: 0` or --world sim"
-        if "sim" in worlds and (names := _http_options.guessed(workload.options)):
+        if "sim" in worlds and (names := http_options.guessed(workload.options)):
             yield workload.place, f"the sim can only guess how pods answer to this {' and '.join(names)}"
     for step in walk_steps(scenario.timeline):
         if step.action == "sequence":
@@ -44,10 +44,10 @@ def notes(scenario: Scenario) -> Iterator[tuple[str, str]]:
             yield step.place, "an exponential delay has no jitter; leave it out, or use uniform or normal"
 
 
-def _fields_without_effect(scenario: Scenario) -> Iterator[tuple[str, str]]:
+def fields_without_effect(scenario: Scenario) -> Iterator[tuple[str, str]]:
     """Yields a note for each field that its way ignores. It is no error, because stored scenarios may have one."""
     for step in walk_steps(scenario.timeline):
-        yield from ((step.place, f"{text}; {remedy}") for text, remedy in _ignored_fields(step))
+        yield from ((step.place, f"{text}; {remedy}") for text, remedy in ignored_fields(step))
 
 
 def _early_waits(steps: Sequence[Step]) -> Iterator[tuple[str, str]]:

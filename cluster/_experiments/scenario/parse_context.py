@@ -95,7 +95,7 @@ class ParseContext:
             if part.is_mapping:
                 objects: tuple[Mapping[str, Any], ...] = (_object(part),)
             else:
-                objects = _expand_lists(yaml_source.compose_manifest(*self.manifest(part)))
+                objects = expand_lists(yaml_source.compose_manifest(*self.manifest(part)))
             if any(map(gateway_kind, objects)):
                 self.gateway_objects.append(part)
             kinds = dict.fromkeys(obj["kind"] for obj in objects if _federation_kind(obj))
@@ -125,7 +125,7 @@ class ParseContext:
         raise UsageError(f"there is no manifest {path!r}", remedy=yaml_source.suggest(path, there))
 
 
-def _expand_lists(parts: Sequence[YamlPart]) -> tuple[Mapping[str, Any], ...]:
+def expand_lists(parts: Sequence[YamlPart]) -> tuple[Mapping[str, Any], ...]:
     """The objects of a file's documents; `kind: List` is opened."""
     found = []
     for part in parts:
@@ -146,7 +146,7 @@ def gateway_kind(obj: Mapping[str, Any]) -> Kind | None:
     return find_kind(obj["apiVersion"], obj.get("kind"))
 
 
-def _custom_kind(obj: Mapping[str, Any]) -> Kind | None:
+def custom_kind(obj: Mapping[str, Any]) -> Kind | None:
     """Returns the object's kind if it is one of the custom resources that scenarios know."""
     return gateway_kind(obj) or _federation_kind(obj)
 
@@ -169,7 +169,7 @@ def _object(part: YamlPart) -> Mapping[str, Any]:
     if not isinstance(obj, dict):
         raise UsageError(f"{part.describe_type()} where an API object is meant", place=part.place)
     try:
-        if not _custom_kind(obj):
+        if not custom_kind(obj):
             kind_for_object(obj)
     except UsageError as error:
         raise UsageError(str(error.args[0]), place=part.place, remedy=error.remedy) from None

@@ -11,7 +11,7 @@ import re
 import shlex
 
 from cluster._base.errors import UsageError
-from cluster._experiments.scenario.model import _PodQuery
+from cluster._experiments.scenario.model import PodQuery
 
 MAX_LENGTH = 4096
 """The most characters that a command or an expected line may have."""
@@ -42,7 +42,7 @@ def tidy(text: str) -> str:
     return " ".join(filter(None, split(text, r"\s+")))
 
 
-def take(text: str, written: str) -> tuple[str, _PodQuery | None, str]:
+def take(text: str, written: str) -> tuple[str, PodQuery | None, str]:
     """Returns the words before `where`, the query if there is one, and the words after it. Raises UsageError."""
     before, *after = split(text, r" where(?: |$)")
     if not after:
@@ -58,7 +58,7 @@ def take(text: str, written: str) -> tuple[str, _PodQuery | None, str]:
     raise UsageError(f"{problem} in {written!r}", remedy=f'such as {EXAMPLE}, or where "COMMAND" in CONTAINER prints')
 
 
-def query_of(match: re.Match[str], written: str) -> _PodQuery:
+def query_of(match: re.Match[str], written: str) -> PodQuery:
     """Returns the query that a match of COMMAND and PRINTS holds. Raises UsageError if it could never be answered."""
     command, line = _unquoted(match["command"]), _unquoted(match["line"]).strip()
     if max(len(command), len(line)) > MAX_LENGTH:
@@ -75,16 +75,16 @@ def query_of(match: re.Match[str], written: str) -> _PodQuery:
     except ValueError:
         remedy = 'close it; inside double quotes write \\" or use single quotes'
         raise UsageError(f"a quote is not closed in the command {command!r}", remedy=remedy) from None
-    return _PodQuery(command, line, match["container"] or "")
+    return PodQuery(command, line, match["container"] or "")
 
 
-def argv(query: _PodQuery) -> list[str]:
+def argv(query: PodQuery) -> list[str]:
     """Returns the words to execute. Only a command with shell syntax gets a shell, because some images have none."""
     words = shlex.split(query.command)
     return ["sh", "-c", query.command] if _INERT.sub("", query.command) or "=" in words[0] else words
 
 
-def describe(query: _PodQuery) -> str:
+def describe(query: PodQuery) -> str:
     """Returns the query as a user writes it."""
     line = query.line if re.fullmatch(r"[-\w.:/=]+", query.line) else _quoted(query.line)
     return f"where {_quoted(query.command)}{f' in {query.container}' if query.container else ''} prints {line}"

@@ -13,13 +13,11 @@ from typing import Any
 
 from cluster._base import units
 from cluster._base.errors import UsageError
-from cluster._experiments.scenario import federation as _federation
-from cluster._experiments.scenario import fields, semantics, timeline, yaml_source
-from cluster._experiments.scenario import limits as _limits
-from cluster._experiments.scenario import nemesis as _nemesis
+from cluster._experiments.scenario import federation, fields, limits, semantics, timeline, yaml_source
+from cluster._experiments.scenario import nemesis as nemesis_section
 from cluster._experiments.scenario.actions import FieldSpec
 from cluster._experiments.scenario.model import (
-    _HUB_MASTERS,
+    HUB_MASTERS,
     WORLDS,
     CheckSpec,
     ClusterShape,
@@ -122,7 +120,7 @@ def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseConte
         stand_ins=tuple(plain.get("standIns", ())),
         real_images=plain.get("realImages", False),
     )
-    return replace(scenario, nemesis=_nemesis.read(part, reading)) if "nemesis" in given else scenario
+    return replace(scenario, nemesis=nemesis_section.read(part, reading)) if "nemesis" in given else scenario
 
 
 # ── cluster ──
@@ -156,8 +154,8 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
         engine = found.get("engine", ClusterShape().engine)
         found["options"] = _store_options(found["options"], given["options"], engine, reading)
     if "members" in found:
-        found = {"masters": _HUB_MASTERS, "workers": 0} | found
-    for name, text, remedy in _federation.refusals(ClusterShape(**found)):
+        found = {"masters": HUB_MASTERS, "workers": 0} | found
+    for name, text, remedy in federation.refusals(ClusterShape(**found)):
         if "members" in found or "members" not in given:
             reading.problems.add(given[name], text, remedy)
     for name, check in (("replace", check_replace), ("options", check_options)):
@@ -185,10 +183,10 @@ def _store_options(options: Mapping[str, Any], part: YamlPart, engine: str, read
             except UsageError:
                 reading.problems.add(item, f"{item.text!r} is not a number", "seconds, bytes or a count")
                 continue
-        if isinstance(value, int | float) and not value <= _limits.MAX_STORE_OPTION:
-            reading.problems.add(item, f"{item.text} is over the limit", f"at most {_limits.MAX_STORE_OPTION}")
-        elif plain in _limits.STORE_INTERVALS and isinstance(value, int | float) and value < _limits.MIN_STORE_INTERVAL:
-            least = units.format_duration(_limits.MIN_STORE_INTERVAL)
+        if isinstance(value, int | float) and not value <= limits.MAX_STORE_OPTION:
+            reading.problems.add(item, f"{item.text} is over the limit", f"at most {limits.MAX_STORE_OPTION}")
+        elif plain in limits.STORE_INTERVALS and isinstance(value, int | float) and value < limits.MIN_STORE_INTERVAL:
+            least = units.format_duration(limits.MIN_STORE_INTERVAL)
             reading.problems.add(item, f"{item.text} is under the limit", f"at least {least}")
         result[plain] = value
     return result

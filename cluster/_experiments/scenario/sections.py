@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
-from cluster._base.config import ADDONS, ENGINES, PROFILES, _Member
+from cluster._base.config import ADDONS, ENGINES, PROFILES, Member
 from cluster._experiments.scenario.actions import FieldSpec
 from cluster._experiments.scenario.http_options import DEFAULT_STATUS
-from cluster._experiments.scenario.model import WORLDS, ClusterShape, SteadyState, Workload, WorldName, _OwnClient
+from cluster._experiments.scenario.model import WORLDS, ClusterShape, OwnClient, SteadyState, Workload, WorldName
 from cluster._experiments.scenario.ready_clients import READY_CLIENTS
 
 FORMAT = 1
@@ -69,9 +69,9 @@ CLUSTER: Mapping[str, FieldSpec] = {
     "failover": FieldSpec("flag", "as `federation up --failover`: a NoExecute taint evicts from a member", False),
 }
 
-_MEMBER: Mapping[str, FieldSpec] = {
-    "masters": FieldSpec("integer", "masters, each with a member of its store", _Member().masters, least=1, most=9),
-    "workers": FieldSpec("integer", "workers", _Member().workers, least=0, most=200),
+MEMBER: Mapping[str, FieldSpec] = {
+    "masters": FieldSpec("integer", "masters, each with a member of its store", Member().masters, least=1, most=9),
+    "workers": FieldSpec("integer", "workers", Member().workers, least=0, most=200),
     "mode": FieldSpec("word", "`pull`: an agent in the member fetches its Works", "push", choices=("push", "pull")),
     "labels": FieldSpec("mapping", "labels of its Cluster", {}),
     "provider": FieldSpec("word", "`spec.provider` of its Cluster", ""),
@@ -96,18 +96,18 @@ WORKLOAD: Mapping[str, FieldSpec] = {
     "cluster": FieldSpec("word", "member of a federation that the clients use; default: the hub", ""),
 }
 
-_CLIENT: Mapping[str, FieldSpec] = {
+CLIENT: Mapping[str, FieldSpec] = {
     "command": FieldSpec("command", "the program and its arguments, as a list", ()),
     "use": FieldSpec("word", "a ready client, instead of `command`", "", choices=tuple(READY_CLIENTS)),
     "env": FieldSpec("variables", "environment variables of the program", {}),
     "pod": FieldSpec("target", "pods in which the clients run, in turn; default: they run on the machines of `at`"),
     "container": FieldSpec("word", "container of these pods; default: the first", ""),
     "within": FieldSpec(
-        "duration", "time limit of the program's start, of `open`, and of a final read", _OwnClient().within, least=0.1
+        "duration", "time limit of the program's start, of `open`, and of a final read", OwnClient().within, least=0.1
     ),
 }
 
-_NEMESIS: Mapping[str, FieldSpec] = {
+NEMESIS: Mapping[str, FieldSpec] = {
     "themes": FieldSpec("words", "themes from which a seed draws one; default: all that fit the cluster", ()),
     "without": FieldSpec("words", "faults of the themes, or actions, that are never drawn", ()),
     "for": FieldSpec("duration", "time in which faults begin; default: `duration`, or drawn", least=0.5, most=3600),

@@ -12,13 +12,15 @@ from itertools import islice
 from cluster._base.cluster_names import HUB
 from cluster._base.program import program
 from cluster._base.units import format_duration
-from cluster._experiments.scenario import federation_checks as _federation_checks
-from cluster._experiments.scenario import http_options as _http_options
-from cluster._experiments.scenario import inspection as _inspection
-from cluster._experiments.scenario import limits as _limits
-from cluster._experiments.scenario import own_client as _own_client
-from cluster._experiments.scenario import target_semantics
-from cluster._experiments.scenario.actions import _LONGEST, _RAFT_GROUPS, ACTIONS
+from cluster._experiments.scenario import (
+    federation_checks,
+    http_options,
+    inspection,
+    limits,
+    own_client,
+    target_semantics,
+)
+from cluster._experiments.scenario.actions import ACTIONS, LONGEST, RAFT_GROUPS
 from cluster._experiments.scenario.condition_subjects import CLUSTER_ONLY
 from cluster._experiments.scenario.model import Condition, Scenario, Step, Target, Workload, WorldName
 from cluster._experiments.scenario.parse_context import ParseContext
@@ -30,7 +32,7 @@ OBJECTS = ("api", "apply", "delete", "scale", "patch", "setImage", "cordon", "dr
 """Actions that need apiservers or workers."""
 POD_ADDONS = ("dns", "ingress")
 """Programs in pods, which the simulator does not run."""
-_NO_COMMANDS = "`prints` needs real processes, because simulated containers run no commands"
+NO_COMMANDS = "`prints` needs real processes, because simulated containers run no commands"
 
 
 def validate_scenario(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
@@ -52,7 +54,7 @@ def validate_scenario(scenario: Scenario, part: YamlPart, reading: ParseContext)
             reading.problems.add(where, f"there is no workload {condition.name!r}", remedy)
     _checks(scenario, given.get("checks", part), reading)
     parts = {where.place: where for _, where in (*reading.workloads, *reading.steps, *reading.checks)}
-    for place, text, remedy in islice(_inspection.refusals(scenario, "sim" if "sim" in scenario.worlds else "proc"), 1):
+    for place, text, remedy in islice(inspection.refusals(scenario, "sim" if "sim" in scenario.worlds else "proc"), 1):
         reading.problems.add(parts.get(place, part), text, remedy)
     if scenario.real_images and "proc" not in scenario.worlds:
         reading.problems.add(given["realImages"], "the simulator runs no real images", "worlds: [proc]")
@@ -69,7 +71,7 @@ def _clusters(scenario: Scenario, reading: ParseContext) -> None:
     named = [(workload.cluster, part) for workload, part in reading.workloads]
     named += [(str(check.options.get("cluster") or ""), part) for check, part in reading.checks]
     for name, part in named:
-        if problem := target_semantics._check_cluster(name, extent):
+        if problem := target_semantics.check_cluster(name, extent):
             reading.problems.add(part, *problem)
 
 
@@ -79,7 +81,7 @@ def validate_timeline(scenario: Scenario, reading: ParseContext) -> None:
     _steps(scenario, reading)
     _names(scenario, reading)
     _times(scenario, reading)
-    _limits.check_totals(scenario, reading)
+    limits.check_totals(scenario, reading)
     drawn_members = scenario.nemesis is not None and scenario.nemesis.fields.get("federation")
     for kind, cluster, part in () if drawn_members else reading.federation_objects:
         if scenario.shape.members is None and not scenario.shape.hosts:  # a running cluster may have its definition
@@ -95,8 +97,8 @@ def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
     needs += [ACTIONS[step.action].worlds for step in walk_steps(scenario.timeline)]
     needs += [("proc",) for name in scenario.shape.addons if name in POD_ADDONS]
     needs += [("proc",)] if scenario.real_images or programs_of(scenario.shape) else []
-    needs += [("proc",) for _ in _queries(scenario)]
-    needs += [("sim",) for _ in _inspection.users(scenario)]
+    needs += [("proc",) for _ in queries(scenario)]
+    needs += [("sim",) for _ in inspection.users(scenario)]
     return tuple(world for world in scenario.worlds if all(world in worlds for worlds in needs))
 
 
@@ -140,7 +142,7 @@ def _targets(scenario: Scenario, reading: ParseContext) -> None:
             reading.problems.add(part, text, remedy)
     for named, part in (*reading.targets, *reading.conditions):
         if _runs_a_command(named) and ("proc" not in scenario.worlds or scenario.shape.pack):
-            reading.problems.add(part, _NO_COMMANDS, "cluster.pack: 0" if scenario.shape.pack else "worlds: [proc]")
+            reading.problems.add(part, NO_COMMANDS, "cluster.pack: 0" if scenario.shape.pack else "worlds: [proc]")
     for step, part in reading.steps:
         if id(step) in reading.invalid_steps:
             continue
@@ -157,7 +159,7 @@ def _runs_a_command(value: object) -> bool:
     return isinstance(value, tuple) and any(map(_runs_a_command, value))
 
 
-def _queries(scenario: Scenario) -> list[str]:
+def queries(scenario: Scenario) -> list[str]:
     """Returns the places at which a target or condition runs a command in pods."""
     parts: list[tuple[str, object]] = [(each.place or scenario.place, each) for each in scenario.steady.conditions]
     parts += [(workload.place, workload.at) for workload in scenario.workloads]
@@ -165,7 +167,7 @@ def _queries(scenario: Scenario) -> list[str]:
     return [place for place, value in parts if _runs_a_command(value)]
 
 
-def _misfits(scenario: Scenario) -> Iterator[tuple[str, str]]:
+def misfits(scenario: Scenario) -> Iterator[tuple[str, str]]:
     """Checks a scenario's targets and conditions again after its shape was replaced. Yields the place and the problem
     of each that does not fit the new shape."""
     steps = list(walk_steps(scenario.timeline))
@@ -198,7 +200,7 @@ def _steps(scenario: Scenario, reading: ParseContext) -> None:
             reading.problems.add(part, text, f"worlds: [{', '.join(action.worlds)}]")
         if scenario.shape.only == "store" and step.action in OBJECTS:
             reading.problems.add(part, f"{step.action} in a cluster of the store alone", "cluster.only: cluster")
-        if scenario.shape.engine != "raft" and action.group in _RAFT_GROUPS:
+        if scenario.shape.engine != "raft" and action.group in RAFT_GROUPS:
             reading.problems.add(part, f"{step.action} is not for engine {scenario.shape.engine}", "engine: raft")
 
 
@@ -237,9 +239,9 @@ def _times(scenario: Scenario, reading: ParseContext) -> None:
             text = f"{step.action} begins at {begins:g} s, and the timeline ends at {scenario.seconds:g} s"
             reading.problems.add(parts[id(step)], text, "a longer `duration`, or none")
             return
-        if ends > _LONGEST and id(step) in parts:
+        if ends > LONGEST and id(step) in parts:
             text = f"{step.action} ends after {ends / 3600:,.1f} hours"
-            reading.problems.add(parts[id(step)], text, f"a timeline lasts at most {format_duration(_LONGEST)}")
+            reading.problems.add(parts[id(step)], text, f"a timeline lasts at most {format_duration(LONGEST)}")
             return
 
 
@@ -255,15 +257,15 @@ def _workloads(scenario: Scenario, reading: ParseContext) -> None:
             text = f"workload {workload.type} needs pods that answer, and a hub runs none"
             reading.problems.add(part, text, f"name a member, as in `cluster: {next(iter(scenario.shape.members))}`")
             continue
-        for text, remedy in _http_options.problems(workload.options) if workload.type == "http" else ():
+        for text, remedy in http_options.problems(workload.options) if workload.type == "http" else ():
             reading.problems.add(part, text, remedy)
-        for text, remedy in _own_client.problems(workload, scenario) if workload.client else ():
+        for text, remedy in own_client.problems(workload, scenario) if workload.client else ():
             reading.problems.add(part, text, remedy)
         for text, remedy in _shared_key_problems(workload, scenario):
             reading.problems.add(part, text, remedy)
         for text, remedy in _lock_problems(workload, scenario) if workload.type == "lock" else ():
             reading.problems.add(part, text, remedy)
-        for text, remedy in _inspection.workload_problems(workload):
+        for text, remedy in inspection.workload_problems(workload):
             reading.problems.add(part, text, remedy)
         worlds = WORKLOADS[workload.type].worlds
         if not set(scenario.worlds) & set(worlds):
@@ -274,7 +276,7 @@ def _workloads(scenario: Scenario, reading: ParseContext) -> None:
 def _lock_problems(workload: Workload, scenario: Scenario) -> Iterator[tuple[str, str]]:
     if not workload.options.get("pods"):
         return
-    yield from _federation_checks.selector_problems(workload.options)
+    yield from federation_checks.selector_problems(workload.options)
     if not workload.at or scenario.shape.only == "store":
         yield "with `pods`, a client holds the lock for a pod on its own machine", "name workers in `at`"
     if "hold" in workload.options:
@@ -307,7 +309,7 @@ def _checks(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
     types = {workload.type for workload, _ in reading.workloads}
     names = [workload.name or workload.type for workload, _ in reading.workloads]
     for check, where in reading.checks:
-        for text, remedy in _federation_checks.problems(check, scenario.shape):
+        for text, remedy in federation_checks.problems(check, scenario.shape):
             reading.problems.add(where, text, remedy)
         name = check.options.get("workload") if not check.check.endswith("failover") else None
         if name and names and str(name) not in names:

@@ -4,7 +4,7 @@
     members except leader:store   2 of zone:a   machine of leader:store   store-0, store-1   nodes-of:app=nginx
 
     target := [amount "of"] ["machine of"] names ["on" names] ["except" names]        names := term ("," term)*
-    term   := name ["where" query] | "the pod" ["of" labels] "where" query        (`_pod_query` reads the query)
+    term   := name ["where" query] | "the pod" ["of" labels] "where" query        (`pod_query` reads the query)
     amount := "all" | "one" | "some" | "minority" | "majority" | ["at most"] a number
             | ["up to"] a percentage ["rounded up"] | a percentage "rounded down"
 
@@ -21,7 +21,7 @@ from dataclasses import dataclass, replace
 from typing import Literal
 
 from cluster._base.errors import UsageError
-from cluster._experiments.scenario import pod_query as _pod_query
+from cluster._experiments.scenario import pod_query
 from cluster._experiments.scenario.model import Target, TargetTerm
 from cluster._kubernetes.api.pod_selectors import TERM, split_namespace, union_of
 
@@ -30,16 +30,16 @@ Needs = Literal["shape", "store", "leases", "pods", "nodes", "links", "groups"]
 Leases; Pods; Nodes; which apiserver or member a host talks to; the other groups of the same partition."""
 
 CLOUD_MANAGER = "cloud-controller-manager"
-_MANAGER, _AGENT = "federation-manager", "federation-agent"
+MANAGER, AGENT = "federation-manager", "federation-agent"
 COMPONENTS = (
     *("store", "apiserver", "controller-manager", "scheduler", "kubelet", "proxy", "cloud"),
-    *(CLOUD_MANAGER, _MANAGER, _AGENT),
+    *(CLOUD_MANAGER, MANAGER, AGENT),
 )
 LEASES = {
     "scheduler": "kube-scheduler",
     "controller-manager": "kube-controller-manager",
-    _MANAGER: "karmada-controller-manager",
-    _AGENT: "karmada-agent",
+    MANAGER: "karmada-controller-manager",
+    AGENT: "karmada-agent",
 }
 """Elected component to its Lease in kube-system."""
 ELECTED = tuple(LEASES)
@@ -150,7 +150,7 @@ _REMEDY = "such as store-1, leader:store, one of members"
 
 def parse(text: str) -> Target:
     """The target that `text` is. UsageError (without a place) with what would be right."""
-    written = _pod_query.tidy(text)
+    written = pod_query.tidy(text)
     if not written:
         raise UsageError("an empty target", remedy=_REMEDY)
     rest, amount, number = written, "all", 0.0
@@ -162,12 +162,12 @@ def parse(text: str) -> Target:
         rest = match[2]
     if match := _MACHINE.fullmatch(rest):
         machine, rest = True, match[1]
-    kept, *taken = _pod_query.split(rest, " except ")
+    kept, *taken = pod_query.split(rest, " except ")
     if len(taken) > 1:
         raise UsageError(f"{written!r} says `except` twice", remedy="one `except` with a comma: X except A, B")
-    kept, *places = _pod_query.split(kept, " on ")
+    kept, *places = pod_query.split(kept, " on ")
     of, on = _atoms(kept, written), _atoms(" on ".join(places), written) if places else ()
-    if pod := next(filter(_is_pod, on), None):
+    if pod := next(filter(is_pod, on), None):
         raise UsageError(f"{describe(pod)} is no machine in {written!r}", remedy="such as `on worker-1` or `on zone:a`")
     if machine:
         of = tuple(replace(atom, machine=True) for atom in of)
@@ -179,7 +179,7 @@ GROUPS_REMEDY = 'such as "master-0 | rest" or "master-0 | master-1, master-2"'
 
 def parse_groups(text: str) -> tuple[Target, ...]:
     """The sides of a partition in "master-0 | rest", a target each. UsageError for fewer than two."""
-    sides = _pod_query.split(text, r"\|")
+    sides = pod_query.split(text, r"\|")
     if not all(side.strip() for side in sides):
         raise UsageError(f"an empty group in {text!r}", remedy=GROUPS_REMEDY)
     if len(sides) < 2:
@@ -211,7 +211,7 @@ def parse_amount(word: str, written: str) -> tuple[str, float]:
 
 
 def _atoms(text: str, written: str) -> tuple[TargetTerm, ...]:
-    atoms = tuple(_term(part.strip(), written) for part in _pod_query.split(text, ","))
+    atoms = tuple(_term(part.strip(), written) for part in pod_query.split(text, ","))
     for i, atom in enumerate(atoms):
         if atom in atoms[:i]:
             raise UsageError(f"{describe(atom)} stands twice in {written!r}", remedy="once is enough")
@@ -219,18 +219,18 @@ def _atoms(text: str, written: str) -> tuple[TargetTerm, ...]:
 
 
 def _term(text: str, written: str) -> TargetTerm:
-    word, query, rest = _pod_query.take(text, written)
+    word, query, rest = pod_query.take(text, written)
     single = _THE_POD.fullmatch(word)
     if query is None:
         if single:
-            raise UsageError(f"{word!r} does not say which in {written!r}", remedy=f"{word} {_pod_query.EXAMPLE}")
+            raise UsageError(f"{word!r} does not say which in {written!r}", remedy=f"{word} {pod_query.EXAMPLE}")
         return _atom(word, written)
     if rest:
         remedy = "a text of several words stands in quotes"
         raise UsageError(f"{rest!r} is left over after `prints` in {written!r}", remedy=remedy)
     term = _atom(f"pods:{single[1] or 'default/'}" if single else word, written)
     if ROLES[term.role].needs != "pods":
-        remedy = f"such as pods:app=redis {_pod_query.EXAMPLE}"
+        remedy = f"such as pods:app=redis {pod_query.EXAMPLE}"
         raise UsageError(f"a command runs in pods, and {word} names none in {written!r}", remedy=remedy)
     return replace(term, query=query, single=bool(single))
 
@@ -279,7 +279,7 @@ def _named(word: str) -> str:
     raise UsageError(f"{word!r} is not a name of a host or machine", remedy=remedy)
 
 
-def _or_pod(remedy: str, word: str, near: list[str]) -> str:
+def or_pod(remedy: str, word: str, near: list[str]) -> str:
     """Adds to the remedy for an unknown name how a pod is named, unless the word is nearly one of the names `near`."""
     if difflib.get_close_matches(word, near, cutoff=0.75):
         return remedy
@@ -319,21 +319,21 @@ def describe(atom: TargetTerm) -> str:
     """The term as a user writes it."""
     word = atom.arg if atom.role == "name" else f"{atom.role}:{atom.arg}" if atom.arg else atom.role
     if atom.query:
-        word = f"{f'the pod of {atom.arg}' if atom.single else word} {_pod_query.describe(atom.query)}"
+        word = f"{f'the pod of {atom.arg}' if atom.single else word} {pod_query.describe(atom.query)}"
     return f"machine of {word}" if atom.machine else word
 
 
-def _is_pod(term: TargetTerm) -> bool:
+def is_pod(term: TargetTerm) -> bool:
     return ROLES[term.role].gives == "pods" and not term.machine
 
 
-def _names_pods(targets: Iterable[Target]) -> bool:
-    return any(_is_pod(term) for target in targets for term in target.included)
+def names_pods(targets: Iterable[Target]) -> bool:
+    return any(is_pod(term) for target in targets for term in target.included)
 
 
-def _names_machines_by_pods(targets: Iterable[Target]) -> bool:
+def names_machines_by_pods(targets: Iterable[Target]) -> bool:
     """Returns whether a target is the machine of a pod, as `nodes-of:app=web` is."""
-    return any(ROLES[term.role].needs == "pods" and not _is_pod(term) for each in targets for term in each.included)
+    return any(ROLES[term.role].needs == "pods" and not is_pod(term) for each in targets for term in each.included)
 
 
 def is_target(word: str) -> bool:

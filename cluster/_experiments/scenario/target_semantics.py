@@ -15,17 +15,17 @@ from typing import Any
 
 from cluster._base.cluster_names import HUB, MEMBERS, in_world, split
 from cluster._base.errors import UsageError
-from cluster._experiments.scenario.actions import _VOLUME_FAULTS, ACTIONS
+from cluster._experiments.scenario.actions import ACTIONS, VOLUME_FAULTS
 from cluster._experiments.scenario.federation import member_shape
 from cluster._experiments.scenario.model import ClusterShape, Condition, Step, Target, TargetTerm
 from cluster._experiments.scenario.target import (
-    _AGENT,
-    _MANAGER,
+    AGENT,
     COMPONENTS,
+    MANAGER,
     ROLES,
-    _is_pod,
-    _or_pod,
     describe,
+    is_pod,
+    or_pod,
     parse_amount,
 )
 
@@ -74,13 +74,13 @@ class ClusterExtent:
         if kind == "cloud":
             return 1
         is_hub = self.shape.members is not None
-        if kind == ("scheduler" if is_hub else _MANAGER) or (kind == _AGENT and not self._pulls()):
+        if kind == ("scheduler" if is_hub else MANAGER) or (kind == AGENT and not self._pulls()):
             return 0
         return self.workers if kind in ("worker", "kubelet", "proxy") else self.shape.masters
 
     def _pulls(self) -> bool:
         member = (self.in_cluster(HUB).shape.members or {}).get(self.name)
-        return member.member.pull if member else bool(_present(_AGENT, self.shape.hosts))
+        return member.member.pull if member else bool(_present(AGENT, self.shape.hosts))
 
 
 def cluster_extent(shape: ClusterShape, steps: Sequence[Step]) -> ClusterExtent:
@@ -113,7 +113,7 @@ def _extent(shape: ClusterShape, steps: Sequence[Step]) -> ClusterExtent:
 
 
 def check_target(target: Target, extent: ClusterExtent) -> list[Problem]:
-    if _check_cluster(target.cluster, extent):
+    if check_cluster(target.cluster, extent):
         return []  # its entry says so
     extent, terms = extent.in_cluster(target.cluster), (*target.included, *target.excluded, *target.on)
     found = [w for atom in terms if (w := _check_term(atom, extent)) is not None]
@@ -133,7 +133,7 @@ def check_target(target: Target, extent: ClusterExtent) -> list[Problem]:
     return []
 
 
-def _check_cluster(name: str, extent: ClusterExtent, *, also: Sequence[str] = ()) -> Problem | None:
+def check_cluster(name: str, extent: ClusterExtent, *, also: Sequence[str] = ()) -> Problem | None:
     """Checks the name of a hub or of a member. `also` are other words that may stand there."""
     known = [*extent.federation, *also] if extent.federation else []
     if not name or name in known:
@@ -148,15 +148,15 @@ def _check_in_federation(atom: TargetTerm, extent: ClusterExtent) -> Problem | N
     """Checks the terms that only a federation has, and those that its hub lacks."""
     if atom.role == "cluster":
         sees_hub = not extent.federation and any(host.startswith(f"{HUB}.") for host in extent.shape.hosts)
-        return None if sees_hub else _check_cluster(atom.arg, extent, also=[MEMBERS])
+        return None if sees_hub else check_cluster(atom.arg, extent, also=[MEMBERS])
     is_hub, example = extent.shape.members is not None, next(iter(extent.shape.members or ["east"]))
     if is_hub and (ROLES[atom.role].needs in ("pods", "nodes") or atom.role == "zone"):
         remedy = f"add `cluster: {example}` to the entry, or `--name {example}` to the command"
         return f"{describe(atom)} in a hub, which has no nodes and no pods", remedy
-    if atom.role in ("kind", "leader") and atom.arg in ("scheduler", _MANAGER, _AGENT):
+    if atom.role in ("kind", "leader") and atom.arg in ("scheduler", MANAGER, AGENT):
         clusters = extent.federation.values() if is_hub and atom.role == "kind" else [extent]
         if extent.shape.only != "store" and not any(each.count_of(atom.arg) for each in clusters):
-            where = {_MANAGER: "a hub", _AGENT: "a member with `mode: pull`"}.get(atom.arg, "a member")
+            where = {MANAGER: "a hub", AGENT: "a member with `mode: pull`"}.get(atom.arg, "a member")
             return f"this cluster has no {atom.arg}", f"it runs in {where}; an entry names its own with `cluster:`"
     return None
 
@@ -204,7 +204,7 @@ def _name(name: str, extent: ClusterExtent) -> Problem | None:
     if cluster and extent.federation:
         if cluster == extent.name:
             return f"{name} is called {plain} here", f"write {plain}"
-        if (problem := _check_cluster(cluster, extent)) or not (problem := _name(plain, extent.in_cluster(cluster))):
+        if (problem := check_cluster(cluster, extent)) or not (problem := _name(plain, extent.in_cluster(cluster))):
             return problem
         return f"{cluster}: {problem[0]}", problem[1]
     if name in extent.federation:
@@ -215,7 +215,7 @@ def _name(name: str, extent: ClusterExtent) -> Problem | None:
         roles = [*(r for r, spec in ROLES.items() if not spec.argument), *(s.example for s in ROLES.values())]
         near = difflib.get_close_matches(name, [*known, *roles], n=1)
         remedy = f"did you mean {near[0]!r}?" if near else _range("store", extent)
-        return f"there is no host or machine {name!r}", _or_pod(remedy, name, near) if extent.workers else remedy
+        return f"there is no host or machine {name!r}", or_pod(remedy, name, near) if extent.workers else remedy
     count = extent.count_of(match[1])
     exists = match[0] in _all(match[1], extent) if extent.shape.hosts else int(match[2]) < count
     if exists and str(int(match[2])) == match[2]:
@@ -289,7 +289,7 @@ def _resolve_names(atom: TargetTerm, extent: ClusterExtent) -> set[str] | None:
 
 
 def check_condition(condition: Condition, extent: ClusterExtent) -> list[Problem]:
-    if problem := _check_cluster(condition.cluster, extent, also=[MEMBERS]):
+    if problem := check_cluster(condition.cluster, extent, also=[MEMBERS]):
         return [problem]
     if condition.subject in ("cluster", "placement"):
         return _check_of_hub(condition, extent)
@@ -329,7 +329,7 @@ def _check_of_hub(condition: Condition, extent: ClusterExtent) -> list[Problem]:
     named = str(condition.value) if condition.predicate == "is on" else named
     if named == HUB:
         return [(f"the hub is no member in {condition.text!r}", f"one of {', '.join(extent.shape.members or ())}")]
-    return [problem] if (problem := _check_cluster(named, extent)) else []
+    return [problem] if (problem := check_cluster(named, extent)) else []
 
 
 # ── actions ──
@@ -337,7 +337,7 @@ def _check_of_hub(condition: Condition, extent: ClusterExtent) -> list[Problem]:
 
 def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     """What an action's fields cannot say in this cluster, or cannot say together."""
-    if problem := _check_cluster(step.cluster, extent):
+    if problem := check_cluster(step.cluster, extent):
         yield problem
         return
     extent = extent.in_cluster(step.cluster)
@@ -346,7 +346,7 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
         yield from _partition(step, extent)
     yield from _containers(step)
     if step.action in ("dns", "http"):
-        if not all(_is_pod(term) for target in step.args.get("targets") or () for term in target.included):
+        if not all(is_pod(term) for target in step.args.get("targets") or () for term in target.included):
             yield "this action is for pods", "targets such as pod:web-0 or pods:app=web"
         yield from _http(step.args) if step.action == "http" else ()
     if step.action in ON_WORKERS:
@@ -431,7 +431,7 @@ def _delete(step: Step) -> Iterator[Problem]:
         if bool(args.get("name")) == bool(args.get("labels")):
             yield "name or labels, and not both", "name: web-0, or labels: app=nginx"
         return
-    if not all(_is_pod(term) for target in args["targets"] for term in target.included):
+    if not all(is_pod(term) for target in args["targets"] for term in target.included):
         yield "its targets are pods", "such as `one of pods:app=web`; for other objects give kind and name"
     for name in ("kind", "name", "labels", "amount", "namespace"):
         if args.get(name, fields[name].default) != fields[name].default:
@@ -441,7 +441,7 @@ def _delete(step: Step) -> Iterator[Problem]:
 def _containers(step: Step) -> Iterator[Problem]:
     """Checks that what is for pods is said of pods, and what is for hosts of hosts."""
     args = step.args
-    pods = [_is_pod(term) for target in args.get("targets") or () for term in target.included]
+    pods = [is_pod(term) for target in args.get("targets") or () for term in target.included]
     if not pods or ACTIONS[step.action].group == "network" or step.action == "delete":
         return
     if not any(pods):
@@ -469,9 +469,9 @@ def _containers(step: Step) -> Iterator[Problem]:
         if 0 < memory < 10**6:
             yield f"{memory:g} bytes of memory are too few to matter", "at least 1MB, such as memory: 256Mi"
     elif step.action == "disk":
-        yield from _ignored_fields(step)
-        if args.get("way") not in (*_VOLUME_FAULTS, None):
-            yield f"the volume of a pod cannot {args['way']}", f"one of {', '.join(_VOLUME_FAULTS)}"
+        yield from ignored_fields(step)
+        if args.get("way") not in (*VOLUME_FAULTS, None):
+            yield f"the volume of a pod cannot {args['way']}", f"one of {', '.join(VOLUME_FAULTS)}"
         if args.get("way") == "slow" and args.get("errno"):
             yield "a slow call does not fail", "leave out errno, or write way: error"
         if args.get("way") == "permissions" and not re.fullmatch(r"0?[0-7]{1,4}", args.get("mode", "")):
@@ -484,7 +484,7 @@ _FIELDS_OF_WAYS: dict[str, dict[str, tuple[str, ...]]] = {
     "disk": {
         "by": ("slow",),
         "mode": ("permissions",),
-        **dict.fromkeys(("calls", "errno"), tuple(way for way in _VOLUME_FAULTS if way != "permissions")),
+        **dict.fromkeys(("calls", "errno"), tuple(way for way in VOLUME_FAULTS if way != "permissions")),
     },
     "cloud": {"by": ("slow",)},
     "api": {
@@ -496,7 +496,7 @@ _FIELDS_OF_WAYS: dict[str, dict[str, tuple[str, ...]]] = {
 """The fields of each action that only some of its ways read, with those ways."""
 
 
-def _ignored_fields(step: Step) -> Iterator[Problem]:
+def ignored_fields(step: Step) -> Iterator[Problem]:
     """Yields the fields that the entry sets although its way does not read them."""
     way = step.args.get("way")
     for name, ways in _FIELDS_OF_WAYS.get(step.action, {}).items():

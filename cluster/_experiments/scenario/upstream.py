@@ -8,15 +8,15 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.config import (
-    _ETCD_OPTIONS,
-    _LAB_MEMBERS,
-    _UPSTREAM,
-    _UPSTREAM_COMPONENTS,
     ENGINES,
+    ETCD_OPTIONS,
+    LAB_MEMBERS,
     PROFILES,
+    UPSTREAM,
+    UPSTREAM_COMPONENTS,
     Timing,
-    _check_lab_options,
-    _labs_in,
+    check_lab_options,
+    labs_in,
 )
 from cluster._base.errors import UsageError
 from cluster._experiments.scenario.model import ClusterShape, Scenario, Step, TargetTerm
@@ -26,22 +26,22 @@ LONGEST_ELECTION = 50.0
 
 
 def programs_of(shape: ClusterShape) -> list[str]:
-    replaced = (f"kube-{name}" for name in shape.replace if name not in _labs_in(shape.replace))
+    replaced = (f"kube-{name}" for name in shape.replace if name not in labs_in(shape.replace))
     return [*(["etcd"] if shape.engine == "etcd" else []), *replaced]
 
 
 def check_replace(shape: ClusterShape, place: str = "") -> None:
     """Raises UsageError unless each component that is replaced has a program of Kubernetes' own, or a lab."""
-    labs = _labs_in(shape.replace)
-    _check_lab_options(shape.replace, shape.options, place)
+    labs = labs_in(shape.replace)
+    check_lab_options(shape.replace, shape.options, place)
     for name, by in shape.replace.items():
         if name in labs:
             if not Path(labs[name]).is_absolute():
                 raise UsageError(
                     f"{labs[name]!r} is not an absolute path", place=place, remedy="use `run --lab FOLDER`"
                 )
-        elif name not in _UPSTREAM_COMPONENTS or by != _UPSTREAM:
-            remedy = f"{' or '.join(_UPSTREAM_COMPONENTS)} by {_UPSTREAM}; for your own, `up --replace` and `run --on`"
+        elif name not in UPSTREAM_COMPONENTS or by != UPSTREAM:
+            remedy = f"{' or '.join(UPSTREAM_COMPONENTS)} by {UPSTREAM}; for your own, `up --replace` and `run --on`"
             raise UsageError(f"a run cannot replace {name!r} by {by!r}", place=place, remedy=remedy)
         if shape.only == "store" and name != "store":
             raise UsageError(f"a cluster of the store alone has no {name}", place=place, remedy="leave it out")
@@ -56,8 +56,8 @@ def check_options(shape: ClusterShape, place: str = "") -> None:
 def check_etcd_options(options: Mapping[str, Any], timing: Timing, place: str) -> None:
     """Raises UsageError for an option of the store's members that etcd lacks, or a value that it refuses."""
     for name, value in options.items():
-        if name not in _ETCD_OPTIONS:
-            remedy = f"one of {', '.join(map(_camel_case, _ETCD_OPTIONS))}"
+        if name not in ETCD_OPTIONS:
+            remedy = f"one of {', '.join(map(_camel_case, ETCD_OPTIONS))}"
             raise UsageError(f"etcd has no option {_camel_case(name)!r}", place=place, remedy=remedy)
         if value <= 0:
             raise UsageError(f"{_camel_case(name)} is {value:g}", place=place, remedy="more than 0")
@@ -110,11 +110,9 @@ def with_components(scenario: Scenario, store: str, replaced: Mapping[str, str])
             text = f"the scenario's options are those of engine {shape.engine}"
             raise UsageError(text, place="--store", remedy="copy the scenario, and leave out cluster.options")
         shape = replace(shape, engine=store, stated=None if shape.stated is None else shape.stated | {"engine"})
-    if "store" in _labs_in(replaced):
-        shape = replace(
-            shape, masters=_LAB_MEMBERS, stated=None if shape.stated is None else shape.stated | {"masters"}
-        )
-    check_replace(shape, "--lab" if _labs_in(replaced) else "--replace")
+    if "store" in labs_in(replaced):
+        shape = replace(shape, masters=LAB_MEMBERS, stated=None if shape.stated is None else shape.stated | {"masters"})
+    check_replace(shape, "--lab" if labs_in(replaced) else "--replace")
     check_options(shape, "--store")
     if shape == scenario.shape:
         return scenario

@@ -15,22 +15,22 @@ from cluster._base.cluster_names import HUB
 from cluster._base.units import format_duration, format_number, format_share, format_size
 from cluster._experiments.scenario.actions import ACTIONS, FieldSpec
 from cluster._experiments.scenario.model import (
-    _HUB_MASTERS,
+    HUB_MASTERS,
     WORLDS,
     CheckSpec,
+    MemberShape,
+    Nemesis,
     Scenario,
     Step,
     Target,
     Workload,
-    _MemberShape,
-    _Nemesis,
 )
 from cluster._experiments.scenario.sections import (
-    _CLIENT,
-    _MEMBER,
-    _NEMESIS,
+    CLIENT,
     CLUSTER,
     FORMAT,
+    MEMBER,
+    NEMESIS,
     STEADY,
     STEP,
     TOP,
@@ -70,7 +70,7 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
         result["seed"] = scenario.seed
     shape = {name: getattr(scenario.shape, name) for name in CLUSTER}
     stated = {name: value for name, value in shape.items() if name in (scenario.shape.stated or ())}
-    if scenario.shape.members and scenario.shape.masters != _HUB_MASTERS:
+    if scenario.shape.members and scenario.shape.masters != HUB_MASTERS:
         stated["masters"] = scenario.shape.masters
     if written := stated | _fields(CLUSTER, shape):
         result["cluster"] = written
@@ -93,9 +93,9 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
     return result
 
 
-def _add_nemesis(result: dict[str, Any], scenario: Scenario, nemesis: _Nemesis) -> None:
+def _add_nemesis(result: dict[str, Any], scenario: Scenario, nemesis: Nemesis) -> None:
     """Adds the section. What is absent beside it is drawn, so a default is written just if the file stated it."""
-    result["nemesis"] = _fields(_NEMESIS, nemesis.fields) or "all"
+    result["nemesis"] = _fields(NEMESIS, nemesis.fields) or "all"
     if "duration" not in nemesis.stated:
         del result["duration"]
     if not scenario.checks:
@@ -108,8 +108,8 @@ def _add_nemesis(result: dict[str, Any], scenario: Scenario, nemesis: _Nemesis) 
                 result["steadyState"][name] = format_duration(getattr(scenario.steady, name))
             case ["cluster", name] if name in CLUSTER and (value := getattr(scenario.shape, name)) is not None:
                 result.setdefault("cluster", {}).setdefault(name, _bare(value))
-            case ["cluster", "members", member, name] if name in _MEMBER:
-                result["cluster"]["members"][member].setdefault(name, _bare(_MEMBER[name].default))
+            case ["cluster", "members", member, name] if name in MEMBER:
+                result["cluster"]["members"][member].setdefault(name, _bare(MEMBER[name].default))
 
 
 def step_to_dict(entry: Step) -> dict[str, Any]:
@@ -173,9 +173,9 @@ def _targets(targets: tuple[Target, ...]) -> Any:
     return targets[0].text if len(targets) == 1 else [t.text for t in targets]
 
 
-def _member(shape: _MemberShape) -> dict[str, Any]:
+def member_fields(shape: MemberShape) -> dict[str, Any]:
     mode = "pull" if shape.member.pull else "push"
-    return _fields(_MEMBER, {**asdict(shape.member), "mode": mode, "objects": shape.objects})
+    return _fields(MEMBER, {**asdict(shape.member), "mode": mode, "objects": shape.objects})
 
 
 def _number(value: float) -> Any:
@@ -191,8 +191,8 @@ _WRITERS: Mapping[str, Callable[[Any], Any]] = {
     "bytes": lambda size: format_size(size) if size == int(size) else format_number(size),
     "number": _number,
     "cores": _number,
-    "client": lambda client: _fields(_CLIENT, {name: getattr(client, name) for name in _CLIENT}),
-    "members": lambda members: {name: _member(shape) for name, shape in members.items()},
+    "client": lambda client: _fields(CLIENT, {name: getattr(client, name) for name in CLIENT}),
+    "members": lambda members: {name: member_fields(shape) for name, shape in members.items()},
     "condition": lambda condition: condition.text,
     "conditions": lambda conditions: [c.text for c in conditions],
 }

@@ -18,7 +18,7 @@ from cluster._base.documents import reader as documents
 from cluster._base.documents.composer import Rules
 from cluster._base.documents.encoding import lookalike
 from cluster._base.errors import UsageError
-from cluster._base.program import _command_line, program
+from cluster._base.program import command_line, program
 
 MAX_DEPTH, MAX_NODES, MAX_CHARACTERS = 60, 50_000, 4 << 20
 """Levels, parts (each time an alias stands for them) and characters of a file that is a scenario and not an attack."""
@@ -39,7 +39,7 @@ class FileError(UsageError):
         remedy = first.remedy
         if more:
             file = Path(first.place.partition(":")[0])
-            command = _command_line("scenario", "check", *([file] if file.is_file() else []))
+            command = command_line("scenario", "check", *([file] if file.is_file() else []))
             count = f"{more} more problem{'s' if more > 1 else ''}: `{command}` lists them"
             remedy = f"{remedy} (and {count})" if remedy else f"there are {count}"
         super().__init__(first.args[0], place=first.place, remedy=remedy)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from cluster._base.config import ClusterSpec
-from cluster._kubernetes.addons.workload import Object, _local_rights, deployment, rights, rules, service
+from cluster._kubernetes.addons.workload import Object, deployment, local_rights, rights, rules, service
 from cluster._kubernetes.api.networking.gateway import GROUP, definitions
 
 NAME = "kube-ingress"
@@ -11,7 +11,7 @@ CONTROLLER = "capstan.dev/ingress"
 DEFAULT_CLASS = "ingressclass.kubernetes.io/is-default-class"
 NETWORKING = "networking.k8s.io"
 PORTS = [{"name": "http", "protocol": "TCP", "port": 80}, {"name": "https", "protocol": "TCP", "port": 443}]
-_OPTIONAL_KINDS = {
+OPTIONAL_KINDS = {
     **{"GRPCRoute": "grpcroutes", "TLSRoute": "tlsroutes", "TCPRoute": "tcproutes", "UDPRoute": "udproutes"},
     **{"ListenerSet": "listenersets", "BackendTLSPolicy": "backendtlspolicies"},
 }
@@ -33,15 +33,15 @@ def objects(spec: ClusterSpec) -> list[Object]:
     allowed = [
         *rules("list watch", READS),
         *rules("get", {GROUP: "gateways"}),
-        *rules("list watch", {GROUP: " ".join(_OPTIONAL_KINDS.values())}),
+        *rules("list watch", {GROUP: " ".join(OPTIONAL_KINDS.values())}),
         *rules("update", WRITES),
-        *rules("update", {GROUP: " ".join(f"{plural}/status" for plural in _OPTIONAL_KINDS.values())}),
+        *rules("update", {GROUP: " ".join(f"{plural}/status" for plural in OPTIONAL_KINDS.values())}),
         *rules("create", {"": "events"}),
     ]
     return [
         *definitions(),
         *rights(NAME, allowed),
-        *_local_rights(NAME, rules("create update delete", {"": "services"})),
+        *local_rights(NAME, rules("create update delete", {"": "services"})),
         {**ingress_class, "metadata": {"name": "capstan", "annotations": {DEFAULT_CLASS: "true"}}},
         {**ingress_class, "metadata": {"name": "nginx"}},
         {**gateway_class, "metadata": {"name": "capstan"}},

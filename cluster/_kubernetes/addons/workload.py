@@ -34,7 +34,7 @@ def rights(name: str, allowed: list[Object]) -> list[Object]:
     ]
 
 
-def _local_rights(name: str, allowed: list[Object]) -> list[Object]:
+def local_rights(name: str, allowed: list[Object]) -> list[Object]:
     """Returns a Role and its binding, for what the add-on may do in kube-system only."""
     role = {"apiGroup": RBAC, "kind": "Role", "name": name}
     account = {"kind": "ServiceAccount", "name": name, "namespace": NAMESPACE}

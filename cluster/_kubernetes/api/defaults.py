@@ -5,7 +5,7 @@ Constant defaults are in the schema's tables, those that depend on other fields 
 
 from __future__ import annotations
 
-from cluster._kubernetes.api import kinds as _kinds  # noqa: F401  (declares the structs of all kinds)
+from cluster._kubernetes.api import kinds  # noqa: F401  (declares the structs of all kinds)
 from cluster._kubernetes.api.meta import Object, deep_copy
 from cluster._kubernetes.api.schema import REGISTRY
 from cluster._kubernetes.api.wire.empty_values import without_empty

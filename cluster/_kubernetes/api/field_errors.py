@@ -37,7 +37,7 @@ UNKNOWN_FIELD = "UnknownField"
 
 UNDECODABLE = "FieldValueTypeInvalid"
 """The reason for values of built-in kinds that Go cannot decode. Kubernetes refuses those before it validates."""
-_SHAPE = (UNDECODABLE, UNKNOWN_FIELD)
+SHAPE = (UNDECODABLE, UNKNOWN_FIELD)
 
 
 def at(path: Path, *parts: str | int) -> Path:
@@ -90,7 +90,7 @@ class Errors:
         if 0 < len(self.found) < MAX_ERRORS:
             text = format_path(path)
             below = (f"{text}.", f"{text}[")
-            self.found[:] = [e for e in self.found if e.reason in _SHAPE or not f"{e.path}.".startswith(below)]
+            self.found[:] = [e for e in self.found if e.reason in SHAPE or not f"{e.path}.".startswith(below)]
 
     def required(self, path: Path, detail: str = "") -> None:
         self.add(path, "FieldValueRequired", f"Required value: {detail}" if detail else "Required value")
@@ -129,7 +129,7 @@ class Errors:
         self.add((path, name), UNKNOWN_FIELD, f"unknown field{hint}")
 
 
-class _ShapeErrors(Errors):
+class ShapeErrors(Errors):
     """Collects only undecodable values, unknown fields and errors of the further reasons given. Rules do not run."""
 
     __slots__ = ("_reasons",)
@@ -137,7 +137,7 @@ class _ShapeErrors(Errors):
 
     def __init__(self, *reasons: str) -> None:
         super().__init__()
-        self._reasons = (*_SHAPE, *reasons)
+        self._reasons = (*SHAPE, *reasons)
 
     def add(self, path: Path, reason: str, message: str) -> None:
         if reason in self._reasons:

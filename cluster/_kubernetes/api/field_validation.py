@@ -58,7 +58,7 @@ def at_most_100_percent(value: Any, path: Path, errors: Errors) -> None:
         errors.invalid(path, value, "must not be greater than 100%")
 
 
-def _replica_counts(*names: str) -> Callable[[Any, Path, Errors], None]:
+def replica_counts(*names: str) -> Callable[[Any, Path, Errors], None]:
     """Returns the rule for the status of a workload: no count exceeds that of all pods, and only ready pods are
     available. `names` are the counts that the kind has besides those two."""
 
@@ -72,7 +72,7 @@ def _replica_counts(*names: str) -> Callable[[Any, Path, Errors], None]:
     return check
 
 
-def _unique_names(items: Iterable[Mapping[str, Any]], path: Path, errors: Errors, key: str = "name") -> None:
+def unique_names(items: Iterable[Mapping[str, Any]], path: Path, errors: Errors, key: str = "name") -> None:
     """Reports items with the name of an earlier one, in a list that is not merged by that name."""
     seen = set()
     for index, item in enumerate(items):
@@ -81,7 +81,7 @@ def _unique_names(items: Iterable[Mapping[str, Any]], path: Path, errors: Errors
         seen.add(item.get(key, ""))
 
 
-def _unique_items(items: Iterable[str], path: Path, errors: Errors) -> None:
+def unique_items(items: Iterable[str], path: Path, errors: Errors) -> None:
     """Reports repeated items of a list that is not merged as a set."""
     seen = set()
     for index, item in enumerate(items):

@@ -100,7 +100,7 @@ def canonical(value: Quantity) -> str:
 
 
 @lru_cache(maxsize=8192, typed=True)
-def _as_stored(value: Quantity) -> str:
+def as_stored(value: Quantity) -> str:
     """Returns the text that Go stores. Go keeps the spelling of a value whose digits look canonical ("+1", "1.250"),
     and takes a suffix without digits for 0."""
     if type(value) is str and value and _NO_DIGITS.fullmatch(value):
@@ -119,9 +119,9 @@ def _as_stored(value: Quantity) -> str:
 
 
 @lru_cache(maxsize=8192, typed=True)
-def _rounded_up(value: Quantity) -> str:
+def rounded_up(value: Quantity) -> str:
     """Returns the stored form in whole thousandths, rounded away from zero, as resource lists have it."""
-    text = _as_stored(value)
+    text = as_stored(value)
     number = parse(text)
     if (number * 1000).denominator == 1:
         return text

@@ -55,7 +55,7 @@ def integer_within(least: int | None, most: int | None, bits: int = 64) -> Check
 _int32, _natural, _port = integer_within(None, None, 32), integer_within(0, None, 32), integer_within(1, 65535, 32)
 
 
-def _text_within(most: int) -> Check:
+def text_within(most: int) -> Check:
     """Returns the check for strings of at most so many bytes."""
 
     def check(value: Any, path: Path, errors: Errors) -> None:
@@ -108,7 +108,7 @@ def _quantity(value: Any, path: Path, errors: Errors) -> None:
 
 def _canonical(value: Any) -> Any:
     try:
-        return quantity._as_stored(value)
+        return quantity.as_stored(value)
     except (ValueError, TypeError):  # TypeError: unhashable; the check reports it
         return value
 
@@ -185,7 +185,7 @@ def base64_size(text: str) -> int:
     return len(text.rstrip("=")) * 3 // 4
 
 
-def _formatted(form: Format) -> Check:
+def formatted(form: Format) -> Check:
     """Returns the check for strings of a format. The field decides whether an empty string is checked."""
 
     def check(value: Any, path: Path, errors: Errors) -> None:
@@ -265,7 +265,7 @@ def _canonical_values(value: Any) -> Any:
 
 def _in_thousandths(amount: Any) -> Any:
     try:
-        return "0" if amount is None else quantity._rounded_up(amount)
+        return "0" if amount is None else quantity.rounded_up(amount)
     except (ValueError, TypeError):  # TypeError: unhashable; the check reports it
         return amount
 
@@ -305,5 +305,5 @@ SCALARS: Mapping[str, Scalar] = {
     "base64": Scalar("string", _base64, _as_base64),
     "labels": Scalar("map of string", _labels, _without_nulls),
     "annotations": Scalar("map of string", _annotations, _without_nulls),
-    **{name: Scalar("string", _formatted(form)) for name, form in _FORMATS.items()},
+    **{name: Scalar("string", formatted(form)) for name, form in _FORMATS.items()},
 }

@@ -53,10 +53,10 @@ from functools import partial
 from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._kubernetes.api import walkers as _walkers
-from cluster._kubernetes.api.field_errors import _SHAPE, MAX_ERRORS, UNDECODABLE, Errors, MapKey, Path, _ShapeErrors
+from cluster._kubernetes.api import walkers
+from cluster._kubernetes.api.field_errors import MAX_ERRORS, SHAPE, UNDECODABLE, Errors, MapKey, Path, ShapeErrors
 from cluster._kubernetes.api.meta import deep_copy
-from cluster._kubernetes.api.scalars import SCALARS, Check, Format, Scalar, _formatted, _text_within, integer_within
+from cluster._kubernetes.api.scalars import SCALARS, Check, Format, Scalar, formatted, integer_within, text_within
 from cluster._kubernetes.api.value_cache import cached_check, cached_fill
 
 Fill = Callable[[Any], Any]
@@ -67,7 +67,7 @@ _ZEROS: Mapping[str, Any] = {
     **{"string": "", "integer": 0, "integer or string": 0, "number": 0, "boolean": False, "quantity": "0"},
     **{"array": [], "object": {}, "map of string": {}, "map of quantity": {}, "any": None},
 }
-_RULE_FAILURES = (LookupError, TypeError, ValueError, AttributeError, ArithmeticError, StatusError, UsageError)
+RULE_FAILURES = (LookupError, TypeError, ValueError, AttributeError, ArithmeticError, StatusError, UsageError)
 """The exceptions that a rule may raise when it meets a value that the schema has reported already."""
 COMMON_FIELDS = {
     "apiVersion": "The API group and version of this object, such as apps/v1.",
@@ -168,7 +168,7 @@ class Registry:
         for name, form in (formats or {}).items():
             if name in self._scalars:
                 raise ValueError(f"format {name} is declared twice")
-            self._scalars[name] = Scalar("string", _formatted(form))
+            self._scalars[name] = Scalar("string", formatted(form))
         self._defaulters.update(defaulters or {})
         self._rules.update(rules or {})
 
@@ -241,7 +241,7 @@ class Registry:
             least, most = (None if bound is None else int(bound) for bound in (match[3], match[4]))
             return Type("integer", integer_within(least, most, int(match[2] or 64)), declared=match[1])
         if match := re.fullmatch(r"text\(\.\.(\d+)\)", text):
-            return Type("string", _text_within(int(match[1])), declared="text")
+            return Type("string", text_within(int(match[1])), declared="text")
         scalar = self._scalars.get(text)
         return None if scalar is None else Type(scalar.name, scalar.check, scalar.fill, declared=text)
 
@@ -300,7 +300,7 @@ def _reported_at(inner: Check, steps: tuple[str, ...]) -> Check:
         before = len(errors.found)
         inner(value, _moved(path, steps) if errors.runs_rules else path, errors)
         if len(errors.found) > before and errors.runs_rules:  # what does not decode is reported where it stands
-            errors.found[before:] = [error for error in errors.found[before:] if error.reason not in _SHAPE]
+            errors.found[before:] = [error for error in errors.found[before:] if error.reason not in SHAPE]
             _decoded_only(inner)(value, path, errors)
 
     return check
@@ -308,7 +308,7 @@ def _reported_at(inner: Check, steps: tuple[str, ...]) -> Check:
 
 def _decoded_only(inner: Check) -> Check:
     def check(value: Any, path: Path, errors: Errors) -> None:
-        shape = _ShapeErrors()
+        shape = ShapeErrors()
         inner(value, path, shape if errors.runs_rules else errors)
         if shape.found:
             errors.found += shape.found[: MAX_ERRORS - len(errors.found)]
@@ -338,8 +338,8 @@ def _map(keys: Type, inner: Type) -> MapOf:
 
 def _list(inner: Type, keys: tuple[str, ...], is_set: bool, unique: bool, most: int | None) -> ListOf:
     zero = partial(_zero, inner)
-    check = _walkers.list_check(inner.check, zero, partial(_unique, keys) if unique else None, most)
-    return ListOf("array", check, _walkers.list_fill(inner.fill or deep_copy, zero, deep_copy), inner, keys, is_set)
+    check = walkers.list_check(inner.check, zero, partial(_unique, keys) if unique else None, most)
+    return ListOf("array", check, walkers.list_fill(inner.fill or deep_copy, zero, deep_copy), inner, keys, is_set)
 
 
 def _unique(keys: tuple[str, ...], items: list[Any], path: Path, errors: Errors) -> None:
@@ -365,7 +365,7 @@ def _struct(name: str, fields: dict[str, Field], defaulter: Defaulter | None, do
     def report_missing(key: str, item: Any, path: Path, errors: Errors) -> None:
         _report_missing(fields[key], item, path, errors)
 
-    check = _walkers.struct_check(checks, unchecked, required, report_missing)
+    check = walkers.struct_check(checks, unchecked, required, report_missing)
     return Struct(name, check, _struct_fill(fields, defaulter), fields, doc)
 
 
@@ -402,26 +402,26 @@ def _with_rule(struct: Struct, rule: Check) -> Check:
         if not errors.found:
             rule(value, path, errors)
         elif all(error.reason != UNDECODABLE for error in errors.found[before:]):
-            with suppress(*_RULE_FAILURES):
-                rule(_as_decoded(struct, value), path, errors)
+            with suppress(*RULE_FAILURES):
+                rule(as_decoded(struct, value), path, errors)
 
     return check
 
 
-def _as_decoded(type: Type | None, value: Any) -> Any:
+def as_decoded(type: Type | None, value: Any) -> Any:
     """Returns a value as rules need it: without unknown fields, and with zero values for missing required ones."""
     if isinstance(type, Struct) and isinstance(value, dict):
         found = {}
         for name, field in (type.fields or {}).items():
             if value.get(name) is not None:
-                found[name] = _as_decoded(field.type, value[name])
+                found[name] = as_decoded(field.type, value[name])
             elif field.required:
-                found[name] = None if field.pointer else _as_decoded(field.type, _zero(field.type))
+                found[name] = None if field.pointer else as_decoded(field.type, _zero(field.type))
         return found
     if isinstance(type, ListOf) and isinstance(value, list):
-        return [_as_decoded(type.item, item) for item in value]
+        return [as_decoded(type.item, item) for item in value]
     if isinstance(type, MapOf) and isinstance(value, dict):
-        return {key: _as_decoded(type.value, item) for key, item in value.items()}
+        return {key: as_decoded(type.value, item) for key, item in value.items()}
     return value
 
 
@@ -434,4 +434,4 @@ def _struct_fill(fields: dict[str, Field], defaulter: Defaulter | None) -> Fill:
         *((f.name, f.default, None) for f in given if not isinstance(f.default, dict | list)),
         *((f.name, f.default, f.type.fill or deep_copy) for f in given if isinstance(f.default, dict | list)),
     ]
-    return _walkers.struct_fill(fills, absent_if_empty, defaults, defaulter, deep_copy)
+    return walkers.struct_fill(fills, absent_if_empty, defaults, defaulter, deep_copy)

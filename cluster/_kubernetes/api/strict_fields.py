@@ -16,13 +16,13 @@ from cluster._kubernetes.api.walkers import all_known
 def unknown_fields(obj: Object) -> list[str]:
     """Their paths, such as spec.template.spec.containers[0].imagee. [] for an unknown kind."""
     struct = _struct(obj)
-    found = [] if all_known(_plan(struct), obj) else list(_unknown(struct, obj, ""))
+    found = [] if all_known(_plan(struct), obj) else list(unknown_paths(struct, obj, ""))
     return [*found, *unknown_keywords(obj)] if obj.get("kind") == "CustomResourceDefinition" else found
 
 
 def drop_unknown_fields(obj: Object) -> Object:
     """The object without them. Values may be shared with `obj`."""
-    found: Object = _drop_unknown(_struct(obj), obj)
+    found: Object = drop_unknown(_struct(obj), obj)
     return found
 
 
@@ -39,7 +39,7 @@ def _plan(type: Type | None) -> Any:
     return None if inner is None else (list if isinstance(type, ListOf) else dict, inner)
 
 
-def _unknown(type: Type | None, value: Any, path: str) -> Iterator[str]:
+def unknown_paths(type: Type | None, value: Any, path: str) -> Iterator[str]:
     if isinstance(type, Struct) and isinstance(value, dict):
         fields = type.fields or {}
         for name, item in value.items():
@@ -48,21 +48,21 @@ def _unknown(type: Type | None, value: Any, path: str) -> Iterator[str]:
             if field is None:
                 yield here
             elif isinstance(item, dict | list):
-                yield from _unknown(field.type, item, here)
+                yield from unknown_paths(field.type, item, here)
     elif isinstance(type, ListOf) and isinstance(value, list):
         for index, item in enumerate(value):
-            yield from _unknown(type.item, item, f"{path}[{index}]")
+            yield from unknown_paths(type.item, item, f"{path}[{index}]")
     elif isinstance(type, MapOf) and isinstance(value, dict):
         for name, item in value.items():
-            yield from _unknown(type.value, item, f"{path}.{name}")
+            yield from unknown_paths(type.value, item, f"{path}.{name}")
 
 
-def _drop_unknown(type: Type | None, value: Any) -> Any:
+def drop_unknown(type: Type | None, value: Any) -> Any:
     if isinstance(type, Struct) and isinstance(value, dict):
         fields = type.fields or {}
-        return {name: _drop_unknown(fields[name].type, item) for name, item in value.items() if name in fields}
+        return {name: drop_unknown(fields[name].type, item) for name, item in value.items() if name in fields}
     if isinstance(type, ListOf) and isinstance(value, list):
-        return [_drop_unknown(type.item, item) for item in value]
+        return [drop_unknown(type.item, item) for item in value]
     if isinstance(type, MapOf) and isinstance(value, dict):
-        return {name: _drop_unknown(type.value, item) for name, item in value.items()}
+        return {name: drop_unknown(type.value, item) for name, item in value.items()}
     return value

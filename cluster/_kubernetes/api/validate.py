@@ -10,7 +10,7 @@ from contextlib import suppress
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.core.pod_formats import as_prefix
-from cluster._kubernetes.api.core.pod_validation import _ephemeral_update, pod_resize
+from cluster._kubernetes.api.core.pod_validation import ephemeral_update, pod_resize
 from cluster._kubernetes.api.defaults import default
 from cluster._kubernetes.api.field_errors import (
     MAX_ERRORS,
@@ -25,14 +25,14 @@ from cluster._kubernetes.api.field_errors import (
 )
 from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.meta import Object, deleting, finalizers_of, name_of, owners_of
-from cluster._kubernetes.api.schema import _RULE_FAILURES, REGISTRY, _as_decoded
+from cluster._kubernetes.api.schema import REGISTRY, RULE_FAILURES, as_decoded
 
 __all__ = ["UNKNOWN_FIELD", "FieldError", "invalid_error", "validate"]
 
 _STANDARD_FINALIZERS = ("kubernetes", "orphan", "foregroundDeletion")
 _FREE_FINALIZERS = ("admissionregistration", "apiextensions", "apiregistration", "coordination", "node")
 """The built-in groups in which a finalizer needs no domain."""
-_SPEC_SUBRESOURCES = {"resize": pod_resize, "ephemeralcontainers": _ephemeral_update}
+_SPEC_SUBRESOURCES = {"resize": pod_resize, "ephemeralcontainers": ephemeral_update}
 """The subresources that change a pod's spec, each with its rule for the change."""
 _INDEX = re.compile(r"\[\d+]")
 
@@ -45,10 +45,12 @@ def validate(obj: Object, old: Object | None = None, *, subresource: str = "") -
     cannot change spec, the kind's rules for it are left out. A missing namespace is no error: it comes from the
     request. If an error has the reason UNDECODABLE, no rule has run.
     """
-    return _validate(obj, old, subresource, lambda: [] if old is None else _standing_errors(KINDS[obj["kind"]], old))
+    return validate_with_excuses(
+        obj, old, subresource, lambda: [] if old is None else standing_errors(KINDS[obj["kind"]], old)
+    )
 
 
-def _validate(
+def validate_with_excuses(
     obj: Object, old: Object | None, subresource: str, excused: Callable[[], list[FieldError]]
 ) -> list[FieldError]:
     """Returns the errors of an object. `excused` is called only if there are any, and gives those that do not count."""
@@ -63,9 +65,9 @@ def _validate(
     struct = REGISTRY.struct(kind.kind)
     struct.check(obj, ROOT, errors)
     if errors.found:
-        if _is_undecodable(errors.found) and _is_undecodable(left := _without(errors.found, excused())):
+        if _is_undecodable(errors.found) and _is_undecodable(left := without(errors.found, excused())):
             return errors.found if len(errors.found) >= MAX_ERRORS else left
-        obj, old = _as_decoded(struct, obj), _as_decoded(struct, old)
+        obj, old = as_decoded(struct, obj), as_decoded(struct, old)
     shape, errors.found = errors.found, []
     _run(validate_metadata, (obj, None, kind, errors), bool(shape))
     errors.found += shape
@@ -82,7 +84,7 @@ def _validate(
         return []
     if len(errors.found) >= MAX_ERRORS:  # errors that were not collected cannot be excused
         return errors.found[:MAX_ERRORS]
-    left = _without(errors.found, excused()) if errors.found else []
+    left = without(errors.found, excused()) if errors.found else []
     return list(dict.fromkeys([*left, *changes.found]))[:MAX_ERRORS]
 
 
@@ -95,23 +97,23 @@ def _run(rule: Callable[..., None] | None, arguments: tuple[object, ...], tolera
     if rule is not None and not tolerant:
         rule(*arguments)
     elif rule is not None:
-        with suppress(*_RULE_FAILURES):
+        with suppress(*RULE_FAILURES):
             rule(*arguments)
 
 
-def _standing_errors(kind: Kind, stored: Object, *rules: Callable[[Object, Errors], None] | None) -> list[FieldError]:
+def standing_errors(kind: Kind, stored: Object, *rules: Callable[[Object, Errors], None] | None) -> list[FieldError]:
     """Returns what today's rules, and these further ones, find wrong with a stored object."""
     errors, struct = Errors(), REGISTRY.struct(kind.kind)
     stored = default(stored)
     struct.check(stored, ROOT, errors)
-    stored = _as_decoded(struct, stored)
+    stored = as_decoded(struct, stored)
     _run(validate_metadata, (stored, None, kind, errors), True)
     for rule in (kind.validate, *rules):
         _run(rule, (stored, errors), True)
     return errors.found
 
 
-def _without(found: Sequence[FieldError], excused: Iterable[FieldError]) -> list[FieldError]:
+def without(found: Sequence[FieldError], excused: Iterable[FieldError]) -> list[FieldError]:
     """Returns `found` without one error for each that is `excused`. An item may have moved within its list."""
     had = dict.fromkeys(excused)
     rest = [error for error in dict.fromkeys(found) if had.pop(error, True)]

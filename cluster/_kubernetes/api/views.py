@@ -462,6 +462,6 @@ def target_port(pod: Object, port: ServicePort) -> int | None:
     return None
 
 
-def _slice_ports(slice: Object) -> list[dict[str, Any]]:
+def slice_ports(slice: Object) -> list[dict[str, Any]]:
     """Returns the ports of an EndpointSlice that can be used. The API accepts any number there, as Kubernetes does."""
     return [port for port in slice.get("ports") or () if 0 <= (port.get("port") or 0) <= 65535]

@@ -10,21 +10,19 @@ from functools import partial
 from itertools import islice
 from typing import Any
 
-from cluster._kubernetes.api import addresses as _addresses
-from cluster._kubernetes.api import formats
-from cluster._kubernetes.api import pod_warnings as _pod_warnings
+from cluster._kubernetes.api import addresses, formats, pod_warnings
 from cluster._kubernetes.api.core.service_validation import TOPOLOGY_HINTS, TOPOLOGY_MODE
 from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.meta import Object, annotations_of, finalizers_of, generation_of, name_of
 from cluster._kubernetes.api.pod_templates import TEMPLATES
 from cluster._kubernetes.api.pod_warnings import of_claim_spec, of_node_label, of_node_labels, of_node_term
-from cluster._kubernetes.api.schema import _RULE_FAILURES
+from cluster._kubernetes.api.schema import RULE_FAILURES
 
 DEPRECATED_KINDS = {
     "Endpoints": "v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice",
     "ComponentStatus": "v1 ComponentStatus is deprecated in v1.19+",
 }
-_ORPHANED_PODS = (
+ORPHANED_PODS = (
     "child pods are preserved by default when jobs are deleted; set propagationPolicy=Background to remove them or "
     "set propagationPolicy=Orphan to suppress this warning"
 )
@@ -55,7 +53,7 @@ def warnings_about(key: str, obj: Object, subresource: str = "", old: Object | N
     """Returns the warnings about a valid object that was written. `key` is that of its kind, and `old` is the object
     that it replaced."""
     found: list[str] = []
-    with suppress(*_RULE_FAILURES):  # it may have kept a malformed value from before the rule against it
+    with suppress(*RULE_FAILURES):  # it may have kept a malformed value from before the rule against it
         for text in islice(_all(key, obj, subresource, old), _MOST):
             found.append(text)
     return found
@@ -76,9 +74,9 @@ def _all(key: str, obj: Object, subresource: str, old: Object | None) -> Iterato
     if old is not None and (key == "Pod" or (key in TEMPLATES and generation_of(obj) == generation_of(old))):
         return
     if key == "Pod":
-        yield from _pod_warnings.of_pod(obj)
+        yield from pod_warnings.of_pod(obj)
     for path, template in _at(obj, ".".join(TEMPLATES[key])) if key in TEMPLATES else ():
-        yield from _pod_warnings.of_pod(template, f"{path}.")
+        yield from pod_warnings.of_pod(template, f"{path}.")
         yield from _spellings(obj, (f"{path}.{field}" for field in _ADDRESSES["Pod"]))
     yield from _spellings(obj, _ADDRESSES.get(key, ()))
     if key in _OF_KIND:
@@ -104,8 +102,8 @@ def _spellings(obj: Object, patterns: Iterable[str]) -> Iterator[str]:
         if not _may_match(obj, pattern):
             continue
         for path, text in _at(obj, pattern):
-            if ":" in text and not formats.ip(text.partition("/")[0]) and _addresses.canonical(text) != text:
-                short = _addresses.canonical(text)
+            if ":" in text and not formats.ip(text.partition("/")[0]) and addresses.canonical(text) != text:
+                short = addresses.canonical(text)
                 yield f'{path}: IPv6 address "{text}" should be in RFC 5952 canonical format ("{short}")'
 
 
@@ -222,8 +220,8 @@ def _volume(obj: Object, old: Object | None) -> Iterator[str]:
         yield "spec.persistentVolumeReclaimPolicy: The Recycle reclaim policy is deprecated; use dynamic provisioning"
     for path, term in _at(obj, "spec.nodeAffinity.required.nodeSelectorTerms[]"):
         yield from of_node_term(term, path)
-    for source in sorted(spec.keys() & _pod_warnings.DEPRECATED_VOLUMES.keys() - {"flocker", "quobyte"}):
-        yield f"spec.{source.replace('storageos', 'storageOS')}: {_pod_warnings.DEPRECATED_VOLUMES[source]}"
+    for source in sorted(spec.keys() & pod_warnings.DEPRECATED_VOLUMES.keys() - {"flocker", "quobyte"}):
+        yield f"spec.{source.replace('storageos', 'storageOS')}: {pod_warnings.DEPRECATED_VOLUMES[source]}"
 
 
 def _node_labels(labels: str, keys: str, obj: Object, old: Object | None) -> Iterator[str]:

@@ -25,10 +25,10 @@ async def inject_fault(host: Host, call: Call, kind: str, handler: Callable[[], 
     """The handler's answer, or what the faults of `host` make of it. After an error that leaves the outcome open (500,
     504) the request has been carried out, or it has not."""
     effect = host.faults.request(call.client, call.verb, kind)
-    return await (handler() if effect is NO_API_FAULT else _with_effect(effect, call, handler))
+    return await (handler() if effect is NO_API_FAULT else with_effect(effect, call, handler))
 
 
-async def _with_effect(effect: ApiFaultEffect, call: Call, handler: Callable[[], Awaitable[Answer]]) -> Answer:
+async def with_effect(effect: ApiFaultEffect, call: Call, handler: Callable[[], Awaitable[Answer]]) -> Answer:
     if effect.seconds:
         await asyncio.sleep(effect.seconds)
     if not effect.code:

@@ -26,7 +26,7 @@ from cluster._kubernetes.apiserver.auth.authorization import (
 )
 from cluster._kubernetes.apiserver.call import Call
 from cluster._kubernetes.apiserver.deadlines import Deadlines
-from cluster._kubernetes.apiserver.fault_injection import _with_effect, inject_fault
+from cluster._kubernetes.apiserver.fault_injection import inject_fault, with_effect
 from cluster._kubernetes.apiserver.flowcontrol import FlowController, Ticket, too_many_requests
 from cluster._world.host import NO_API_FAULT, Host
 
@@ -211,7 +211,7 @@ class RequestPipeline:
                     effect = self._host.faults.request(call.client, call.verb, request.kind)
                     if effect is NO_API_FAULT:
                         return await request.handle(call)
-                    return await _with_effect(effect, call, partial(request.handle, call))
+                    return await with_effect(effect, call, partial(request.handle, call))
                 finally:
                     self._deadlines.pending.pop(timeout, None)
         except TimeoutError:

@@ -21,7 +21,7 @@ from typing import Any
 from cluster._kubernetes.api.kinds import key_for
 from cluster._kubernetes.api.meta import deleting, finalizers_of, key_of, labels_of, owners_of, revision_of
 from cluster._kubernetes.api.selectors import EVERYTHING, FieldSelector, Selector
-from cluster._kubernetes.client import sharing as _sharing
+from cluster._kubernetes.client import sharing
 
 Object = dict[str, Any]
 Objects = list[Object]
@@ -96,9 +96,9 @@ class Cache:
         self._owned: dict[str, dict[tuple[str, str], Object]] = {}
         self.objects_read = 0
         """By `list`, `by_index` and `owned_by`: a measure of work that is the same in both worlds."""
-        self._sharer, self._share_from = _sharing.PartSharer(), _SHARE_FROM
+        self._sharer, self._share_from = sharing.PartSharer(), _SHARE_FROM
 
-    def share_with(self, sharer: _sharing.PartSharer) -> None:
+    def share_with(self, sharer: sharing.PartSharer) -> None:
         """Shares the parts of objects with those of other caches in this process, however few this one has."""
         self._sharer, self._share_from = sharer, 0
 
@@ -237,7 +237,7 @@ class Cache:
         revision = revision_of(obj)
         if revision <= (store.tombstones.get(key, 0) if old is None else revision_of(old)):
             return
-        if len(store.objects) >= self._share_from and kind in _sharing.KINDS:
+        if len(store.objects) >= self._share_from and kind in sharing.KINDS:
             self._sharer.share(old, obj)
         store.objects[key] = obj
         if old is None:

@@ -25,7 +25,7 @@ from cluster._kubernetes.api.kinds import kind_key
 from cluster._kubernetes.client.events import EventRecorder
 from cluster._world.host import Address
 from cluster._world.rpc import Rpc, Stream
-from cluster._world.wire import _MAX_OBJECT_DEPTH, _nests_deeper, pack, unpack
+from cluster._world.wire import MAX_OBJECT_DEPTH, nests_deeper, pack, unpack
 
 Object = dict[str, Any]
 Fence = Callable[[], str]
@@ -81,7 +81,7 @@ class PatchOptions(TypedDict, total=False):
     validation: str
 
 
-def _strict(obj: Mapping[str, Any]) -> str:
+def strict_validation(obj: Mapping[str, Any]) -> str:
     """Returns the `validation` with which unknown fields of a user's object are refused, whatever its kind."""
     return "Strict" if "." in kind_key(obj) else ""
 
@@ -407,13 +407,13 @@ def _bus_request(kind: str, verb: str, body: dict[str, Any]) -> tuple[str, dict[
 def _check_depth(sent: Any) -> None:
     """Raises BadRequest for an object that is too deep. The bus would drop its request without an answer."""
     try:
-        deep = _nests_deeper(sent, pack(sent), _MAX_OBJECT_DEPTH + 8)  # with its managed fields
+        deep = nests_deeper(sent, pack(sent), MAX_OBJECT_DEPTH + 8)  # with its managed fields
     except UnicodeError:
         raise
     except ValueError:  # msgpack's own limit of depth
         deep = True
     if deep:
-        raise StatusError("BadRequest", f"the object is more than {_MAX_OBJECT_DEPTH} levels deep")
+        raise StatusError("BadRequest", f"the object is more than {MAX_OBJECT_DEPTH} levels deep")
 
 
 def _request_body(**values: Any) -> dict[str, Any]:

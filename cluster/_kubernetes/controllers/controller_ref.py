@@ -35,10 +35,10 @@ def claim_objects(view: View, owner: Object, kind: str, member: Callable[[Object
     An owner that is being deleted neither adopts nor releases. Before it adopts, a live read checks that it is not: the
     cache may lag (Kubernetes: canAdopt). `member`: for pods with names of their own, whether this is such a name; then
     also an ended pod is adopted, because it holds the name."""
-    return _claim_among(view, owner, kind, view.owned_by(meta.uid_of(owner), kind), member)
+    return claim_among(view, owner, kind, view.owned_by(meta.uid_of(owner), kind), member)
 
 
-def _claim_among(
+def claim_among(
     view: View, owner: Object, kind: str, dependents: list[Object], member: Callable[[Object], bool] | None = None
 ) -> ClaimResult:
     """Does what `claim_objects` does, for the orphans and for only these of the owner's dependents."""

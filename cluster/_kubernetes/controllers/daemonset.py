@@ -11,7 +11,7 @@ from cluster._base import backoff
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers import controller_revisions
 from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed, workload_keys
-from cluster._kubernetes.controllers.controller_ref import _claim_among
+from cluster._kubernetes.controllers.controller_ref import claim_among
 from cluster._kubernetes.controllers.daemonset_census import Census
 from cluster._kubernetes.controllers.daemonset_pods import (
     NodeEligibility,
@@ -91,7 +91,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     revisions = controller_revisions.sync_revisions(view, daemonset)
     census, is_new = _census(view, daemonset, revisions.hash, ctx)
     census.settle(view, ctx.now)
-    claimed = _claim_among(view, daemonset, "Pod", census.unsettled_pods())
+    claimed = claim_among(view, daemonset, "Pod", census.unsettled_pods())
     plan.actions.extend([*revisions.actions, *claimed.actions])
     state = _new_state(view, daemonset, claimed.owned, census, ctx)
     _decide(plan, state, revisions)

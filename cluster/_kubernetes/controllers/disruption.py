@@ -186,7 +186,7 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
     if kind == "Pod" and new is not None and _is_target(new):
         yield POD + meta.key_of(new)
     if kind == "Pod":
-        for budget in indexes._selecting(view, "PodDisruptionBudget", old, new):
+        for budget in indexes.selecting(view, "PodDisruptionBudget", old, new):
             if any(each is not None and disruption.matches_pod(budget, each) for each in (old, new)):
                 yield meta.key_of(budget)
     elif fields_changed(old, new, "spec.replicas"):

@@ -132,7 +132,7 @@ def _subsets(view: View, service: Object) -> tuple[list[dict[str, Any]], bool]:
 
 def services_of(view: View, old: Object | None, new: Object | None) -> Iterator[str]:
     """Keys of the Services that select a changed pod, or did before the change."""
-    services = [service for service in indexes._selecting(view, "Service", old, new) if has_selector(service)]
+    services = [service for service in indexes.selecting(view, "Service", old, new) if has_selector(service)]
     if services and fields_changed(old, new, *_ENDPOINT_FIELDS):
         yield from map(meta.key_of, services)
 

@@ -20,7 +20,7 @@ from cluster._kubernetes.controllers.endpoints import (
     serving_pods,
     target_ref,
 )
-from cluster._kubernetes.controllers.endpointslice_hints import _capacities, add_hints, capacity, is_automatic
+from cluster._kubernetes.controllers.endpointslice_hints import add_hints, capacities, capacity, is_automatic
 from cluster.controllers.plan import DONE, Create, Delete, Object, Plan, PlanBuilder, Update
 
 MAX_ENDPOINTS = 100
@@ -53,7 +53,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         _pack(plan, service, _Group(ports, desired[ports], found), names)
     for each in others:
         plan.add(_removal(each))
-    return replace(plan.build(), _counted=sum(_capacities(view).values()) if is_automatic(service) else 0)
+    return replace(plan.build(), _counted=sum(capacities(view).values()) if is_automatic(service) else 0)
 
 
 @dataclass(frozen=True, slots=True)

@@ -26,7 +26,7 @@ def add_hints(view: View, service: Object, endpoints: Iterable[dict[str, Any]]) 
     ready = [endpoint for endpoint in endpoints if endpoint["conditions"]["ready"]]
     distribution = service["spec"].get("trafficDistribution")
     if is_automatic(service):
-        _share_out(sorted(ready, key=lambda endpoint: endpoint["addresses"]), _capacities(view))
+        _share_out(sorted(ready, key=lambda endpoint: endpoint["addresses"]), capacities(view))
     elif distribution in ("PreferClose", "PreferSameZone", "PreferSameNode"):
         for endpoint in ready:
             if "zone" in endpoint:
@@ -42,7 +42,7 @@ def capacity(node: Object | None) -> tuple[str, int] | None:
     return views.node_zone(node), views.node_allocatable(node).get("cpu", 0)
 
 
-def _capacities(view: View) -> dict[tuple[str, int] | None, int]:
+def capacities(view: View) -> dict[tuple[str, int] | None, int]:
     """Returns the number of nodes with each `capacity`."""
     return view.count_by_value("Node", _capacity)
 

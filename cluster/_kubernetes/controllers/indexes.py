@@ -45,7 +45,7 @@ def may_select(view: View, kind: str, *objects: Object | None) -> list[Object]:
     return view.by_index(kind, _required_label, *[value for obj in objects if obj for value in _labels(obj)])
 
 
-def _selecting(view: View, kind: str, *objects: Object | None) -> list[Object]:
+def selecting(view: View, kind: str, *objects: Object | None) -> list[Object]:
     """Returns the Services or budgets whose plain labels all match one of `objects`; expressions are not tested.
 
     Unlike `may_select` it reads none that only share a label, as all Services of one chart do."""
@@ -62,7 +62,7 @@ def _selecting(view: View, kind: str, *objects: Object | None) -> list[Object]:
     return view.by_index(kind, _selector_labels, *wanted)
 
 
-def _with_node_labels(view: View, terms: Sequence[Object]) -> list[Object]:
+def with_node_labels(view: View, terms: Sequence[Object]) -> list[Object]:
     """Returns the nodes that match one of the nodeSelectorTerms, and perhaps others."""
     wanted: list[Hashable] = []
     for term in terms:

@@ -36,6 +36,7 @@ from cluster._kubernetes.controllers import (
     garbage,
     horizontalpodautoscaler,
     job,
+    marks,
     namespace,
     nodelifecycle,
     persistentvolume,
@@ -50,7 +51,6 @@ from cluster._kubernetes.controllers import (
     tainteviction,
     ttlafterfinished,
 )
-from cluster._kubernetes.controllers import marks as _marks
 from cluster._kubernetes.controllers.controller import Context, Controller, Failure
 from cluster._kubernetes.controllers.pki_controllers import SigningKeyFiles, pki_controllers
 from cluster._kubernetes.controllers.plan_executor import PlanExecutor, PlanFailed
@@ -119,10 +119,10 @@ class Config:
 
 async def run(host: Host, config: Config) -> None:
     """For ever. The controllers work whenever this host holds the Lease."""
-    await _serve(host, config, _HUB_CONTROLLERS if config.hub else CONTROLLERS, Elector)
+    await serve(host, config, _HUB_CONTROLLERS if config.hub else CONTROLLERS, Elector)
 
 
-async def _serve(host: Host, config: Config, chosen: Sequence[Controller], new_elector: Callable[..., Elector]) -> None:
+async def serve(host: Host, config: Config, chosen: Sequence[Controller], new_elector: Callable[..., Elector]) -> None:
     timing = config.timing
     client = Client(Rpc(host, keepalive=timing.watch_keepalive), config.apiservers, timeout=timing.request_timeout)
     informers = InformerSet(client, timing)
@@ -157,7 +157,7 @@ async def _serve(host: Host, config: Config, chosen: Sequence[Controller], new_e
 
 
 @dataclass(frozen=True, slots=True)
-class _Recorder:
+class Recorder:
     """Records Events in the name of one controller."""
 
     client: Client
@@ -176,7 +176,7 @@ class Runner:
     def __init__(
         self, host: Host, timing: Timing, client: Client, informers: InformerSet, controller: Controller
     ) -> None:
-        executor = PlanExecutor(client, informers.cache, _Recorder(client, controller))
+        executor = PlanExecutor(client, informers.cache, Recorder(client, controller))
         self._set_up(host, timing, controller, informers.cache, executor)
         for kind in controller.kinds:
             informers.add(kind).on_change(partial(self._changed, kind))
@@ -314,10 +314,10 @@ class Runner:
         try:
             await self._executor.execute(plan)
         except PlanFailed as failed:
-            _marks.mark_failure(self._host, failed)
+            marks.mark_failure(self._host, failed)
             self._failed(key, failed.failure, failed.error)
         else:
-            _marks.mark_plan(self._host, self.controller.name, plan)
+            marks.mark_plan(self._host, self.controller.name, plan)
             self._succeeded(key, plan)
         finally:
             free.release()

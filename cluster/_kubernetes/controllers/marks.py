@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from cluster._kubernetes.controllers.plan_executor import PlanFailed
 from cluster._world.host import Host
-from cluster.controllers.plan import Delete, Emit, Plan, _Elsewhere
+from cluster.controllers.plan import Delete, Elsewhere, Emit, Plan
 
 MARK_OF_REASON = {
     "NodeNotReady": "node-not-ready",
@@ -31,7 +31,7 @@ def mark_plan(host: Host, controller: str, plan: Plan) -> None:
             host.mark(MARK_OF_REASON[action.reason])
         elif isinstance(action, Delete) and controller in MARK_OF_DELETION:
             host.mark(MARK_OF_DELETION[controller])
-        elif isinstance(action, _Elsewhere):
+        elif isinstance(action, Elsewhere):
             mark_plan(host, controller, Plan(action.actions))
 
 

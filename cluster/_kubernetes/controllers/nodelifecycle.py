@@ -133,7 +133,7 @@ def observe(memory: NodeHealthMonitor, kind: str, old: Object | None, new: Objec
             memory.set_node(new)
             memory.record(meta.name_of(new), None, _heartbeat(new), monotonic)
     elif kind == "Lease" and new is not None and meta.namespace_of(new) == LEASE_NAMESPACE:
-        memory.record(meta.name_of(new), _renew_time(new), None, monotonic)
+        memory.record(meta.name_of(new), renew_time(new), None, monotonic)
 
 
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
@@ -148,7 +148,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
         return plan.build()
     lease = view.get("Lease", LEASE_NAMESPACE, key)
     left = _grace_left(node, lease, memory, ctx)
-    node = _update_conditions(plan, node, lease, left, ctx)
+    node = update_conditions(plan, node, lease, left, ctx)
     memory.set_node(node)
     _handle_full_disruption(plan, view, key, ctx)
     _update_taints(plan, node, left, ctx)
@@ -161,7 +161,7 @@ def _heartbeat(node: Object) -> str:
     return str((meta.condition(node, "Ready") or {}).get("lastHeartbeatTime") or "")
 
 
-def _renew_time(lease: Object | None) -> str:
+def renew_time(lease: Object | None) -> str:
     return str(((lease or {}).get("spec") or {}).get("renewTime") or "")
 
 
@@ -170,7 +170,7 @@ def _grace_left(node: Object, lease: Object | None, memory: NodeHealthMonitor, c
     period starts at its creation."""
     name = meta.name_of(node)
     is_new = name not in memory.heartbeats
-    last = memory.record(name, _renew_time(lease), _heartbeat(node), ctx.monotonic)
+    last = memory.record(name, renew_time(lease), _heartbeat(node), ctx.monotonic)
     grace = ctx.timing.node_monitor_grace
     if is_new and lease is None and meta.condition(node, "Ready") is None:
         created = node["metadata"].get("creationTimestamp")
@@ -179,7 +179,7 @@ def _grace_left(node: Object, lease: Object | None, memory: NodeHealthMonitor, c
     return last.observed_at + grace - ctx.monotonic
 
 
-def _update_conditions(plan: PlanBuilder, node: Object, lease: Object | None, left: float, ctx: Context) -> Object:
+def update_conditions(plan: PlanBuilder, node: Object, lease: Object | None, left: float, ctx: Context) -> Object:
     """Returns the node with the conditions that it has after this plan."""
     ready = meta.condition(node, "Ready")
     if left > 0 or (ready is not None and ready.get("status") == "Unknown"):
@@ -212,9 +212,9 @@ def _update_taints(plan: PlanBuilder, node: Object, left: float, ctx: Context) -
     """NoSchedule taints follow the conditions at once; NoExecute taints wait for the zone's eviction rate. `left`:
     seconds of the grace period, which may have started again (`_handle_full_disruption`)."""
     memory: NodeHealthMonitor = ctx.memory
-    desired = {(key, "NoSchedule") for key in _unschedulable(node)}
+    desired = {(key, "NoSchedule") for key in unschedulable(node)}
     existing = {(t.get("key"), t.get("effect")) for t in views.taints(node)}
-    execute = _execute_key(node)
+    execute = execute_key(node)
     if execute is None:
         memory.zones.finish_eviction(meta.name_of(node))
     else:
@@ -233,12 +233,12 @@ def _update_taints(plan: PlanBuilder, node: Object, left: float, ctx: Context) -
                 desired.add((execute, "NoExecute"))
             else:
                 plan.requeue_in(interval if wait is None else wait)
-    patch = _taint_patch(node, desired, ctx.now)
+    patch = taint_patch(node, desired, ctx.now)
     if patch is not None:
         plan.add(patch)
 
 
-def _unschedulable(node: Object) -> list[str]:
+def unschedulable(node: Object) -> list[str]:
     keys = [
         key
         for (type, status), key in _NO_SCHEDULE.items()
@@ -247,7 +247,7 @@ def _unschedulable(node: Object) -> list[str]:
     return [*keys, UNSCHEDULABLE] if views.node_unschedulable(node) else keys
 
 
-def _execute_key(node: Object) -> str | None:
+def execute_key(node: Object) -> str | None:
     status = (meta.condition(node, "Ready") or {}).get("status")
     return {"False": NOT_READY, "Unknown": UNREACHABLE}.get(str(status))
 
@@ -258,7 +258,7 @@ def _is_managed_taint(taint: Any) -> bool:
     return taint.get("effect") == "NoSchedule" and taint.get("key") in _MANAGED_TAINTS
 
 
-def _taint_patch(node: Object, desired: set[tuple[str, str]], now: float) -> Patch | None:
+def taint_patch(node: Object, desired: set[tuple[str, str]], now: float) -> Patch | None:
     """Gives the node exactly these of the managed taints; None if it has them already."""
     before = views.taints(node)
     after: list[dict[str, Any]] = [
@@ -296,7 +296,7 @@ def _handle_full_disruption(plan: PlanBuilder, view: View, key: str, ctx: Contex
         if meta.name_of(node) == key:
             continue
         keep = {(str(t["key"]), str(t["effect"])) for t in views.taints(node) if t.get("effect") != "NoExecute"}
-        patch = _taint_patch(node, keep, ctx.now)
+        patch = taint_patch(node, keep, ctx.now)
         if patch is not None:
             actions.append(patch)
     for action in actions:

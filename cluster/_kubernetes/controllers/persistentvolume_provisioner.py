@@ -172,7 +172,7 @@ def _remove(view: View, volume: Object, ctx: Context) -> Plan:
     plan = PlanBuilder([verify_unchanged(volume)])  # its policy may have become Retain
     if driver == LOCAL_DRIVER:  # a machine that is gone took its disks along
         terms = ((volume["spec"].get("nodeAffinity") or {}).get("required") or {}).get("nodeSelectorTerms")
-        nodes = [node for node in indexes._with_node_labels(view, terms or [{}]) if reachable_from(volume, node)]
+        nodes = [node for node in indexes.with_node_labels(view, terms or [{}]) if reachable_from(volume, node)]
     else:
         nodes = list(islice(filter(views.node_ready, view.list("Node")), 1))
         if not nodes:

@@ -23,6 +23,7 @@ from cluster.controllers.plan import (
     Ask,
     Create,
     Delete,
+    Elsewhere,
     Emit,
     Object,
     Patch,
@@ -32,7 +33,6 @@ from cluster.controllers.plan import (
     Update,
     Verify,
     Write,
-    _Elsewhere,
 )
 
 MAX_BATCH = 32
@@ -131,7 +131,7 @@ class PlanExecutor:
             await self._recount(action)
         elif isinstance(action, Ask):
             await self._ask(action)
-        elif isinstance(action, _Elsewhere):
+        elif isinstance(action, Elsewhere):
             assert self.other is not None
             await self.other.execute(Plan(action.actions))
         else:

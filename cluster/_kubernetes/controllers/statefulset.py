@@ -325,7 +325,7 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
         yield from _WORKLOAD(view, kind, old, new)
     elif new is None and old is not None:
         prefix = meta.key_of(old).rpartition("-")[0]
-        for statefulset in view.by_index("StatefulSet", identity._claim_prefixes, prefix):
+        for statefulset in view.by_index("StatefulSet", identity.claim_prefixes, prefix):
             if identity.has_claim_name(statefulset, meta.name_of(old)):
                 yield meta.key_of(statefulset)
 

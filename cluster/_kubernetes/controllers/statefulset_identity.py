@@ -38,7 +38,7 @@ def _claim_name(statefulset: Object, template: Object, ordinal: int) -> str:
     return f"{meta.name_of(template)}-{meta.name_of(statefulset)}-{ordinal}"
 
 
-def _claim_prefixes(statefulset: Object) -> list[str]:
+def claim_prefixes(statefulset: Object) -> list[str]:
     """Returns the keys of the set's claims without their ordinals."""
     namespace, name = meta.namespace_of(statefulset), meta.name_of(statefulset)
     return [f"{namespace}/{meta.name_of(template)}-{name}" for template in _claim_templates(statefulset)]

@@ -21,7 +21,7 @@ from pathlib import Path
 
 from cluster._base.durable import make_folder, replace_file
 from cluster._base.errors import UsageError
-from cluster._base.program import _cluster_command
+from cluster._base.program import cluster_command
 from cluster._kubernetes.pki import encryption_at_rest
 from cluster._kubernetes.pki.ca import (
     CertificateInfo,
@@ -69,7 +69,7 @@ class CertificateStore:
             raise UsageError("a certificate is missing", place=str(error.filename), remedy=remedy, status=1) from None
 
     def _renewal(self) -> str:
-        return _cluster_command(self.directory.parent, "certs", "renew")
+        return cluster_command(self.directory.parent, "certs", "renew")
 
     def names(self) -> list[str]:
         return sorted(path.stem for path in self.directory.glob("*.crt"))

@@ -13,10 +13,10 @@ from cluster._kubernetes.pki.ca import CertificateKeyPair
 
 def kubeconfig(name: str, servers: Mapping[str, str], ca: bytes, user: CertificateKeyPair) -> str:
     """YAML. `servers`: URLs by the name of their context; the first is the current context."""
-    return _of_clusters({name: (servers, ca, user)})
+    return of_clusters({name: (servers, ca, user)})
 
 
-def _of_clusters(given: Mapping[str, tuple[Mapping[str, str], bytes, CertificateKeyPair]]) -> str:
+def of_clusters(given: Mapping[str, tuple[Mapping[str, str], bytes, CertificateKeyPair]]) -> str:
     """Returns one kubeconfig for several clusters. Each name maps to the other arguments of `kubeconfig`."""
     clusters: list[dict[str, Any]] = []
     contexts, users = [], []

@@ -28,8 +28,8 @@ from cluster._kubernetes.scheduler.pod_writes import PodWrites
 from cluster._kubernetes.scheduler.preemption import Candidate
 from cluster._kubernetes.scheduler.queue import SchedulingQueue
 from cluster._kubernetes.scheduler.reservations import VolumePlan
-from cluster._kubernetes.scheduler.scores import STRATEGIES, _as_profile
-from cluster._kubernetes.scheduler.snapshot import PodInfo, Snapshot, _is_resized
+from cluster._kubernetes.scheduler.scores import STRATEGIES, as_profile
+from cluster._kubernetes.scheduler.snapshot import PodInfo, Snapshot, is_resized
 from cluster._kubernetes.scheduler.volume_binding import VolumeBinder
 from cluster._world.host import Host
 from cluster._world.rpc import Rpc
@@ -66,7 +66,7 @@ class Config:
     def all_profiles(self) -> dict[str, Profile]:
         if self.configuration:
             return profiles_of(self.configuration)
-        return {name: _as_profile(each) for name, each in {**self.profiles, self.name: self.score_strategy}.items()}
+        return {name: as_profile(each) for name, each in {**self.profiles, self.name: self.score_strategy}.items()}
 
     def __post_init__(self) -> None:
         profiles_of(self.configuration)
@@ -83,10 +83,10 @@ class Config:
 
 async def run(host: Host, config: Config) -> None:
     """For ever: follow pods and nodes, and schedule while leading."""
-    await _serve(host, config, LeaderSession)
+    await serve(host, config, LeaderSession)
 
 
-async def _serve(host: Host, config: Config, new_session: Callable[..., LeaderSession]) -> None:
+async def serve(host: Host, config: Config, new_session: Callable[..., LeaderSession]) -> None:
     client = Client(
         Rpc(host, keepalive=config.timing.watch_keepalive),
         config.apiservers,
@@ -242,7 +242,7 @@ class LeaderSession:
             return
         key = meta.key_of(new)
         newly_bound = bool(views.pod_node(new)) and self.snapshot.placed(key) is None
-        resized = old is not None and _is_resized(old, new)
+        resized = old is not None and is_resized(old, new)
         self.snapshot.set_pod(new)
         if views.pod_node(new):
             self._forget_waiting(key)

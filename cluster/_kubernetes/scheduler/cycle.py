@@ -35,7 +35,7 @@ class SchedulingCycle:
     """Decides for one pod at a time; remembers static verdicts and where in the list of nodes it last stopped."""
 
     def __init__(self, snapshot: Snapshot, rng: Random, strategy: str | Profile = "least", percentage: int = 0) -> None:
-        self._profile = profile = scores._as_profile(strategy)
+        self._profile = profile = scores.as_profile(strategy)
         self._percentage = percentage if profile.percentage is None else profile.percentage
         self._snapshot = snapshot
         self._rng = rng

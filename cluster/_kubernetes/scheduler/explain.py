@@ -70,7 +70,7 @@ def explain(pod: Object, snapshot: Snapshot, strategy: str | Profile = "least") 
     if placed is not None:
         snapshot.take_out(placed)
     try:
-        return _explain(pod, snapshot, scores._as_profile(strategy))
+        return _explain(pod, snapshot, scores.as_profile(strategy))
     finally:
         if placed is not None:
             snapshot.put_back(placed)

@@ -100,12 +100,12 @@ DYNAMIC: tuple[Filter, ...] = (node_ports, node_resources_fit)
 """Depend on the pods that are on the node."""
 
 
-def _plugin_of(check: Filter) -> str:
+def plugin_of(check: Filter) -> str:
     return "".join(word.capitalize() for word in check.__name__.split("_"))
 
 
-def _enabled(checks: tuple[Filter, ...], profile: Profile) -> tuple[Filter, ...]:
-    return tuple(c for c in checks if profile.filters_by(_plugin_of(c))) if profile.disabled_filters else checks
+def enabled(checks: tuple[Filter, ...], profile: Profile) -> tuple[Filter, ...]:
+    return tuple(c for c in checks if profile.filters_by(plugin_of(c))) if profile.disabled_filters else checks
 
 
 class StaticVerdicts:
@@ -119,7 +119,7 @@ class StaticVerdicts:
         self._shapes: dict[str, dict[str, tuple[NodeInfo, int, Reasons]]] = {}
 
     def of(self, pod: PodInfo) -> Callable[[NodeInfo], Reasons]:
-        checks = _enabled(STATIC, self._profile)
+        checks = enabled(STATIC, self._profile)
         if pod.only_nodes is not None and self._profile.named_nodes_only:
             named = pod.only_nodes
             return lambda node: run(checks, pod, node) if node.name in named else AFFINITY

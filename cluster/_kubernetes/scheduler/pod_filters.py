@@ -24,7 +24,7 @@ class PodFilters:
         self._nominated = snapshot.nominated
         self._profile = profile
         self._static = static or filters.StaticVerdicts(profile).of(pod)
-        self._dynamic = filters._enabled(filters.DYNAMIC, profile)
+        self._dynamic = filters.enabled(filters.DYNAMIC, profile)
         self._relevant = [check for check in self._dynamic if pod.ports or check is not filters.node_ports]
         self.blocked = ""
         """Why no node at all can take it for now."""
@@ -67,8 +67,8 @@ class PodFilters:
         named = self._pod.only_nodes if self._profile.named_nodes_only else None
         if named is not None and node.name not in named and not self._profile.filters_by("NodeAffinity"):
             yield "NodeAffinity", filters.AFFINITY
-        for check in (*filters._enabled(filters.STATIC, self._profile), *self._dynamic):
-            name = filters._plugin_of(check)
+        for check in (*filters.enabled(filters.STATIC, self._profile), *self._dynamic):
+            name = filters.plugin_of(check)
             alone = check(self._pod, node)
             yield name, alone or (self._beside_nominated(node, (check,)) if check in filters.DYNAMIC else FITS)
         if self.blocked:

@@ -11,12 +11,12 @@ from operator import add
 
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.scheduling.profiles import DEFAULT, DEFAULT_WEIGHTS, LEAST, MOST, Profile, Strategy
-from cluster._kubernetes.scheduler import allocation as _allocation
+from cluster._kubernetes.scheduler import allocation
 from cluster._kubernetes.scheduler.affinity import preferred_affinity
 from cluster._kubernetes.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
 from cluster._kubernetes.scheduler.spreading import default_spread, preferred_spread
 
-MAX = _allocation.MAX
+MAX = allocation.MAX
 Score = Callable[[PodInfo, Sequence[NodeInfo], Snapshot], list[int] | None]
 """One whole number per node, in their order; None if it says nothing about this pod."""
 
@@ -27,17 +27,17 @@ IMAGE_MAX_BYTES = 1000 * 1024 * 1024
 
 def least_allocated(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
     """The share of cpu and of memory that would stay free, on average."""
-    return _allocation.fit(pod, nodes, Strategy(LEAST))
+    return allocation.fit(pod, nodes, Strategy(LEAST))
 
 
 def most_allocated(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
     """The share that would be in use, on average: packs nodes full."""
-    return _allocation.fit(pod, nodes, Strategy(MOST))
+    return allocation.fit(pod, nodes, Strategy(MOST))
 
 
 def balanced_allocation(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
     """The closer the shares of cpu and of memory are to each other, the better."""
-    return _allocation.balance(pod, nodes, DEFAULT.balanced) or [0] * len(nodes)
+    return allocation.balance(pod, nodes, DEFAULT.balanced) or [0] * len(nodes)
 
 
 def image_locality(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int] | None:
@@ -96,7 +96,7 @@ WEIGHTS: tuple[tuple[str, Score, int], ...] = tuple(
 """Maps the names of Kubernetes' plugins to their scores and their weights in the default profile."""
 
 
-def _as_profile(strategy: str | Profile) -> Profile:
+def as_profile(strategy: str | Profile) -> Profile:
     """Returns a profile as it is, and for a key of STRATEGIES the default profile with that strategy."""
     return _SHORT_NAMES[strategy] if isinstance(strategy, str) else strategy
 
@@ -112,15 +112,15 @@ class Rating:
 
 def ratings(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapshot, strategy: str | Profile) -> Iterator[Rating]:
     """Yields the profile's scores that say anything about this pod."""
-    profile = _as_profile(strategy)
+    profile = as_profile(strategy)
     for plugin, score, _ in WEIGHTS:
         if plugin not in profile.weights or (score is default_spread and not profile.default_spread):
             continue
         rated: list[int] | None
         if plugin == "NodeResourcesFit":
-            rated = _allocation.fit(pod, nodes, profile.strategy)
+            rated = allocation.fit(pod, nodes, profile.strategy)
         elif plugin == "NodeResourcesBalancedAllocation":
-            rated = _allocation.balance(pod, nodes, profile.balanced)
+            rated = allocation.balance(pod, nodes, profile.balanced)
         else:
             rated = score(pod, nodes, snapshot)
         if rated is not None:

@@ -21,7 +21,7 @@ DEFAULT_CPU = 100
 """Scores reckon this many thousandths of a core for a container that requests none (Kubernetes:
 DefaultMilliCPURequest)."""
 DEFAULT_MEMORY = 200 * 1024 * 1024
-_MAX_DOMAIN_LISTS = 64
+MAX_DOMAIN_LISTS = 64
 _SPREAD_OWNERS = ("ReplicaSet", "StatefulSet", "ReplicationController")
 UNSCHEDULABLE: Mapping[str, str] = {"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}
 
@@ -285,7 +285,7 @@ class Snapshot:
     def domains_of(self, name: tuple[Any, ...], key: str, counts_node: NodeTest) -> Mapping[str, int]:
         """Returns the values of the label `key` on the nodes that count. `name` identifies the other two arguments."""
         if name not in self.domains:
-            if len(self.domains) >= _MAX_DOMAIN_LISTS:
+            if len(self.domains) >= MAX_DOMAIN_LISTS:
                 oldest = next(iter(self.domains))
                 del self.domains[oldest], self._domain_rules[oldest]
             self._domain_rules[name] = key, counts_node
@@ -458,7 +458,7 @@ def _counts_alike(old: Object, new: Object) -> bool:
     return (
         all(before.get(name) == after.get(name) for name in ("uid", "labels", "ownerReferences", "deletionTimestamp"))
         and old.get("spec") == new.get("spec")
-        and not _is_resized(old, new)
+        and not is_resized(old, new)
     )
 
 
@@ -467,7 +467,7 @@ def _has_desired_resources(pod: Object) -> bool:
     return not actual or actual.items() <= views.desired_resources(pod).items()
 
 
-def _is_resized(old: Object, new: Object) -> bool:
+def is_resized(old: Object, new: Object) -> bool:
     """Returns whether the pod reserves other amounts than before."""
     if old.get("spec") == new.get("spec") and _has_desired_resources(old) and _has_desired_resources(new):
         return False

@@ -14,11 +14,10 @@ from cluster._kubernetes.api.selectors import Selector
 from cluster._kubernetes.api.views import Object
 from cluster._kubernetes.scheduler.domain_counts import Query, WithEmptyDomains
 from cluster._kubernetes.scheduler.filters import FITS, SPREAD, Reasons
-from cluster._kubernetes.scheduler.snapshot import _MAX_DOMAIN_LISTS, NodeInfo, PodInfo, Snapshot
+from cluster._kubernetes.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
 from cluster._kubernetes.scheduler.terms import with_label_keys
 
 SPREAD_LABEL: Reasons = ("node(s) didn't match pod topology spread constraints (missing required label)",)
-MAX_DOMAIN_LISTS = _MAX_DOMAIN_LISTS
 DEFAULT_NODE_SKEW, DEFAULT_ZONE_SKEW = 3, 5
 """maxSkew of the constraints, ScheduleAnyway, for pods that have none (Kubernetes: defaultingType System)."""
 

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from cluster._base.addresses import _ETCD_CLIENT_PORT, _ETCD_PEER_PORT
+from cluster._base.addresses import ETCD_CLIENT_PORT, ETCD_PEER_PORT
 from cluster._base.config import Timing
 from cluster._world.journal_text import ERROR, INFO, WARNING
 
@@ -81,7 +81,7 @@ def etcd_command(name: str, config: Config) -> Command:
     pki, options = f"{config.folder}/pki", config.options
     heartbeat = options.get("heartbeat", config.timing.raft_heartbeat)
     election = options.get("election", max(config.timing.raft_election, 10 * heartbeat))
-    clients, peers = (f"https://{config.address}:{port}" for port in (_ETCD_CLIENT_PORT, _ETCD_PEER_PORT))
+    clients, peers = (f"https://{config.address}:{port}" for port in (ETCD_CLIENT_PORT, ETCD_PEER_PORT))
     tls = {
         "cert-file": f"{pki}/{name}.crt",
         "key-file": f"{pki}/{name}.key",
@@ -95,7 +95,7 @@ def etcd_command(name: str, config: Config) -> Command:
         "advertise-client-urls": clients,
         "listen-peer-urls": peers,
         "initial-advertise-peer-urls": peers,
-        "initial-cluster": ",".join(f"{each}=https://{ip}:{_ETCD_PEER_PORT}" for each, ip in config.members.items()),
+        "initial-cluster": ",".join(f"{each}=https://{ip}:{ETCD_PEER_PORT}" for each, ip in config.members.items()),
         "heartbeat-interval": round(heartbeat * 1000),
         "election-timeout": round(election * 1000),
         "pre-vote": "true",  # the default since 3.5
@@ -221,7 +221,7 @@ class EtcdLog:
 
     def __init__(self, name: str, config: Config) -> None:
         self._name = name
-        self._by_url = {f"https://{ip}:{_ETCD_PEER_PORT}": member for member, ip in config.members.items()}
+        self._by_url = {f"https://{ip}:{ETCD_PEER_PORT}": member for member, ip in config.members.items()}
         self._by_id: dict[str, str] = {}
 
     def read(self, text: str) -> Line:

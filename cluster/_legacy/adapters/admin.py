@@ -9,7 +9,7 @@ from cluster._entrances.admin import changes
 from cluster._entrances.admin.context import LiveContext
 from cluster._entrances.admin.handle import AsyncCluster
 from cluster._entrances.admin.session import Session, save_spec
-from cluster._experiments.execution import membership as _membership
+from cluster._experiments.execution import membership
 from cluster._experiments.scenario.model import Target, TargetTerm
 from store.client.admin import AdminClient
 
@@ -35,12 +35,12 @@ async def machines_of(session: Session) -> dict[str, list[str]]:
 async def begin(session: Session, administrator: AdminClient, member: str, machine: str) -> str:
     context = LiveContext(session)
     machine = await changes.machine_for(context, await administrator.members(), member, machine)
-    await _membership.add_member(context, administrator, member, machine, within=changes.CATCH_UP, learner=True)
+    await membership.add_member(context, administrator, member, machine, within=changes.CATCH_UP, learner=True)
     return machine
 
 
 async def remove_process(session: Session, member: str) -> None:
-    await _membership.discard_member(LiveContext(session), member)
+    await membership.discard_member(LiveContext(session), member)
 
 
 async def save_cluster_spec(session: Session, spec: ClusterSpec) -> None:

@@ -11,14 +11,14 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-from cluster._base.addresses import _host_ip, machine_ip
+from cluster._base.addresses import host_ip, machine_ip
 from cluster._world.api_faults import ApiFaultInjector
 from cluster._world.disk_faults import DiskFaultInjector
 from cluster._world.host import Host, power_of
 from cluster._world.proc.disk.disk import ProcDisk
 from cluster._world.proc.journal import Journal
 from cluster._world.proc.layout import NETWORK_SOCKET
-from cluster._world.proc.network.client import _ensure_data_path, connect
+from cluster._world.proc.network.client import connect, ensure_data_path
 from cluster._world.proc.supervisor.control_protocol import ControlClient
 from cluster._world.proc.text_log import EventHook
 from cluster._world.proc.transport.bus import BusOptions, ZmqBus
@@ -57,9 +57,9 @@ class ProcLinks:
         if self._control is None or not network.machine.startswith(("master-", "worker-")):
             return None
         subnet = int(ip.split(".")[1])
-        source = _host_ip(subnet, network.name) or machine_ip(subnet, network.machine)
+        source = host_ip(subnet, network.name) or machine_ip(subnet, network.machine)
         path = self._control.with_name(NETWORK_SOCKET)
-        await _ensure_data_path(path)
+        await ensure_data_path(path)
         return await connect(ip, port, source, path)
 
     @property

@@ -16,7 +16,7 @@ from typing import Any
 from cluster._base.config import parse
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
-from cluster._world.proc.layout import _HALF_WIPED, Layout
+from cluster._world.proc.layout import HALF_WIPED, Layout
 from cluster._world.proc.leftovers import clear_leftovers
 from cluster._world.proc.platform import require_linux
 from cluster._world.proc.process_table import FORK_SERVER, RootProcess, root_processes
@@ -201,7 +201,7 @@ def _wipe(layout: Layout) -> None:
         # The version file goes last. While anything is left, it marks the folder as a cluster's for the next
         # `down --wipe`, and keeps `up` from starting on half of the data.
         with suppress(OSError):
-            replace_file(layout.version, f"{_HALF_WIPED}\n".encode(), sync=False)
+            replace_file(layout.version, f"{HALF_WIPED}\n".encode(), sync=False)
         left += [error for path in sorted(root.iterdir()) if path != layout.version for error in remove_tree(path)]
         left = left or remove_tree(root)
     if left:

@@ -26,20 +26,20 @@ from cluster._base.cluster_names import in_world, split
 from cluster._base.durable import replace_file, sync_folder
 from cluster._base.errors import UsageError
 from cluster._base.formats import check_format, version_in
-from cluster._base.program import _cluster_command
+from cluster._base.program import cluster_command
 from cluster._base.state_folder import PRIVATE, make_private_folder
 
 FORMAT = 1
 """The version of the folder, and of all in it that has none of its own, such as volumes, keys and links to members."""
 VERSION = f"capstan {FORMAT}"
-_HALF_WIPED = "half wiped"
+HALF_WIPED = "half wiped"
 """Stands in the version file while `down --wipe` works, and after it if it had to leave something."""
 MAX_SOCKET_PATH = 100
 """Bytes; Linux allows 107, macOS 103."""
 FOLDERS = ("log", "data", "boots", "journal", "run")
 CONTROL_SOCKET, NETWORK_SOCKET = "control.sock", "network.sock"
-_CONTAINER_SOCKET = "containers.sock"
-SOCKETS = (CONTROL_SOCKET, _CONTAINER_SOCKET, NETWORK_SOCKET)
+CONTAINER_SOCKET = "containers.sock"
+SOCKETS = (CONTROL_SOCKET, CONTAINER_SOCKET, NETWORK_SOCKET)
 _MEMBERS, _HUB = "members", "hub"
 
 
@@ -130,9 +130,9 @@ class Layout:
         """Raises UsageError for a member of a federation. `instead` are the words of a command for its hub."""
         if self.member:
             hub, name = self.world.root, self.member
-            leave = _cluster_command(hub, "federation", "leave", name, "--stop")
+            leave = cluster_command(hub, "federation", "leave", name, "--stop")
             text = f"{name!r} is a member of the federation {hub.name!r}, and {what}"
-            other = f"`{_cluster_command(hub, *instead.split())}` does that for all" if instead else "use another name"
+            other = f"`{cluster_command(hub, *instead.split())}` does that for all" if instead else "use another name"
             raise UsageError(text, remedy=f"{other}; `{leave}` takes it out", status=1)
 
     @property
@@ -176,7 +176,7 @@ class Layout:
 
     @property
     def containers(self) -> Path:
-        return self.sockets / _CONTAINER_SOCKET
+        return self.sockets / CONTAINER_SOCKET
 
     def prepare(self) -> None:
         """Make the folders and the version file, and remove what a killed cluster left. Call it with the lock held.
@@ -243,7 +243,7 @@ class Layout:
             if (self.root / "boots").is_dir() or not (self.root / "data").exists():
                 return  # a cluster without a version has version 1
             found = "no version"
-        if found == _HALF_WIPED:
+        if found == HALF_WIPED:
             text = "`down --wipe` has removed only a part of this cluster"
             raise UsageError(text, place=str(self.root), remedy="repeat it; it names what is left", status=1)
         if found != VERSION:
@@ -267,7 +267,7 @@ class Layout:
         return fd
 
     def up_already(self) -> UsageError:
-        remedy = f"use it, or `{_cluster_command(self.world.root, 'down')}` first"
+        remedy = f"use it, or `{cluster_command(self.world.root, 'down')}` first"
         return UsageError("the cluster is up already", place=str(self.root), remedy=remedy, status=1)
 
     def is_up(self) -> bool:

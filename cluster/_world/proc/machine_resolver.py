@@ -6,7 +6,7 @@ import re
 from contextlib import suppress
 from pathlib import Path
 
-from cluster._base.addresses import _as_pods_reach
+from cluster._base.addresses import as_pods_reach
 
 NAME_SERVER = re.compile(r"^(nameserver\s+)([\d.]+)(?!\S)", re.MULTILINE)
 
@@ -15,5 +15,5 @@ def machine_resolver() -> str:
     """Returns the file's text. A server on the machine's localhost has the address at which pods reach it."""
     with suppress(OSError):
         text = Path("/etc/resolv.conf").read_text(errors="replace")
-        return NAME_SERVER.sub(lambda found: found[1] + _as_pods_reach(found[2]), text)
+        return NAME_SERVER.sub(lambda found: found[1] + as_pods_reach(found[2]), text)
     return ""

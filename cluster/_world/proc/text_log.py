@@ -32,7 +32,7 @@ class _Formatter(logging.Formatter):
         return timestamp(record.created)
 
 
-class _RotatingFile(RotatingFileHandler):
+class RotatingFile(RotatingFileHandler):
     def shouldRollover(self, record: logging.LogRecord) -> int:
         """Looks at the size first, because the base class formats the line and calls `stat` twice to decide."""
         if self.stream is not None and not record.exc_info:
@@ -41,7 +41,7 @@ class _RotatingFile(RotatingFileHandler):
         return super().shouldRollover(record)
 
 
-class _LogFile(_RotatingFile):
+class _LogFile(RotatingFile):
     def _open(self) -> TextIOWrapper:
         stream = super()._open()
         for fd in (1, 2):  # what is printed follows into the new file

@@ -14,8 +14,8 @@ from cluster._base.spool import Spool
 from cluster._world.api_faults import ApiFaultInjector
 from cluster._world.disk_faults import DiskFaultInjector
 from cluster._world.faults import Link
-from cluster._world.host import Address, Envelope, Host, Receiver, _ignore_mark, power_of
-from cluster._world.journal import _JOURNAL, DELIVER, DROP, SEND, Digest, Record
+from cluster._world.host import Address, Envelope, Host, Receiver, ignore_mark, power_of
+from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, SEND, Digest, Record
 from cluster._world.ruleset import RuleSet
 from cluster._world.sim.disk import DiskState, SimDisk
 from cluster._world.sim.loop import SimLoop
@@ -129,7 +129,7 @@ class SimNetwork:
         """What it has deferred."""
         self.schedule: Schedule | None = None
         """Decides how long messages take, instead of `latency`."""
-        self.records: Spool[Record] = Spool(_JOURNAL)
+        self.records: Spool[Record] = Spool(JOURNAL_SPOOLING)
         """All so far, if they are kept; else those that are not in the digest yet."""
         self._recent: list[Record] = self.records.recent
         self.record = self._recent.append
@@ -360,7 +360,7 @@ class SimLinks:
 
 
 def make_host(
-    network: SimNetwork, host: SimHost, boot: Boot, rng: Random, *, _mark: Callable[[str], None] = _ignore_mark
+    network: SimNetwork, host: SimHost, boot: Boot, rng: Random, *, _mark: Callable[[str], None] = ignore_mark
 ) -> Host:
     host.watching.clear()
 

@@ -23,7 +23,7 @@ from cluster._base.errors import InvariantViolation, UsageError
 from cluster._world.faults import Rule
 from cluster._world.host import VOLATILE, Address, Component, Host
 from cluster._world.interface import HostStatus, Spec, resolve
-from cluster._world.journal import _JOURNAL, SEND, Record, latest_peer
+from cluster._world.journal import JOURNAL_SPOOLING, SEND, Record, latest_peer
 from cluster._world.ruleset import Count
 from cluster._world.sim.disk import DiskState
 from cluster._world.sim.host import Boot, Machine, SimHost, SimNetwork, make_host
@@ -115,7 +115,7 @@ class SimWorld:
         return self.network.hexdigest()
 
     def notes(self, event: str) -> list[Record]:
-        return list(_JOURNAL.select(self.network.records, (event,)))
+        return list(JOURNAL_SPOOLING.select(self.network.records, (event,)))
 
     def time(self) -> float:
         return self.loop.now
@@ -134,7 +134,7 @@ class SimWorld:
 
     async def latest_peer(self, name: Address, pattern: str) -> Address:
         boot = self._host(name).boots
-        sent = _JOURNAL.select(self.network.records, (SEND,))
+        sent = JOURNAL_SPOOLING.select(self.network.records, (SEND,))
         return latest_peer((r for r in sent if r[2] == name and r[3] == boot), pattern)
 
     async def journal(self) -> Sequence[Record]:
@@ -295,14 +295,14 @@ class SimWorld:
         return make_host(self.network, host, boot, rng, _mark=mark)
 
     def _is_long(self) -> bool:
-        return self.time() >= _LONG_RUN or len(self.network.records) > _JOURNAL.in_memory
+        return self.time() >= _LONG_RUN or len(self.network.records) > JOURNAL_SPOOLING.in_memory
 
     def _save_memory(self) -> None:
         if not self._is_long():
             return
         self.spill_more()
         # Records that were in memory at the same time leave holes, which only small objects can fill.
-        self.network.records.in_memory = _JOURNAL.block
+        self.network.records.in_memory = JOURNAL_SPOOLING.block
         if self.time() >= self._released_at + _LONG_RUN:
             self._release()
 

@@ -14,11 +14,11 @@ from typing import Any, NamedTuple
 from cluster._base.addresses import CLUSTER_DOMAIN
 from cluster._kubernetes.api.federation.names import CLUSTERSET_DOMAIN, IMPORTED_SERVICE, SOURCE_CLUSTER
 from cluster._kubernetes.api.meta import key_of, labels_of, name_of, namespace_of
-from cluster._kubernetes.api.views import _slice_ports
+from cluster._kubernetes.api.views import slice_ports
 
 Object = dict[str, Any]
 ZONE = f"{CLUSTER_DOMAIN}."
-_CLUSTERSET_ZONE = f"{CLUSTERSET_DOMAIN}."
+CLUSTERSET_ZONE = f"{CLUSTERSET_DOMAIN}."
 TTL = 5
 
 
@@ -112,19 +112,19 @@ def _records(service: Object, slices: Iterable[Object]) -> Iterator[Record]:
     else:
         for slice in slices:
             for host, address in _ready_hosts(slice):
-                yield from _host_records(name, f"{host}.{name}", address, _slice_ports(slice))
+                yield from _host_records(name, f"{host}.{name}", address, slice_ports(slice))
 
 
 def _clusterset_records(service: Object, slices: Iterable[Object]) -> Iterator[Record]:
     """Yields the records of an import. Its addresses have their reverse records in cluster.local already."""
     if not (imported := labels_of(service).get(IMPORTED_SERVICE, "").lower()):
         return
-    spec, name = service.get("spec") or {}, f"{imported}.{namespace_of(service)}.svc.{_CLUSTERSET_ZONE}"
+    spec, name = service.get("spec") or {}, f"{imported}.{namespace_of(service)}.svc.{CLUSTERSET_ZONE}"
     if own := _parse_address(spec.get("clusterIP", "")):
         hosts = [(name, own, spec.get("ports") or ())]
     else:
         hosts = [
-            (f"{host}.{cluster}.{name}", address, _slice_ports(slice))
+            (f"{host}.{cluster}.{name}", address, slice_ports(slice))
             for slice in slices
             if (cluster := labels_of(slice).get(SOURCE_CLUSTER, "").lower())
             for host, address in _ready_hosts(slice)

@@ -9,9 +9,9 @@ from dns import flags, opcode, rcode, rdataclass, rdatatype, rrset
 from dns.exception import DNSException
 from dns.message import Message, from_wire, make_response
 
-from nodes._addons.dns.records import _CLUSTERSET_ZONE, SOA, TTL, ZONE, Record, RecordTable
+from nodes._addons.dns.records import CLUSTERSET_ZONE, SOA, TTL, ZONE, Record, RecordTable
 
-OWN_ZONES = (f".{ZONE}", f".{_CLUSTERSET_ZONE}", ".127.in-addr.arpa.")
+OWN_ZONES = (f".{ZONE}", f".{CLUSTERSET_ZONE}", ".127.in-addr.arpa.")
 HEADER, PLAIN_UDP, LARGEST_UDP, LARGEST_TCP = 12, 512, 4096, 65_535
 MAX_ALIASES = 8
 MAX_CACHED = 10_000

@@ -11,7 +11,7 @@ from typing import Any
 from dns.exception import DNSException
 from dns.message import Message, Truncated, from_wire, make_query
 
-from cluster._world.proc.network.seccomp import _UNINTERCEPTED
+from cluster._world.proc.network.seccomp import UNINTERCEPTED
 from nodes._addons.dns.api_watch import ApiWatch
 from nodes._addons.dns.records import RecordTable
 from nodes._addons.dns.responder import LARGEST_UDP, OutsideName, Responder
@@ -81,7 +81,7 @@ class NameServer:
         if answer:
             self._note(answer, client)
             with suppress(OSError):
-                udp.sendmsg([answer], [], _UNINTERCEPTED, client)  # an answer needs no route, and interception is slow
+                udp.sendmsg([answer], [], UNINTERCEPTED, client)  # an answer needs no route, and interception is slow
 
     async def _converse(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer), suppress(EOFError, OSError):

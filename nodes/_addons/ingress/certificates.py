@@ -10,7 +10,7 @@ from typing import Any
 
 from cluster._kubernetes.pki.ca import create_ca
 from cluster._world.proc.syscalls import memfd_create
-from nodes._addons.ingress.routes import _best_pattern
+from nodes._addons.ingress.routes import best_pattern
 from nodes._addons.ingress.table import IngressTable
 
 
@@ -21,7 +21,7 @@ def server_context(table: IngressTable, port: int = 0) -> ssl.SSLContext:
     def choose(connection: Any, host: str | None, default: Any) -> None:
         host = connection.asked_for = (host or "").lower()
         entrance = table.routes.entrances.get(port)
-        key = entrance.secrets.get(_best_pattern(entrance.secrets, host) or "", "") if entrance else ""
+        key = entrance.secrets.get(best_pattern(entrance.secrets, host) or "", "") if entrance else ""
         key = key if port else table.routes.secret_of(host)
         if data := table.objects["Secret"].get(key, {}).get("data"):
             try:

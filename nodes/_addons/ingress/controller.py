@@ -15,7 +15,7 @@ from zlib import crc32
 import aiohttp
 from aiohttp import web
 
-from cluster._kubernetes.addons.ingress import _OPTIONAL_KINDS, NAME, NETWORKING
+from cluster._kubernetes.addons.ingress import NAME, NETWORKING, OPTIONAL_KINDS
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.networking.gateway import GROUP
 from nodes._addons.dns.api_watch import ApiWatch, api_session, api_url
@@ -38,7 +38,7 @@ WATCHED = {
     "HTTPRoute": f"/apis/{GROUP}/v1/httproutes",
     "ReferenceGrant": f"/apis/{GROUP}/v1beta1/referencegrants",
 }
-_COLLECTIONS = WATCHED | {kind: f"/apis/{GROUP}/v1/{plural}" for kind, plural in _OPTIONAL_KINDS.items()}
+_COLLECTIONS = WATCHED | {kind: f"/apis/{GROUP}/v1/{plural}" for kind, plural in OPTIONAL_KINDS.items()}
 _DISCOVERY_SECONDS = 5.0
 """The controller looks for newly installed kinds of the Gateway API at this interval, in seconds."""
 FIELDS = {"Secret": "type=kubernetes.io/tls"}
@@ -80,7 +80,7 @@ class IngressController:
         return watch
 
     async def _watch_optional_kinds(self, group: asyncio.TaskGroup) -> None:
-        missing = list(_OPTIONAL_KINDS)
+        missing = list(OPTIONAL_KINDS)
         while missing:
             await asyncio.sleep(_DISCOVERY_SECONDS)
             served = {each["kind"] for each in (await _read(f"/apis/{GROUP}/v1") or {}).get("resources", ())}

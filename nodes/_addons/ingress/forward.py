@@ -15,9 +15,9 @@ from multidict import CIMultiDict, CIMultiDictProxy
 from yarl import URL
 
 from cluster._base.addresses import real_port
-from nodes._addons.ingress import paths as _paths
+from nodes._addons.ingress import paths
 from nodes._addons.ingress.faithful_http import RelayedResponse, UnrepeatedResponse, keep_undecodable_bytes
-from nodes._addons.ingress.routes import PORTS, Backend, Request, Rule, _best_pattern
+from nodes._addons.ingress.routes import PORTS, Backend, Request, Rule, best_pattern
 from nodes._addons.ingress.table import IngressTable
 from nodes._network.ports import USUAL_LIMIT, local_port
 
@@ -74,15 +74,15 @@ class Forwarder:
     def _find(self, request: web.BaseRequest) -> Rule:
         routes, host, (path, _) = self._table.routes, _host(request), _target(request)
         try:
-            _paths.decoded(path), _paths.normalized(path)
+            paths.decoded(path), paths.normalized(path)
         except ValueError as error:
             raise Refusal(400, str(error)) from None
         entrance = routes.entrances.get(self._port)
         if self._port and entrance is None:
             raise Refusal(404, "the Gateway of this port is gone")
         asked_for = getattr(request.get_extra_info("ssl_object"), "asked_for", "")
-        listener = _best_pattern(entrance.secrets, host) if entrance and asked_for else None
-        if entrance and listener is not None and listener != _best_pattern(entrance.secrets, asked_for):
+        listener = best_pattern(entrance.secrets, host) if entrance and asked_for else None
+        if entrance and listener is not None and listener != best_pattern(entrance.secrets, asked_for):
             raise Refusal(421, "this TLS connection was opened for the hostname of another listener")
         headers = {name.lower(): ",".join(request.headers.getall(name)) for name in request.headers}
         asked = Request(host, path, request.scheme, request.method, headers, request.query, entrance)
@@ -92,7 +92,7 @@ class Forwarder:
         return rule
 
     async def _carry_out(self, request: web.BaseRequest, rule: Rule, tried: list[str]) -> web.StreamResponse:
-        if rule.rewrite.startswith(_paths.REDIRECTS):
+        if rule.rewrite.startswith(paths.REDIRECTS):
             return web.Response(status=302, headers={"Location": rule.new_target(*_target(request))})
         if "requestRedirect" in rule.filters:
             return _redirect(request, rule, Backend("", 0))

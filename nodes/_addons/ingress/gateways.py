@@ -11,14 +11,13 @@ from cluster._kubernetes.addons.workload import NAMESPACE
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.networking.gateway import GROUP
 from cluster._kubernetes.api.selectors import from_label_selector
-from nodes._addons.ingress import http_routes as _http_routes
-from nodes._addons.ingress import references as _references
+from nodes._addons.ingress import http_routes, references
 from nodes._addons.ingress.entrances import Entrance, address_of, free_port, leads_to, service_for, service_name
 from nodes._addons.ingress.references import backend_problem, certificate_problem, entry_with, key_of
 from nodes._addons.ingress.routes import PORTS, Object, Objects, Routes, Rule, covers, oldest_first, specificity
 
-Problem = _references.Problem
-FILTERS = _http_routes.FILTERS
+Problem = references.Problem
+FILTERS = http_routes.FILTERS
 _HTTP_ROUTE = {"group": GROUP, "kind": "HTTPRoute"}
 _OTHER_ROUTES = ("GRPCRoute", "TLSRoute", "TCPRoute", "UDPRoute")
 """These kinds exist only once upstream's definitions are installed, and are then refused in their status."""
@@ -205,7 +204,7 @@ class _Builder:
         invalid: Problem = "NotAllowedByListeners", f"this controller serves no {kind}, only HTTPRoutes"
         if kind == "HTTPRoute":
             try:
-                rules, invalid = list(_http_routes.rules_of(route, self._objects)), None
+                rules, invalid = list(http_routes.rules_of(route, self._objects)), None
             except ValueError as error:
                 invalid = "UnsupportedValue", str(error)
         backends = [each for rule in route["spec"].get("rules") or () for each in rule.get("backendRefs", ())]

@@ -12,9 +12,9 @@ from cluster._kubernetes.api.addon_hints import ingress_class
 from nodes._addons.ingress.locations import SPECIFIC, Location, rules_of
 from nodes._addons.ingress.paths import as_bytes
 from nodes._addons.ingress.routes import (
-    _SEARCH,
     EXACT,
     FALLBACK,
+    SEARCH,
     Backend,
     Match,
     Object,
@@ -141,7 +141,7 @@ def _locations(ingress: Object, options: Mapping[str, str]) -> Iterator[tuple[_K
             path, type = entry.get("path") or "/", entry.get("pathType") or SPECIFIC
             rewrite = "" if target == path else target
             if is_regex := bool(rewrite) or options.get("use-regex") in _TRUE:
-                Match(_SEARCH, as_bytes(path))
+                Match(SEARCH, as_bytes(path))
             own = replace(base, host=host, rewrite=rewrite, backends=(_backend(entry["backend"], namespace),))
             yield (host, path, type), Location(path, type, is_regex, (own,))
         if spec.get("defaultBackend"):

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from nodes._addons.ingress.paths import as_bytes, escaped
-from nodes._addons.ingress.routes import _SEARCH, _STARTS, EXACT, Match, Rule
+from nodes._addons.ingress.routes import EXACT, SEARCH, STARTS, Match, Rule
 
 PREFIX, SPECIFIC = "Prefix", "ImplementationSpecific"
 
@@ -39,9 +39,9 @@ def _regex_blocks(locations: Sequence[Location]) -> Iterator[tuple[Match, Sequen
     for each in locations:
         path = as_bytes(each.path)
         try:
-            match = Match(_SEARCH, _with_slash(path) if _is_segments(each) and each.path in exact else path)
+            match = Match(SEARCH, _with_slash(path) if _is_segments(each) and each.path in exact else path)
         except ValueError:  # another Ingress has made it an expression; nginx would refuse the whole configuration
-            match = Match(_STARTS, path)
+            match = Match(STARTS, path)
         match.value = path  # it is ranked by the path as it was written
         yield match, each.rules
 
@@ -50,8 +50,8 @@ def _plain_blocks(locations: Sequence[Location]) -> Iterator[tuple[Match, Sequen
     for each in sorted(locations, key=lambda each: each.type != EXACT):
         path = as_bytes(each.path)
         if _is_segments(each):
-            yield Match(_STARTS, _with_slash(path)), each.rules
-        yield Match(_STARTS if each.type == SPECIFIC or (each.type, path) == (PREFIX, "/") else EXACT, path), each.rules
+            yield Match(STARTS, _with_slash(path)), each.rules
+        yield Match(STARTS if each.type == SPECIFIC or (each.type, path) == (PREFIX, "/") else EXACT, path), each.rules
     # A request for /x, where only /x/ has a rule. Kubernetes says that a Prefix matches it, and nginx redirects it.
     paths = {each.path for each in locations}
     for each in locations:

@@ -9,7 +9,7 @@ from typing import Any
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.apiextensions.structural_schema import pattern_of
-from nodes._addons.ingress import paths as _paths
+from nodes._addons.ingress import paths
 from nodes._addons.ingress.entrances import Entrance
 
 Object = dict[str, Any]
@@ -17,7 +17,7 @@ Objects = Mapping[str, Mapping[str, Object]]
 """By kind, then by key."""
 PORTS = {"http": 80, "https": 443}
 EXACT, PREFIX, REGEX, FALLBACK = "Exact", "PathPrefix", "RegularExpression", "Fallback"
-_STARTS, _SEARCH = "StartsWith", "Search"
+STARTS, SEARCH = "StartsWith", "Search"
 """The matches of nginx: a prefix of characters, and an expression that ignores case and has no anchor at its end."""
 
 
@@ -42,7 +42,7 @@ class Match:
         self.type = type
         self.value = value.rstrip("/") if type == PREFIX else value
         self.pattern: Any = None
-        if type in (REGEX, _SEARCH):
+        if type in (REGEX, SEARCH):
             self.pattern = pattern_of(value if type == REGEX else f"(?i)^{value}")
 
     def fits(self, text: str | None) -> bool:
@@ -50,8 +50,8 @@ class Match:
             return text == self.value
         if self.pattern:
             text = text.encode(errors="surrogateescape").decode(errors="replace")  # RE2 takes only UTF-8
-            return bool(self.pattern.search(text) if self.type == _SEARCH else self.pattern.fullmatch(text))
-        return text.startswith(self.value) if self.type == _STARTS else f"{text}/".startswith(f"{self.value}/")
+            return bool(self.pattern.search(text) if self.type == SEARCH else self.pattern.fullmatch(text))
+        return text.startswith(self.value) if self.type == STARTS else f"{text}/".startswith(f"{self.value}/")
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,7 +114,7 @@ class Rule:
             and not any(covers(host, request.host) for host in self.except_hosts)
             and self.scheme in ("", request.scheme)
             and self.method in ("", request.method)
-            and self.path.fits(_paths.decoded(request.path) if self.rank else _paths.normalized(request.path))
+            and self.path.fits(paths.decoded(request.path) if self.rank else paths.normalized(request.path))
             and all(match.fits(request.headers.get(name)) for name, match in self.headers.items())
             and all(match.fits(request.query.get(name)) for name, match in self.query.items())
         )
@@ -139,14 +139,14 @@ class Rule:
     def new_target(self, path: str, query: str, filter: str = "urlRewrite") -> str:
         """Returns the path and the query that a request goes on with. Only a rewrite or a filter changes them."""
         if self.rewrite:
-            return _paths.rewritten(self.path.pattern, self.rewrite, path, query)
+            return paths.rewritten(self.path.pattern, self.rewrite, path, query)
         change = self.filters.get(filter, {}).get("path", {})
         if "replaceFullPath" in change:
-            path = _paths.escaped(change["replaceFullPath"])
+            path = paths.escaped(change["replaceFullPath"])
         elif "replacePrefixMatch" in change:
-            rest = _paths.normalized(path).removeprefix(self.path.value)
-            path = _paths.escaped(change["replacePrefixMatch"]).rstrip("/") + rest
-        return _paths.with_query("/" + path.removeprefix("/"), query)
+            rest = paths.normalized(path).removeprefix(self.path.value)
+            path = paths.escaped(change["replacePrefixMatch"]).rstrip("/") + rest
+        return paths.with_query("/" + path.removeprefix("/"), query)
 
 
 @dataclass(slots=True)
@@ -172,10 +172,10 @@ class Routes:
         return None if rule is None or (rule.path.type == FALLBACK and not rule.backends) else rule
 
     def secret_of(self, host: str) -> str:
-        return self.secrets.get(_best_pattern(self.secrets, host) or "", "")
+        return self.secrets.get(best_pattern(self.secrets, host) or "", "")
 
 
-def _best_pattern(patterns: Iterable[str], host: str) -> str | None:
+def best_pattern(patterns: Iterable[str], host: str) -> str | None:
     """Returns the most specific pattern that covers a host."""
     return max((each for each in patterns if covers(each, host)), key=specificity, default=None)
 

@@ -20,13 +20,13 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from cluster._base.addresses import BALANCER, DNS_PORT, PORT_SHIFT, _host_ip
+from cluster._base.addresses import BALANCER, DNS_PORT, PORT_SHIFT, host_ip
 from cluster._base.cluster_names import HUB, cluster_of, split
 from cluster._world.faults import Rule
 from cluster._world.host import Host
 from cluster._world.proc.host import ProcLinks
 from cluster._world.proc.network import seccomp
-from cluster._world.proc.network.client import _has_started
+from cluster._world.proc.network.client import has_started
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message, encode_frame, error_body
 from cluster._world.protocol_rules import PROTOCOL_RULES
 from nodes._network.datapath.datagrams import Datagrams
@@ -58,7 +58,7 @@ class Config:
 async def run(host: Host, config: Config) -> None:
     """Runs for ever."""
     path = DataPath(host)
-    if not _has_started(Path(config.socket)):  # or an earlier data path had policies, which this one has to wait for
+    if not has_started(Path(config.socket)):  # or an earlier data path had policies, which this one has to wait for
         for cluster in {HUB, *path.clusters}:
             path.begin(cluster)
     # The supervisor looks only now and then whether this process is stopped, and would miss a short stop.
@@ -218,7 +218,7 @@ class DataPath:
             self._follow_member(member)
         if peer is not None and split(peer.machine)[1].startswith(_MACHINES):
             self._router.machines[peer.ip] = End(peer.ip, peer.machine)
-            if own := _host_ip(int(peer.ip.split(".")[1]), host):
+            if own := host_ip(int(peer.ip.split(".")[1]), host):
                 self._router.hosts[own] = End(own, peer.machine, host=name)
         if name == "observer" and peer is not None:  # a run begins, and reads only what is noted from now on
             self._note_unenforced()

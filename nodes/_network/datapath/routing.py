@@ -13,7 +13,7 @@ from random import Random
 from typing import Any
 from zlib import crc32
 
-from cluster._base.addresses import _API_PORT
+from cluster._base.addresses import API_PORT
 from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from, split
 from cluster._kubernetes.api.network_policy import Decision, Direction, Peer, PolicySet
 from cluster._world.faults import OUTSIDE, POD
@@ -163,7 +163,7 @@ class Router:
         # An external IP may be a host's own address. The data path listens there, and would connect to itself for ever.
         if target.machine == OUTSIDE or (target.host and self.is_service(to)):
             return self._to_cluster_ip(source, to, now, peek)
-        if source.host and to.port == _API_PORT and (machine := split(target.machine)[1]).startswith("master-"):
+        if source.host and to.port == API_PORT and (machine := split(target.machine)[1]).startswith("master-"):
             target = replace(target, host=in_world(cluster_of(target.machine), machine.replace("master", "apiserver")))
         entry = self.nodes.get(target.machine)
         if entry is None or to not in entry.rules:

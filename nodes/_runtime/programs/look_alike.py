@@ -11,7 +11,7 @@ from pathlib import Path
 
 from cluster._base.errors import UsageError
 from cluster._base.formats import check_format
-from cluster._world.proc.network.ports import _CONTAINED
+from cluster._world.proc.network.ports import CONTAINED
 
 Main = Callable[[list[str]], int]
 
@@ -39,7 +39,7 @@ def require_format(image: str, found: object, newest: int, file: Path) -> None:
 def image_path(path: str) -> Path:
     """Returns where the container has the image's absolute `path`: below $HOME with the runtime `process`, else at
     itself."""
-    return Path("/" if _CONTAINED in os.environ else os.environ.get("HOME", ".")) / path.lstrip("/")
+    return Path("/" if CONTAINED in os.environ else os.environ.get("HOME", ".")) / path.lstrip("/")
 
 
 def named_file(path: str) -> Path:

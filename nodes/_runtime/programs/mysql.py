@@ -33,12 +33,12 @@ from nodes._runtime.programs.look_alike import (
 from nodes._runtime.programs.serving import serve
 from nodes._runtime.programs.sql import (
     Databases,
+    Modes,
     Result,
     SqlSession,
-    _error_name,
-    _Modes,
-    _plain,
+    error_name,
     first_word,
+    plain_statement,
     read_exactly,
     statements,
 )
@@ -124,7 +124,7 @@ class _Session(SqlSession):
     """A session with MySQL's rules: autocommit can be turned off, and BEGIN and changes of the schema commit what came
     before."""
 
-    _default = _Modes("repeatable read")
+    _default = Modes("repeatable read")
     _writes_leave_snapshot = True
     _mysql = True
     autocommit = True
@@ -137,7 +137,7 @@ class _Session(SqlSession):
         super().use(name)
 
     def run(self, statement: str) -> Result:
-        word, plain = first_word(statement), _plain(statement)
+        word, plain = first_word(statement), plain_statement(statement)
         if word == "USE":
             self.use(statement[3:].strip("` \t\n"))
             return Result()
@@ -164,7 +164,7 @@ class _Session(SqlSession):
         try:
             result = super().run(statement)
         except sqlite3.Error as error:
-            if _error_name(error) == "CONFLICT":
+            if error_name(error) == "CONFLICT":
                 self._end(commit=False)
             raise
         # MySQL reports the first id of several rows, and SQLite the last.
@@ -200,7 +200,7 @@ class Handler(StreamRequestHandler):
                 except _DeniedError as error:
                     self._error(1044, "42000", str(error))
                 except sqlite3.Error as error:
-                    number, state = _ERRORS.get(_error_name(error), (1064, "42000"))
+                    number, state = _ERRORS.get(error_name(error), (1064, "42000"))
                     text = lacks("mysql", str(error)) if isinstance(error, UnsupportedError) else str(error)
                     hint = f" ({lacks('mysql', 'SQL that SQLite lacks')})" if number == 1064 else ""
                     self._error(number, state, text + hint)

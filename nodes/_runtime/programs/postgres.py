@@ -30,9 +30,9 @@ from nodes._runtime.programs.sql import (
     Databases,
     Result,
     SqlSession,
-    _error_name,
-    _plain,
+    error_name,
     first_word,
+    plain_statement,
     read_exactly,
     statements,
 )
@@ -98,7 +98,7 @@ class _Session(SqlSession):
         self.failed = self.failed or self._open
 
     def _statement(self, statement: str) -> tuple[Result, str]:
-        word, plain = first_word(statement), _plain(statement)
+        word, plain = first_word(statement), plain_statement(statement)
         if self.failed and word in ("COMMIT", "END"):
             statement = "ROLLBACK"
         elif self.failed and word not in ("ROLLBACK", "ABORT"):
@@ -202,7 +202,7 @@ class Handler(StreamRequestHandler):
             self._error("ERROR", "22021", 'invalid byte sequence for encoding "UTF8"')
         except sqlite3.Error as error:
             session.fail()
-            state = "25P02" if isinstance(error, _AbortedError) else _STATES.get(_error_name(error), "42000")
+            state = "25P02" if isinstance(error, _AbortedError) else _STATES.get(error_name(error), "42000")
             why = lacks("postgres", str(error)) if isinstance(error, UnsupportedError) else str(error)
             self._error("ERROR", state, why, lacks("postgres", "SQL that SQLite lacks") if state == "42000" else "")
 

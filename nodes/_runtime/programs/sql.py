@@ -73,20 +73,20 @@ class _ConflictError(sqlite3.OperationalError):
     """Another transaction has written since this one's snapshot."""
 
 
-def _error_name(error: sqlite3.Error) -> str:
+def error_name(error: sqlite3.Error) -> str:
     """Returns SQLite's name for an error, such as SQLITE_CONSTRAINT_UNIQUE, or else one of those below."""
     own: dict[type, str] = {_ConflictError: "CONFLICT", UnsupportedError: "UNSUPPORTED", _ZeroError: "ZERO"}
     return own.get(type(error)) or str(getattr(error, "sqlite_errorname", ""))
 
 
 @dataclass(frozen=True, slots=True)
-class _Modes:
+class Modes:
     """The characteristics of a transaction."""
 
     isolation: str = "read committed"
     read_only: bool = False
 
-    def changed(self, text: str) -> _Modes:
+    def changed(self, text: str) -> Modes:
         """Returns these modes with the clauses of a BEGIN or SET TRANSACTION applied."""
         if rest := _MODE.sub("", text).strip():
             raise UnsupportedError(f"the transaction mode {rest.upper()}")
@@ -99,7 +99,7 @@ class _Modes:
 class SqlSession:
     """Of one client. sqlite3.Error for what fails."""
 
-    _default = _Modes()
+    _default = Modes()
     _writes_leave_snapshot = False
     """At REPEATABLE READ a write acts on the newest data, as in MySQL, instead of failing."""
     _mysql = False
@@ -132,7 +132,7 @@ class SqlSession:
         self._connection.close()
 
     def run(self, statement: str) -> Result:
-        plain = _plain(statement)
+        plain = plain_statement(statement)
         if match := _BEGIN.fullmatch(plain):
             self._modes, self._open = self._modes.changed(match[1]), True
         elif match := _END.fullmatch(plain):
@@ -213,7 +213,7 @@ class SqlSession:
 
     def _counts_into(self, statement: str) -> bool:
         """Whether the statement inserts into a table that has a counter."""
-        match = re.match(rf"(?:insert|replace)\b.*?\binto ?{_NAME}", _plain(statement))
+        match = re.match(rf"(?:insert|replace)\b.*?\binto ?{_NAME}", plain_statement(statement))
         query = f"SELECT 1 FROM {_TABLES} WHERE lower(name) = ? AND instr(upper(sql), 'AUTOINCREMENT')"
         return match is not None and bool(self._connection.execute(query, (match[1],)).fetchall())
 
@@ -221,7 +221,7 @@ class SqlSession:
         try:
             return self._connection.execute(statement)
         except sqlite3.OperationalError as error:
-            if not _error_name(error).startswith("SQLITE_BUSY"):
+            if not error_name(error).startswith("SQLITE_BUSY"):
                 raise
         if not (self._writes_leave_snapshot and self._only_read and self._modes.isolation == "repeatable read"):
             raise _ConflictError("could not serialize access due to a concurrent write; restart the transaction")
@@ -275,7 +275,7 @@ def first_word(statement: str) -> str:
     return "".join(re.findall(r"^\s*(\w+)", statement)).upper()
 
 
-def _plain(statement: str) -> str:
+def plain_statement(statement: str) -> str:
     """Returns the beginning of a statement in lower case, with single blanks and without comments."""
     return " ".join(re.sub(r"--[^\n]*|/\*.*?\*/", " ", statement[:4096], flags=re.DOTALL).lower().split())
 

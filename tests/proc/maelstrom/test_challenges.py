@@ -18,8 +18,7 @@ from types import SimpleNamespace
 import pytest
 
 from cluster._base.errors import UsageError
-from cluster._course.maelstrom import grading as _grading
-from cluster._course.maelstrom import node, process, world
+from cluster._course.maelstrom import grading, node, process, world
 from cluster._course.maelstrom.challenges import CHALLENGES
 from cluster._course.maelstrom.workloads import Workload
 from cluster._entrances.cli.lab import grade_command, gradescope_command
@@ -177,14 +176,14 @@ def test_a_stop_of_the_harness_does_not_use_up_the_time_of_a_node(monkeypatch):
     exchanges = iter([None, None, silent])
     monkeypatch.setattr(process, "time", SimpleNamespace(monotonic=lambda: next(readings)))
     monkeypatch.setattr(process, "wait_for_line", lambda processes, deadline: next(exchanges))
-    assert process._Patience(10).wait_for_line([silent]) is silent
+    assert process.Patience(10).wait_for_line([silent]) is silent
 
 
 @pytest.fixture
 def grade(monkeypatch):
-    monkeypatch.setattr(_grading, "SEEDS", 1)
-    monkeypatch.setattr(_grading, "NODE_SECONDS", 120)
-    monkeypatch.setitem(_grading.INTERPRETERS, ".py", sys.executable)
+    monkeypatch.setattr(grading, "SEEDS", 1)
+    monkeypatch.setattr(grading, "NODE_SECONDS", 120)
+    monkeypatch.setitem(grading.INTERPRETERS, ".py", sys.executable)
     Path("key").write_text("0123456789abcdef")
 
     def run(options):
@@ -291,7 +290,7 @@ def test_run_and_grade_start_the_same_scripts(file, first, mode, end, grade, mon
 
 @pytest.mark.usefixtures("stalls")
 def test_a_machine_that_falls_behind_gives_no_grade(grade, monkeypatch):
-    monkeypatch.setattr(_grading, "ATTEMPTS", 2)
+    monkeypatch.setattr(grading, "ATTEMPTS", 2)
     shorten(monkeypatch, "3e", nodes="1", time_limit=0.3, recovery=0, turns=False)
     hand_in("ada")
     status, _, rows = grade("ada --challenge 3e --gradescope results.json")
@@ -300,7 +299,7 @@ def test_a_machine_that_falls_behind_gives_no_grade(grade, monkeypatch):
 
 
 def test_a_run_that_takes_too_long_gives_no_grade(grade, monkeypatch):
-    monkeypatch.setattr(_grading, "RUN_SECONDS", 0)
+    monkeypatch.setattr(grading, "RUN_SECONDS", 0)
     Path("ada").mkdir()
     Path("ada/run.sh").write_text("exec sleep 300")
     assert "not graded: the run was given up" in grade("ada --challenge 1")[2]["ada"]["remark"]
@@ -312,4 +311,4 @@ def test_a_program_that_another_account_has_built_is_run_as_it_is(tmp_path, monk
 
     Path("node").touch(0o755)
     monkeypatch.setattr(Path, "chmod", refuse)
-    assert _grading._resolve(["./node"], tmp_path, "--run") == [str(tmp_path / "node")]
+    assert grading._resolve(["./node"], tmp_path, "--run") == [str(tmp_path / "node")]

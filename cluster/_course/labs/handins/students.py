@@ -12,7 +12,7 @@ from cluster._course.labs.grading import Grade, ungraded
 from cluster._course.labs.handins.exports import HandIn
 from cluster._course.labs.handins.roster import Roster, Student
 from cluster._course.labs.process.client import one_line
-from cluster._course.labs.submission import _submission_of
+from cluster._course.labs.submission import submission_of
 
 
 @dataclass(slots=True)
@@ -61,7 +61,7 @@ def _judged(lab: Lab, hand_in: HandIn, name: str, judge: Callable[[HandIn, str],
 
 
 def _row(lab: Lab, hand_in: HandIn, roster: Roster | None) -> _Row:
-    submission = _submission_of(hand_in, lab)
+    submission = submission_of(hand_in, lab)
     row = _Row(hand_in, submission.student)
     if roster is None:
         return row

@@ -8,13 +8,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from cluster._base.config import _LAB, _labs_in
+from cluster._base.config import LAB, labs_in
 from cluster._base.errors import UsageError
 from cluster._base.program import program
 from cluster._course.labs.definition import Lab, find_lab
 from cluster._course.labs.process.modules import Modules
 from cluster._course.labs.process.stopwatch import Stopwatch
-from cluster._course.labs.process.worker import _describe
+from cluster._course.labs.process.worker import describe
 from cluster._course.labs.submission import IDENTITY, read_submission
 
 _PART_BY_TRIAL = {
@@ -99,9 +99,9 @@ def replacements(folders: Iterable[str | Path]) -> dict[str, str]:
     for folder in (str(Path(each).resolve()) for each in folders):
         part = read_code(folder).part
         if part in found:
-            problem = f"it would replace the {part}, and so would {found[part].removeprefix(_LAB)}"
+            problem = f"it would replace the {part}, and so would {found[part].removeprefix(LAB)}"
             raise UsageError(problem, place=folder, remedy="name one folder for each part")
-        found[part] = _LAB + folder
+        found[part] = LAB + folder
     return found
 
 
@@ -110,7 +110,7 @@ def check(replace: Mapping[str, str]) -> list[str]:
 
     Raises UsageError for one that cannot start."""
     lines = []
-    for part, folder in _labs_in(replace).items():
+    for part, folder in labs_in(replace).items():
         if not Path(folder).is_dir():
             remedy = "name the new place with `lab up`, or run our code with `up --replace none`"
             raise UsageError(f"the folder of the {part} is not there", place=folder, remedy=remedy)
@@ -134,6 +134,6 @@ def _check_imports(code: Code) -> None:
         except KeyboardInterrupt:
             raise
         except BaseException as error:
-            raise UsageError(_describe(error), place=code.folder, remedy=remedy) from None
+            raise UsageError(describe(error), place=code.folder, remedy=remedy) from None
         if not callable(getattr(module, attribute, None)):
             raise UsageError(f"{name}.py has no `{attribute}`", place=code.folder, remedy=remedy)

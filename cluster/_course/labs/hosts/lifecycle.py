@@ -46,10 +46,10 @@ def controllers(seam: Seam) -> tuple[Controller, ...]:
 def _taints(view: View, name: str, ctx: Context) -> Plan:
     if (node := view.get("Node", "", name)) is None:
         return Plan()
-    wanted = {(key, "NoSchedule") for key in nodelifecycle._unschedulable(node)}
-    if key := nodelifecycle._execute_key(node):
+    wanted = {(key, "NoSchedule") for key in nodelifecycle.unschedulable(node)}
+    if key := nodelifecycle.execute_key(node):
         wanted.add((key, "NoExecute"))
-    patch = nodelifecycle._taint_patch(node, wanted, ctx.now)
+    patch = nodelifecycle.taint_patch(node, wanted, ctx.now)
     return Plan((patch,) if patch else ())
 
 
@@ -112,7 +112,7 @@ class StudentLifecycle:
             self._judge_state(name, states[name], _ready(node)["status"])
             # Only a kubelet makes its node Ready: a new leader takes a dead node for alive, for one grace period.
             if states[name] == "Unknown":
-                nodelifecycle._update_conditions(plan, node, view.get("Lease", LEASE_NAMESPACE, name), 0.0, ctx)
+                nodelifecycle.update_conditions(plan, node, view.get("Lease", LEASE_NAMESPACE, name), 0.0, ctx)
         for key, pod in pods.items():
             if key in evicted:
                 plan.actions += self._eviction(pod)
@@ -122,7 +122,7 @@ class StudentLifecycle:
 
     def _observe(self, name: str, lease: Object | None) -> Object:
         """Returns the node's Lease as the student's code sees it. A node without one has never renewed it."""
-        stamp = nodelifecycle._renew_time(lease) or meta.micro_timestamp(0)
+        stamp = nodelifecycle.renew_time(lease) or meta.micro_timestamp(0)
         if name not in self._silences or self._silences[name].stamp != stamp:
             self._silences[name] = _Silence(stamp, self._now)
         if self._lost_for(name) > ROUNDING:

@@ -29,4 +29,4 @@ async def run(host: Host, config: Config) -> None:
     if seam := seams.by_part.get("node-lifecycle-controller"):
         controllers |= {controller.name: controller for controller in lifecycle.controllers(seam)}
         elector = partial(StudentElector, seam)
-    await seams.run(manager._serve(host, config.config, tuple(controllers.values()), elector))
+    await seams.run(manager.serve(host, config.config, tuple(controllers.values()), elector))

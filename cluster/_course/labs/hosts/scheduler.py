@@ -41,7 +41,7 @@ class Config:
 
 async def run(host: Host, config: Config) -> None:
     seams = Seams(host, config.folders)
-    await seams.run(component._serve(host, config.config, partial(StudentSession, seams.by_part["scheduler"])))
+    await seams.run(component.serve(host, config.config, partial(StudentSession, seams.by_part["scheduler"])))
 
 
 class StudentSession(component.LeaderSession):

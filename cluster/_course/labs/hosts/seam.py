@@ -10,13 +10,13 @@ from pathlib import Path
 from typing import Any, NoReturn, TypeVar
 
 from cluster._base.errors import HaltError
-from cluster._base.program import _command_line
+from cluster._base.program import command_line
 from cluster._course.labs.hosts.folders import Code, read_code
 from cluster._course.labs.process import values
 from cluster._course.labs.process.client import one_line
 from cluster._course.labs.process.modules import Modules
 from cluster._course.labs.process.stopwatch import Stopwatch
-from cluster._course.labs.process.worker import _describe
+from cluster._course.labs.process.worker import describe
 from cluster._world.host import Host
 
 T = TypeVar("T")
@@ -60,7 +60,7 @@ class Seam:
         except KeyboardInterrupt:
             raise
         except BaseException as error:
-            self.stop(INTERFACE, _describe(error))
+            self.stop(INTERFACE, describe(error))
 
     def ask(self, method: Callable[..., T], *args: Any) -> T:
         """Calls a method of a shell as the grader does: values are copied, and the result has its annotated type."""
@@ -91,7 +91,7 @@ class Seam:
                 f"when:   {self._uptime():.3f} s after the start of {self.name}, in a call of {self._last_call}\n"
                 f"broken: {rule}: {one_line(sentence)}\n"
                 f"rule:   {text} ({source})\n"
-                f"again:  {_command_line('lab', 'check', Path(self.code.folder), '--seeds', '500')}"
+                f"again:  {command_line('lab', 'check', Path(self.code.folder), '--seeds', '500')}"
             )
             self._on_stop(self.error)
         raise self.error

@@ -40,7 +40,7 @@ class Worker:
                     self._hosts.clear()
                     self._states = None
                     traceback.clear_frames(error.__traceback__)
-                self._answer("raised", _describe(error))
+                self._answer("raised", describe(error))
         os._exit(0)
 
     def begin(self, files: dict[str, str], allowed: list[str]) -> None:
@@ -87,7 +87,7 @@ def _invoke(host: Any, name: str, args: list[Any]) -> Any:
     return method(host, *[read(value) for read, value in zip(readers(method)[0], args, strict=True)])
 
 
-def _describe(error: BaseException) -> str:
+def describe(error: BaseException) -> str:
     if isinstance(error, SyntaxError):
         return f"{(error.filename or '').removeprefix(PREFIX)}:{error.lineno}: does not import: {error.msg}"
     text = f"{type(error).__name__}: {error}".removesuffix(": ")

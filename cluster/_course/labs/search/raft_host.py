@@ -16,7 +16,7 @@ from cluster._course.labs.search.world import Hosts
 from cluster._course.labs.shells.raft import Node
 from cluster._course.labs.shells.searched_raft import SearchedRaftShell
 from cluster._course.labs.trials.raft_duties import CoreDuties
-from cluster._course.labs.trials.raft_member import CLOCK_ERROR, ELECTION, HEARTBEAT, _outweighs
+from cluster._course.labs.trials.raft_member import CLOCK_ERROR, ELECTION, HEARTBEAT, outweighs
 from cluster.labs.raft import Append, Config, Entry, HardState, Ready, Stored, VoteReply
 from store.duties import Duties
 from store.raft.messages import Message, SnapshotMeta
@@ -102,7 +102,7 @@ class Members:
         self._broken: list[tuple[str, str]] = []
 
     def unstarted(self, number: int, hard: HardState, disk: Log) -> Host:
-        is_quorum = partial(_outweighs, self.names, self._hosts.parameters.get("tie_breaker"))
+        is_quorum = partial(outweighs, self.names, self._hosts.parameters.get("tie_breaker"))
         duties = CoreDuties(hard, SnapshotMeta(), disk, lambda rule, text: self._broken.append((rule, text)), is_quorum)
         return Host(number, duties, hard, disk, disk, term=hard.term)
 

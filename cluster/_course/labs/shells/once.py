@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from cluster._course.labs.shells import Object, Shell
 from cluster._course.labs.shells.memory import values_held
 
-_PING = "ping"
+PING = "ping"
 """The operation whose result is the empty text."""
 
 
@@ -28,8 +28,8 @@ def receipt(number: int) -> str:
     return f"receipt {number}"
 
 
-def _result_of(operation: str, number: int) -> str:
-    return "" if operation == _PING else receipt(number)
+def result_of(operation: str, number: int) -> str:
+    return "" if operation == PING else receipt(number)
 
 
 class ClientShell(Shell):
@@ -54,7 +54,7 @@ class ServerShell(Shell):
 
     def _execute(self, operation: str) -> str:
         self._executed.append(operation)
-        self.results.append(_result_of(operation, len(self._executed)))
+        self.results.append(result_of(operation, len(self._executed)))
         return self.results[-1]
 
     def step(self, client: str, message: Object, now: float) -> Server:

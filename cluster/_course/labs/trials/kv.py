@@ -9,7 +9,7 @@ from types import NoneType
 from typing import Any
 
 from cluster._course.labs.simulation import Simulation
-from cluster._course.labs.trials import service as _service
+from cluster._course.labs.trials import service
 from cluster._course.labs.trials.raft_member import is_quorum
 from cluster._course.labs.trials.service import Budget, Service, brief
 from cluster._course.labs.trials.service_hosts import Client
@@ -18,7 +18,7 @@ from cluster._experiments.checkers.linearizability.text_model import TextRegiste
 from cluster._experiments.history.record import Kind
 
 RULES = {
-    **_service.RULES,
+    **service.RULES,
     "one-order": ("One order of all operations explains every result, and agrees with real time", "Raft thesis 6.3"),
     "minority-silent": ("Servers without a quorum answer no operation, not even a get", "Raft thesis 6.4"),
     "small-sessions": ("A server's memory does not grow with the number of operations", "Raft thesis 6.3"),

@@ -9,7 +9,7 @@ from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.changing_member import HOSTS, ChangingMember, describe, names
 from cluster._course.labs.trials.member_cases import ASK_SECONDS
 from cluster._course.labs.trials.raft_member import ELECTION, Member
-from cluster._course.labs.trials.raft_runs import _faults
+from cluster._course.labs.trials.raft_runs import faults
 from cluster._course.labs.trials.snapshot_runs import CompactingCluster
 from cluster.labs.raft import CONFIGURATION
 from store.duties import DUTIES
@@ -114,7 +114,7 @@ def member_run(sim: Simulation) -> None:
     cluster.start_clients()
     for _ in range(3):
         sim.later(rng.uniform(0, 0.3), setattr, cluster, "wanted", rng.sample(HOSTS[:RUNNING], rng.randint(1, 5)))
-        _faults(cluster, 1)
+        faults(cluster, 1)
     cluster.busy = False
     cluster.heal()
     cluster.want(cluster.wanted)

@@ -8,7 +8,7 @@ from math import inf
 
 from cluster._course.labs.shells import Object
 from cluster._course.labs.shells.long_run import CLIENT, LongRunShell
-from cluster._course.labs.shells.once import _PING, Client, ClientShell, ServerShell, _result_of
+from cluster._course.labs.shells.once import PING, Client, ClientShell, ServerShell, result_of
 from cluster._course.labs.simulation import Simulation
 
 RULES = {
@@ -19,7 +19,7 @@ RULES = {
     "retries-in-time": ("A request is repeated after the agreed time", "the lab's text"),
 }
 CLIENTS, OPERATIONS, PATIENCE = 3, 12, 60
-_LAST_OPERATIONS = (_PING, "pay 1", _PING)
+_LAST_OPERATIONS = (PING, "pay 1", PING)
 """The texts that every client asks for last, each after the same number of earlier operations."""
 _LOST_IN_A_ROW = 120
 _EARLY, _LATE = (700, 950, 1100, 1200), (1800, 2150, 2400)
@@ -50,7 +50,7 @@ class Service:
             when = f"at {effects[-1][0]:.3f} s and again at {sim.now:.3f} s" if effects else "unasked"
             text = f"server executed {operation!r} {when}"
             sim.require(len(effects) < self.asked[operation], "executed-once", text, f"{caller.name} pays twice")
-            effects.append((sim.now, _result_of(operation, self._executed)))
+            effects.append((sim.now, result_of(operation, self._executed)))
         if step.reply is not None:
             sim.send("server", caller.name, "once.reply", step.reply, caller.receive)
 

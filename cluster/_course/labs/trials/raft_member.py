@@ -22,10 +22,10 @@ def member_names(sim: Simulation) -> tuple[str, ...]:
 
 
 def is_quorum(sim: Simulation, group: Iterable[str]) -> bool:
-    return _outweighs(member_names(sim), sim.parameters.get("tie_breaker"), group)
+    return outweighs(member_names(sim), sim.parameters.get("tie_breaker"), group)
 
 
-def _outweighs(names: Sequence[str], double: str | None, group: Iterable[str]) -> bool:
+def outweighs(names: Sequence[str], double: str | None, group: Iterable[str]) -> bool:
     """Returns whether the group has more than half of the votes of `names`, of which that of `double` counts twice."""
     return 2 * sum(1 + (name == double) for name in set(group)) > len(names) + (double in names)
 

@@ -32,7 +32,7 @@ _ECHOES = 60
 """The number of equal replies in one second that show that a leader and a follower answer each other without end."""
 
 
-class _WatchedCluster(Cluster):
+class WatchedCluster(Cluster):
     """A cluster that names the broken rule when messages answer each other, before the limit of steps is reached.
 
     `notices` counts the Appends that bring a follower a new commit index and no new entry.
@@ -79,7 +79,7 @@ class _WatchedCluster(Cluster):
         self.sim.insist(False, rule, text, "messages answer each other without end")
 
 
-def _faults(cluster: Cluster, rounds: int) -> None:
+def faults(cluster: Cluster, rounds: int) -> None:
     sim, rng, names = cluster.sim, cluster.sim.rng, list(cluster.members)
     kinds = ["isolate", "split", "flaky", *(["crash", "power"] if sim.parameters.get("disks") else [])]
     for _ in range(rounds):
@@ -105,7 +105,7 @@ def _faults(cluster: Cluster, rounds: int) -> None:
 
 
 def election_run(sim: Simulation) -> None:
-    cluster = _WatchedCluster(sim)
+    cluster = WatchedCluster(sim)
     leader = cluster.await_leader()
     sim.judged.update(DUTIES)
     sim.figures["first-election"] = round(sim.now, 2)
@@ -118,7 +118,7 @@ def election_run(sim: Simulation) -> None:
     rate = (sim.sent["raft.Append"] - before) / seconds / len(leader.peers)
     text = f"{leader.name} sent each follower {rate:.0f} heartbeats a second"
     sim.insist(rate <= 10, "steady-leader", text, "an idle cluster keeps the network busy")
-    _faults(cluster, 2)
+    faults(cluster, 2)
     sim.scene("all faults end")
     cluster.heal()
     leader, since = cluster.await_leader(), sim.now
@@ -132,7 +132,7 @@ def election_run(sim: Simulation) -> None:
 
 
 def log_run(sim: Simulation) -> None:
-    cluster = _WatchedCluster(sim)
+    cluster = WatchedCluster(sim)
     cluster.await_leader()
     sim.run(0.1)
     leader = cluster.await_leader()
@@ -149,7 +149,7 @@ def log_run(sim: Simulation) -> None:
     sim.require(each <= 3 * len(leader.peers), "few-messages", text, "writes keep the network busy")
     sim.figures["write-ms"] = round((sim.now - since) / LONE_WRITES * 1000, 1)
     cluster.start_clients()
-    _faults(cluster, 3)
+    faults(cluster, 3)
     cluster.finish()
     unanswered = sum(operation.outcome != "ok" for operation in sim.history.history())
     sim.figures |= {"unanswered": unanswered, "leaders": len(cluster.leaders)}

@@ -12,22 +12,22 @@ from cluster._course.labs.trials import (
     cache,
     daemonset,
     experiment,
+    kv,
     lease,
     lost_nodes,
+    member_cases,
+    member_runs,
     once,
     proxy,
     raft_cases,
     raft_runs,
     replica,
     scheduler,
+    shards,
+    snapshot_cases,
+    snapshot_runs,
     wal,
 )
-from cluster._course.labs.trials import kv as _kv
-from cluster._course.labs.trials import member_cases as _member_cases
-from cluster._course.labs.trials import member_runs as _member_runs
-from cluster._course.labs.trials import shards as _shards
-from cluster._course.labs.trials import snapshot_cases as _snapshot_cases
-from cluster._course.labs.trials import snapshot_runs as _snapshot_runs
 
 _MODULES = (
     once,
@@ -42,12 +42,12 @@ _MODULES = (
     lease,
     proxy,
     experiment,
-    _kv,
-    _snapshot_cases,
-    _snapshot_runs,
-    _member_cases,
-    _member_runs,
-    _shards,
+    kv,
+    snapshot_cases,
+    snapshot_runs,
+    member_cases,
+    member_runs,
+    shards,
 )
 
 TRIALS: Mapping[str, Callable[[Simulation], None]] = {n: t for module in _MODULES for n, t in module.TRIALS.items()}

@@ -12,7 +12,7 @@ from cluster._course.labs.trials.kv import LIST, REGISTER, Store
 from cluster._course.labs.trials.raft_case import thorough
 from cluster._course.labs.trials.raft_cluster import Cluster
 from cluster._course.labs.trials.raft_member import HEARTBEAT, Member
-from cluster._course.labs.trials.raft_runs import _faults, _WatchedCluster
+from cluster._course.labs.trials.raft_runs import WatchedCluster, faults
 from cluster._course.labs.trials.service import brief
 from cluster._course.labs.trials.service_hosts import Group, Server
 from cluster._course.labs.trials.snapshot_cases import CATCH_UP_SECONDS
@@ -30,7 +30,7 @@ RULES = {
 }
 
 
-class CompactingCluster(_WatchedCluster):
+class CompactingCluster(WatchedCluster):
     """A cluster whose members take snapshots. `received` counts what is sent to each, by its name and the unit."""
 
     member_type = SnapshotMember
@@ -86,7 +86,7 @@ def snapshot_run(sim: Simulation) -> None:
         sim.require(used <= most, "few-snapshots", text, "catching up keeps the network busy")
     sim.figures["catch-up-ms"] = round((sim.now - since) * 1000, 1)
     cluster.start_clients()
-    _faults(cluster, 3)
+    faults(cluster, 3)
     cluster.finish()
     sim.figures["snapshots-sent"] = sim.sent["raft.InstallSnapshot"]
 

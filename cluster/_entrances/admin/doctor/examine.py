@@ -35,7 +35,7 @@ from cluster._world.proc.os_errors import explain
 from cluster._world.proc.process_table import root_processes
 
 
-def _exists(layout: Layout) -> bool:
+def exists(layout: Layout) -> bool:
     return (layout.root / SPEC).exists() or has_run(layout.root)
 
 
@@ -66,7 +66,7 @@ async def _examine(layout: Layout, *, is_member: bool) -> list[Finding]:
     if not is_member:  # it shares the images of its hub, and reading them takes time
         with looking_at("images"):
             found += check_images(where)
-    if not _exists(layout):
+    if not exists(layout):
         return [*found, *check_limits(ClusterSpec()), *check_namespaces(), *check_interception()]
     with looking_at("folder"):
         found += check_private(where)

@@ -33,7 +33,7 @@ class Finding:
         return ("\n" if "\n" in self.problem else "; ").join(filter(None, (self.problem, self.lost, self.remedy)))
 
 
-def _summed_up(findings: Sequence[Finding]) -> list[Finding]:
+def summed_up(findings: Sequence[Finding]) -> list[Finding]:
     """Returns the findings with one in the place of all that differ only in their host, if there are many."""
     if sum(bool(each.host) for each in findings) <= FEW:
         return list(findings)

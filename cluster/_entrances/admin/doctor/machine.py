@@ -9,12 +9,12 @@ from collections.abc import Collection, Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from cluster._base.addresses import _ETCD_CLIENT_PORT, _ETCD_PEER_PORT, _host_ip, machine_ip
+from cluster._base.addresses import ETCD_CLIENT_PORT, ETCD_PEER_PORT, host_ip, machine_ip
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.doctor.finding import Finding
 from cluster._entrances.admin.packs import count_processes
-from cluster._kubernetes.topology import API_PORT, PORTS, ClusterPaths, Placement, _programs, placements
+from cluster._kubernetes.topology import API_PORT, PORTS, ClusterPaths, Placement, placements, upstream_programs
 from cluster._world.proc.process_table import listener, name_of
 from cluster._world.proc.programs import find_program
 from cluster._world.proc.supervisor.registry import is_free
@@ -38,8 +38,8 @@ def check_ports(spec: ClusterSpec, running: Collection[str] = ()) -> Iterator[Fi
         for port in (PORTS[host.component], *((API_PORT,) if host.component in ("apiserver", "balancer") else ())):
             wanted.setdefault((machine_ip(spec.subnet, host.machine), port), host.name)
         if host.component == "store" and spec.runs_etcd:
-            own = _host_ip(spec.subnet, host.name)
-            wanted |= {(own, port): host.name for port in (_ETCD_CLIENT_PORT, _ETCD_PEER_PORT)}
+            own = host_ip(spec.subnet, host.name)
+            wanted |= {(own, port): host.name for port in (ETCD_CLIENT_PORT, ETCD_PEER_PORT)}
     seen = set()
     for (ip, port), name in wanted.items():
         if name not in running and not is_free(ip, port) and (pid := listener(ip, port)) not in seen:
@@ -53,7 +53,7 @@ def check_ports(spec: ClusterSpec, running: Collection[str] = ()) -> Iterator[Fi
 
 def check_on_path(spec: ClusterSpec) -> Iterator[Finding]:
     """Yields an error for each of Kubernetes' own programs that `up` would not find."""
-    for name in dict.fromkeys(_programs(spec).values()):
+    for name in dict.fromkeys(upstream_programs(spec).values()):
         try:
             find_program(name)
         except UsageError as error:

@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import partial
 
 from cluster._base.addresses import MASTERS
-from cluster._base.config import ClusterSpec, _labs_in
+from cluster._base.config import ClusterSpec, labs_in
 from cluster._entrances.admin.disks import Census, by_number
 from cluster._entrances.admin.doctor.finding import Finding
 from cluster._entrances.admin.session import SPEC, save_spec, suggest
@@ -28,7 +28,7 @@ def can_elect(spec: ClusterSpec, found: Survey) -> bool:
 
 
 def check_membership(layout: Layout, spec: ClusterSpec, census: Census) -> Iterator[Finding]:
-    if "store" not in _labs_in(spec.replace):  # the log of a lab's Raft does not list its members
+    if "store" not in labs_in(spec.replace):  # the log of a lab's Raft does not list its members
         yield from _check_listed(layout, spec, census.survey)
     where = layout.root
     if other := survey(census.foreign).newest:

@@ -52,14 +52,14 @@ def check_failures(where: Path, status: Status) -> Iterator[Finding]:
         elif host["state"] == "running" and is_stopped(host["pid"]):
             remedy = f"`kill -CONT {host['pid']}`"
             yield Finding("error", "processes", f"{name} is stopped by a signal", remedy, host=name)
-    yield from _check_data_path(where, status)
+    yield from check_data_path(where, status)
     failed = status.get("journal_error")
     if failed and status["now"] - failed["time"] < RECENT:
         problem, _, remedy = failed["error"].partition("; ")
         yield Finding("warning", "disk", problem, remedy, "records of journals were dropped")
 
 
-def _check_data_path(where: Path, status: Status) -> Iterator[Finding]:
+def check_data_path(where: Path, status: Status) -> Iterator[Finding]:
     found = status.get("daemons", {}).get(_DATA_PATH)
     if found is None:
         return

@@ -10,13 +10,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, TypeVar
 
 from cluster._base.cluster_names import HUB, check_member_name
-from cluster._base.config import _Federation, _Member
+from cluster._base.config import FederationMembers, Member
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin import boot, waiting
 from cluster._entrances.admin.federation import processes, registration, request
 from cluster._entrances.admin.federation.status import MemberStatus, describe
 from cluster._entrances.admin.federation.worlds import Processes, Simulation
-from cluster._entrances.admin.handle import AsyncCluster, PathLike, _place
+from cluster._entrances.admin.handle import AsyncCluster, PathLike, place
 from cluster._entrances.admin.session import folder
 from cluster._kubernetes.api.meta import deleting
 from cluster._kubernetes.client.client import Object
@@ -56,7 +56,7 @@ class AsyncFederation:
 
         With a name or a directory the hub lives in `DIRECTORY/.capstan/NAME`, and all keep their data."""
         wanted = request.read(members, options)
-        where, keeper = _place(name, directory)
+        where, keeper = place(name, directory)
         try:
             await processes.up(where, processes.plan(where, wanted))
             federation = await cls.connect(where.name, where.parent.parent)
@@ -165,10 +165,10 @@ class AsyncFederation:
         return self[name]
 
     async def _join_anew(
-        self, name: str, before: _Federation, fields: Mapping[str, Any], cluster: Object | None
+        self, name: str, before: FederationMembers, fields: Mapping[str, Any], cluster: Object | None
     ) -> None:
         """Starts a member. The hub may have its Cluster already, from a backup or from a user."""
-        member = replace(_Member(), **fields)
+        member = replace(Member(), **fields)
         if cluster is not None:
             member = replace(registration.member_of(cluster), masters=member.masters, workers=member.workers)
             request.check_unchanged(name, member, fields, "the hub has its Cluster already, which you can edit")
@@ -186,7 +186,7 @@ class AsyncFederation:
                 raise UsageError(error.args[0], place=error.place, remedy=f"{name} has not joined", status=1) from None
             raise
 
-    async def _join_again(self, name: str, before: _Federation, fields: Mapping[str, Any]) -> None:
+    async def _join_again(self, name: str, before: FederationMembers, fields: Mapping[str, Any]) -> None:
         await self[name]._live.shape()
         had, spec = before.members[name], self[name].spec
         member = _sized(name, replace(had, **fields), fields, spec.masters, spec.workers)
@@ -197,7 +197,7 @@ class AsyncFederation:
             await self._world.set_mode(name, before)
             raise
 
-    async def _register(self, name: str, member: _Member, *, undo: bool = True) -> None:
+    async def _register(self, name: str, member: Member, *, undo: bool = True) -> None:
         hub = await self.hub._live.client()
         try:
             await registration.register(hub, name, member, self[name].spec)
@@ -240,7 +240,7 @@ class AsyncFederation:
                 await self._world.stop_member(name, wipe=wipe)
 
     @asynccontextmanager
-    async def _changing(self) -> AsyncIterator[tuple[_Federation, Mapping[str, Object]]]:
+    async def _changing(self) -> AsyncIterator[tuple[FederationMembers, Mapping[str, Object]]]:
         """Yields the members that run and the hub's Clusters, while no other command changes the members."""
         with self._world.one_change():
             await self._world.refresh()
@@ -249,11 +249,11 @@ class AsyncFederation:
             yield federation, await registration.clusters(await self.hub._live.client())
 
 
-def _with(federation: _Federation, name: str, member: _Member) -> _Federation:
+def _with(federation: FederationMembers, name: str, member: Member) -> FederationMembers:
     return replace(federation, members={**federation.members, name: member})
 
 
-def _sized(name: str, member: _Member, fields: Mapping[str, Any], masters: int, workers: int) -> _Member:
+def _sized(name: str, member: Member, fields: Mapping[str, Any], masters: int, workers: int) -> Member:
     """Returns the member with the size of its cluster. Raises UsageError if the given fields ask for another."""
     sized = replace(member, masters=masters, workers=workers)
     request.check_unchanged(name, sized, fields, "`node add` and `node remove` change its workers")

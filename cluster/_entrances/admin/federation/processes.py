@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from cluster._base.config import ClusterSpec, _Federation, _Member
+from cluster._base.config import ClusterSpec, FederationMembers, Member
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import boot, options, startup
 from cluster._entrances.admin.certificates import make_identities, write_federation_kubeconfig
@@ -19,9 +19,9 @@ from cluster._entrances.admin.federation.request import Request, check_unchanged
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.session import SPEC, Session, load_members, load_spec, save_spec, suggest
 from cluster._entrances.admin.subnets import free_subnet
-from cluster._experiments.execution import federation as _federation
+from cluster._experiments.execution import federation
 from cluster._experiments.execution.context import gather_all
-from cluster._kubernetes.topology import Placement, _member_spec, placements
+from cluster._kubernetes.topology import Placement, member_spec, placements
 from cluster._world.proc.launch import down, is_running
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.world import ProcWorld
@@ -40,7 +40,7 @@ class Plan:
     restart: bool
 
     @property
-    def federation(self) -> _Federation:
+    def federation(self) -> FederationMembers:
         assert self.hub.spec.federation is not None
         return self.hub.spec.federation
 
@@ -58,12 +58,12 @@ def plan(where: Path, request: Request) -> Plan:
         raise UsageError(f"the federation {where.name!r} is up already", remedy=remedy, status=1)
     given = options.from_keywords(request.hub_keywords())
     # A hub has no workers, but its members take from it the runtime and the DNS that a cluster with workers gets.
-    hub = boot._plan(where, given if restart else {"masters": 1, "workers": 1, **given})
+    hub = boot.plan_from_flags(where, given if restart else {"masters": 1, "workers": 1, **given})
     federation = _as_saved(where, request) if restart else request.federation()
     hub = replace(hub, spec=replace(hub.spec, workers=0, federation=federation))
     shared = options.from_keywords(request.hub_keywords(shared_only=True))
     linked = {name: folder for name, folder in layout.members().items() if name in federation.members}
-    members = {name: boot._plan(folder.root, shared).spec for name, folder in linked.items()}
+    members = {name: boot.plan_from_flags(folder.root, shared).spec for name, folder in linked.items()}
     new = [name for name in federation.members if name not in members]
     for name in new:
         folder = member_folder(where, name)
@@ -74,11 +74,11 @@ def plan(where: Path, request: Request) -> Plan:
         if restart:
             notice(f"warning: the folder of {name!r} is missing, so that member starts empty")
         taken = [spec.subnet for spec in (hub.spec, *members.values())]
-        members[name] = _member_spec(hub.spec, federation.members[name], free_subnet(str(folder), taken))
+        members[name] = member_spec(hub.spec, federation.members[name], free_subnet(str(folder), taken))
     return Plan(hub, {name: members[name] for name in federation.members}, new, restart)
 
 
-def _as_saved(where: Path, request: Request) -> _Federation:
+def _as_saved(where: Path, request: Request) -> FederationMembers:
     saved = load_spec(where).federation
     assert saved is not None
     for name in request.members or ():
@@ -120,7 +120,7 @@ async def up(where: Path, plan: Plan) -> None:
     await boot.check(where, plan.hub)
     for name, spec in plan.members.items():
         await boot.check(folders[name], boot.Boot(spec))
-    world = boot._launch(plan.hub.spec, where, plan.hub.log_level)
+    world = boot.launch_supervisor(plan.hub.spec, where, plan.hub.log_level)
     try:
         try:
             await _start_all(world, plan, stamp)
@@ -179,25 +179,25 @@ async def all_or_none(*work: Awaitable[None]) -> None:
         await asyncio.gather(*tasks, return_exceptions=True)
 
 
-async def start_member(world: ProcWorld, hub: ClusterSpec, name: str, member: _Member, spec: ClusterSpec) -> None:
+async def start_member(world: ProcWorld, hub: ClusterSpec, name: str, member: Member, spec: ClusterSpec) -> None:
     """Starts a cluster in the hub's world, and waits until its nodes are Ready. It does not register it."""
     where, stamp = world.layout.root.parent / name, time.time()
     await boot.attach(world, where, spec)
     save_spec(where, spec)
     make_identities(where, spec)
-    hosts = _federation.hosts_of(hub, member, spec, boot.folders(where, world))
-    await _federation.start(world, name, hosts)
+    hosts = federation.hosts_of(hub, member, spec, boot.folders(where, world))
+    await federation.start(world, name, hosts)
     async with Session.at(where) as session:
         await boot.complete(session, [host.name for host in hosts], stamp)
 
 
-async def spec_for_join(hub: Path, name: str, member: _Member) -> tuple[ClusterSpec, bool]:
+async def spec_for_join(hub: Path, name: str, member: Member) -> tuple[ClusterSpec, bool]:
     """Returns the spec of a new member, or of the stopped cluster of that name, and whether it is new. Raises
     UsageError if that cluster cannot be taken in."""
     where, hub_spec = member_folder(hub, name), load_spec(hub)
     subnets = {spec.subnet: other for other, spec in {hub.name: hub_spec, **load_members(hub)}.items()}
     if not where.exists():
-        return _member_spec(hub_spec, member, free_subnet(str(where), subnets)), True
+        return member_spec(hub_spec, member, free_subnet(str(where), subnets)), True
     Layout.of(where).refuse_member("cannot join another")
     if is_running(Layout.of(where)):
         remedy = f"stop it with {suggest(where, 'down')} and join again, which keeps its data; or choose another name"

@@ -6,10 +6,10 @@ import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
 
-from cluster._base.config import ClusterSpec, _Member
+from cluster._base.config import ClusterSpec, Member
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin.objects.access import unless_missing
-from cluster._experiments.execution import federation as _federation
+from cluster._experiments.execution import federation
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.meta import labels_of, name_of, parse_time
 from cluster._kubernetes.client.client import Client, Object
@@ -21,19 +21,19 @@ _POLL = 0.05
 _SEE = "see `federation status`"
 
 
-async def register(hub: Client, name: str, member: _Member, spec: ClusterSpec) -> None:
+async def register(hub: Client, name: str, member: Member, spec: ClusterSpec) -> None:
     """Creates a member's Cluster. One that was there before the member, as after a restore, gets its new address."""
-    wanted = _federation.cluster_object(name, member, spec)
+    wanted = federation.cluster_object(name, member, spec)
     address = {"metadata": {"annotations": wanted["metadata"]["annotations"]}}
     try:
-        await _federation.register(hub, name, member, spec)
+        await federation.register(hub, name, member, spec)
         await hub.patch(KIND, name, {**address, "spec": {"apiEndpoint": wanted["spec"]["apiEndpoint"]}})
     except (StatusError, TimeoutError) as error:
         why = str(error) or "no answer in time"
         raise UsageError(f"the hub has not accepted its Cluster: {why}", place=name, status=1) from None
 
 
-def member_of(cluster: Object) -> _Member:
+def member_of(cluster: Object) -> Member:
     """Returns the member that a Cluster describes, with the default size."""
     spec = cluster["spec"]
     places = {
@@ -41,12 +41,12 @@ def member_of(cluster: Object) -> _Member:
         "region": spec.get("region", ""),
         "zones": tuple(spec.get("zones", ())),
     }
-    return _Member(pull=spec.get("syncMode") == "Pull", labels=dict(labels_of(cluster)), **places)
+    return Member(pull=spec.get("syncMode") == "Pull", labels=dict(labels_of(cluster)), **places)
 
 
 async def wait_ready(hub: Client, members: Sequence[str]) -> None:
     try:
-        await _federation.wait_ready(hub, members)
+        await federation.wait_ready(hub, members)
     except TimeoutError as error:
         raise UsageError(str(error), remedy=_SEE, status=1) from None
 

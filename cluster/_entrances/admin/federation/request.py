@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from cluster._base.cluster_names import check_member_name
-from cluster._base.config import ClusterSpec, _Federation, _Member, parse
+from cluster._base.config import ClusterSpec, FederationMembers, Member, parse
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import options
 
@@ -22,7 +22,7 @@ _IN_UP = {"pull_images": "pull", "hub_masters": "masters"}
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """The options that were given. `members` and `every` hold fields of `_Member`, and `hub` keywords of `up`."""
+    """The options that were given. `members` and `every` hold fields of `Member`, and `hub` keywords of `up`."""
 
     members: Mapping[str, Mapping[str, Any]] | None
     every: Mapping[str, Any]
@@ -32,12 +32,12 @@ class Request:
     def fields_of(self, name: str) -> dict[str, Any]:
         return {**self.every, **(self.members or {}).get(name, {})}
 
-    def federation(self) -> _Federation:
+    def federation(self) -> FederationMembers:
         """Returns the new federation that is asked for."""
         if self.members is None:
             raise UsageError("a new federation needs members", place="federation up", remedy="--members east,west")
-        return _Federation(
-            {name: replace(_Member(), **self.fields_of(name)) for name in self.members}, bool(self.failover)
+        return FederationMembers(
+            {name: replace(Member(), **self.fields_of(name)) for name in self.members}, bool(self.failover)
         )
 
     def hub_keywords(self, *, shared_only: bool = False) -> dict[str, Any]:
@@ -81,7 +81,7 @@ def read_names(given: object, place: str) -> list[str]:
 
 
 def member_fields(given: object, place: str) -> dict[str, Any]:
-    """Returns the fields of `_Member` that these options set. Raises UsageError."""
+    """Returns the fields of `Member` that these options set. Raises UsageError."""
     if not isinstance(given, Mapping):
         raise UsageError(f"{given!r} are not options", place=place, remedy='a dict, such as {"workers": 1}')
     for name in given.keys() - MEMBER_OPTIONS:
@@ -91,12 +91,12 @@ def member_fields(given: object, place: str) -> dict[str, Any]:
         if (mode := fields.pop("mode")) not in ("push", "pull"):
             raise UsageError(f"there is no mode {mode!r}", place=place, remedy="push or pull")
         fields["pull"] = mode == "pull"
-    member = parse(_Member, fields, place)
+    member = parse(Member, fields, place)
     ClusterSpec(member.masters, member.workers)  # raises for numbers that no cluster can have
     return {name: getattr(member, name) for name in fields}
 
 
-def check_unchanged(name: str, had: _Member, fields: Mapping[str, Any], remedy: str) -> None:
+def check_unchanged(name: str, had: Member, fields: Mapping[str, Any], remedy: str) -> None:
     """Raises UsageError if the fields would change a member that exists."""
     for field, value in fields.items():
         if (old := getattr(had, field)) != value:

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Self
 
 from cluster._base.cluster_names import cluster_of, in_world
-from cluster._base.config import ClusterSpec, _Federation, _Member
+from cluster._base.config import ClusterSpec, FederationMembers, Member
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin import options
 from cluster._entrances.admin.certificates import write_federation_kubeconfig
@@ -16,9 +16,9 @@ from cluster._entrances.admin.federation import processes, registration
 from cluster._entrances.admin.federation.request import Request
 from cluster._entrances.admin.handle import TIMEOUT, AsyncCluster, PathLike
 from cluster._entrances.admin.session import load_members
-from cluster._experiments.execution import federation as _federation
+from cluster._experiments.execution import federation as federation_runs
 from cluster._experiments.execution.cluster_setup import wait_nodes_ready
-from cluster._kubernetes.topology import _agent_hosts, _member_spec, workers
+from cluster._kubernetes.topology import agent_hosts, member_spec, workers
 from cluster._world.member_world import MemberWorld
 
 if TYPE_CHECKING:
@@ -41,16 +41,16 @@ class _World:
         self.hub = hub
         self.members: dict[str, AsyncCluster] = {}
 
-    def save(self, federation: _Federation) -> None:
+    def save(self, federation: FederationMembers) -> None:
         raise NotImplementedError
 
-    async def set_mode(self, name: str, federation: _Federation) -> None:
+    async def set_mode(self, name: str, federation: FederationMembers) -> None:
         """Saves the federation, and starts or removes the agents of this member to fit it."""
         self.save(federation)
         world, pull = self.hub._live.world, federation.members[name].pull
-        agents, have = _agent_hosts(self.hub.spec, self.members[name].spec), await world.host_statuses()
+        agents, have = agent_hosts(self.hub.spec, self.members[name].spec), await world.host_statuses()
         if pull:
-            await _federation.start(world, name, [host for host in agents if in_world(name, host.name) not in have])
+            await federation_runs.start(world, name, [host for host in agents if in_world(name, host.name) not in have])
         for host in () if pull else agents:
             if in_world(name, host.name) in have:
                 await world.remove(in_world(name, host.name))
@@ -87,14 +87,14 @@ class Processes(_World):
         for name in (name for name in now if name not in self.members):
             self.members[name] = await _Part.connect(name, self.hub.directory)
 
-    def save(self, federation: _Federation) -> None:
+    def save(self, federation: FederationMembers) -> None:
         self._context.change(lambda spec: replace(spec, federation=federation))
 
-    async def spec_for(self, name: str, member: _Member) -> tuple[ClusterSpec, bool]:
+    async def spec_for(self, name: str, member: Member) -> tuple[ClusterSpec, bool]:
         """Returns the spec of a cluster that is to join, and whether it is a new one."""
         return await processes.spec_for_join(self.hub.folder, name, member)
 
-    async def start_member(self, name: str, member: _Member, spec: ClusterSpec) -> None:
+    async def start_member(self, name: str, member: Member, spec: ClusterSpec) -> None:
         await processes.start_member(self._context.session.world, self.hub.spec, name, member, spec)
         write_federation_kubeconfig(self.hub.folder)
         await self.refresh()
@@ -126,20 +126,20 @@ class Simulation(_World):
         assert isinstance(context, SimulatedContext)
         context.standing_members = {name: member._context for name, member in self.members.items()}
 
-    def save(self, federation: _Federation) -> None:
+    def save(self, federation: FederationMembers) -> None:
         self.hub._live.spec = replace(self.hub.spec, federation=federation)
 
-    async def spec_for(self, name: str, member: _Member) -> tuple[ClusterSpec, bool]:
+    async def spec_for(self, name: str, member: Member) -> tuple[ClusterSpec, bool]:
         subnet = max(cluster.spec.subnet for cluster in (self.hub, *self.members.values())) + 1
-        return _member_spec(self.hub.spec, member, subnet), True
+        return member_spec(self.hub.spec, member, subnet), True
 
-    async def start_member(self, name: str, member: _Member, spec: ClusterSpec) -> None:
+    async def start_member(self, name: str, member: Member, spec: ClusterSpec) -> None:
         whole = self.hub._live
         context = SimulatedContext(MemberWorld(whole.world, name), spec, whole.seed)
         self.members[name] = cluster = _Part(context)
         await self.refresh()
-        hosts = _federation.hosts_of(whole.spec, member, spec, None)
-        await _federation.start(whole.world, name, [context.for_this_run(host) for host in hosts])
+        hosts = federation_runs.hosts_of(whole.spec, member, spec, None)
+        await federation_runs.start(whole.world, name, [context.for_this_run(host) for host in hosts])
         await wait_nodes_ready(await cluster._prepare_client(), workers(spec), TIMEOUT)
 
     async def stop_member(self, name: str, *, wipe: bool) -> None:

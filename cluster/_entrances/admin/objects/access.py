@@ -15,10 +15,10 @@ from cluster._entrances.admin.objects.apply import apply_object, in_namespace
 from cluster._entrances.admin.objects.batches import batches
 from cluster._entrances.admin.objects.kind_resolver import KindResolver, definitions_first
 from cluster._entrances.admin.objects.kinds import resolve
-from cluster._entrances.admin.objects.manifests import Document, _parse, documents
+from cluster._entrances.admin.objects.manifests import Document, documents, parse
 from cluster._kubernetes.api.kinds import KINDS, key_for, kind_key
 from cluster._kubernetes.api.meta import condition, name_of, namespace_of
-from cluster._kubernetes.client.client import Client, Object, _strict
+from cluster._kubernetes.client.client import Client, Object, strict_validation
 
 T = TypeVar("T")
 Given = str | os.PathLike[str] | Mapping[str, Any] | Sequence[Any]
@@ -37,11 +37,11 @@ def documents_of(given: Given) -> list[Document]:
         found = [document for item in given for document in documents_of(item)]
     elif isinstance(given, Mapping):
         try:
-            found = _parse(json.dumps(dict(given), ensure_ascii=False), "object")
+            found = parse(json.dumps(dict(given), ensure_ascii=False), "object")
         except (TypeError, ValueError) as error:
             raise UsageError(str(error), place="object", remedy="give text, numbers, lists and dicts") from None
     elif isinstance(given, str) and ("\n" in given or given.lstrip().startswith("{")):
-        found = _parse(textwrap.dedent(given), "text")
+        found = parse(textwrap.dedent(given), "text")
     elif isinstance(given, str | os.PathLike) and given != "":
         found = documents([os.fspath(given)])
     else:
@@ -103,7 +103,7 @@ async def apply(client: Client, obj: Object) -> Object:
     if namespace:
         obj = {**obj, "metadata": {**obj["metadata"], "namespace": namespace}}
     name = name_of(obj)
-    strict = _strict(obj)
+    strict = strict_validation(obj)
     patched = (
         await unless_missing(client.patch(kind, name, obj, namespace=namespace, validation=strict)) if name else None
     )

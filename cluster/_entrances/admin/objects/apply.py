@@ -10,7 +10,7 @@ from cluster._entrances.admin.objects.last_applied import annotated, last_applie
 from cluster._entrances.admin.objects.three_way_merge import three_way
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.meta import deep_copy, name_of, namespace_of, revision_of
-from cluster._kubernetes.client.client import Client, Object, _strict
+from cluster._kubernetes.client.client import Client, Object, strict_validation
 
 if TYPE_CHECKING:
     pass
@@ -40,12 +40,12 @@ async def apply_object(client: Client, kind: Kind, obj: Object, dry_run: bool) -
     except StatusError as error:
         if error.reason != "NotFound":
             raise
-        return "created", await client.create(annotated(obj), dry_run=dry_run, validation=_strict(obj))
+        return "created", await client.create(annotated(obj), dry_run=dry_run, validation=strict_validation(obj))
     patch = three_way("" if kind.custom else kind.kind, last_applied(live), annotated(obj, live), live)
     if not patch:
         return "unchanged", live
     type = "merge" if kind.custom else "strategic"
     done = await client.patch(
-        api_kind(kind), name, patch, type=type, namespace=where, dry_run=dry_run, validation=_strict(obj)
+        api_kind(kind), name, patch, type=type, namespace=where, dry_run=dry_run, validation=strict_validation(obj)
     )
     return "unchanged" if revision_of(done) == revision_of(live) and not dry_run else "configured", done

@@ -54,7 +54,7 @@ class Document:
 def documents(paths: Sequence[str]) -> list[Document]:
     """All objects of the files, in order; `-` is standard input. UsageError if a document is not an object of a known
     kind, as far as that is known without a cluster."""
-    found = [document for path in paths for name, text in _texts(path) for document in _parse(text, name)]
+    found = [document for path in paths for name, text in _texts(path) for document in parse(text, name)]
     if not found:
         raise UsageError("no objects found", place=", ".join(paths))
     return found
@@ -92,10 +92,10 @@ def _standard_input() -> str:
 
 def parse_text(text: str, name: str) -> list[Object]:
     """The objects of one file; `kind: List` is opened."""
-    return [document.object for document in _parse(text, name)]
+    return [document.object for document in parse(text, name)]
 
 
-def _parse(text: str, name: str) -> list[Document]:
+def parse(text: str, name: str) -> list[Document]:
     parsed = reader.parse_manifest(text, name)
     for warning in parsed.warnings[:MAX_WARNINGS]:
         notice(f"Warning: {warning}")

@@ -7,8 +7,8 @@ import sys
 import click
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.doctor.examine import _exists, examine
-from cluster._entrances.admin.doctor.finding import Finding, _summed_up
+from cluster._entrances.admin.doctor.examine import examine, exists
+from cluster._entrances.admin.doctor.finding import Finding, summed_up
 from cluster._entrances.admin.session import folder
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
@@ -33,14 +33,14 @@ async def doctor_command(fix: bool, output: str, cluster: str) -> int:
             _repair(finding)
         found, tried = await examine(layout), tried + todo
     fixed = [f.problem for f in tried if (f.area, f.remedy) not in [(left.area, left.remedy) for left in found]]
-    state = "up" if is_running(layout) else "down" if _exists(layout) else "absent"
+    state = "up" if is_running(layout) else "down" if exists(layout) else "absent"
     if output == "json":
         rows = [{name: getattr(f, name) for name in ("level", "area", "problem", "lost", "remedy")} for f in found]
         print(out.to_json({"cluster": cluster, "state": state, "findings": rows, "fixed": fixed}))
     else:
         for problem in fixed:
             print(f"fixed: {problem}")
-        found = _summed_up(found)
+        found = summed_up(found)
         for f in found:
             print(
                 f"{f.level} ({f.area}): {f.problem}",

@@ -19,7 +19,7 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.meta import labels_of, name_of, namespace_of, uid_of
-from cluster._kubernetes.client.client import Client, _strict
+from cluster._kubernetes.client.client import Client, strict_validation
 
 if TYPE_CHECKING:
     from cluster._entrances.admin.objects.kind_resolver import KindResolver
@@ -210,7 +210,7 @@ async def create_command(
                 return _result_text(kind, in_namespace(kind, obj, namespace), "created", output, dry)
             kind = await kinds.kind(obj)
             done = await client.create(
-                in_namespace(kind, obj, namespace), dry_run=dry == "server", validation=_strict(obj)
+                in_namespace(kind, obj, namespace), dry_run=dry == "server", validation=strict_validation(obj)
             )
             return _result_text(kind, done, "created", output, dry)
 

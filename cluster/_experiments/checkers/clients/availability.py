@@ -73,7 +73,7 @@ def cut_off(run: Run) -> set[int]:
 
 def _check_availability(run: Run, options: Options) -> Finding:
     chosen, unfinished = counted_windows(run, options["during"]), interrupted(run)
-    matching = [r for r in requests_of(run.operations) if _of_these_clients(run, r, options)]
+    matching = [r for r in requests_of(run.operations) if of_these_clients(run, r, options)]
     left_out = {r.number for r in matching if r.number in unfinished and in_any_window(r.due, chosen)}
     matching = [r for r in matching if r.number not in unfinished]
     requests = [r for r in matching if in_any_window(r.due, chosen)]
@@ -113,7 +113,7 @@ def _check_availability(run: Run, options: Options) -> Finding:
     return Finding("availability", "violated", summary, len(requests), sentences, evidence, figures)
 
 
-def _of_these_clients(run: Run, request: Request, options: Options) -> bool:
+def of_these_clients(run: Run, request: Request, options: Options) -> bool:
     """Returns whether the options `workload`, `site`, `kind` and `mode` select it."""
     o, workload, site = request.operation, options["workload"], options["site"]
     if options["kind"] not in ("", o.kind) or options["mode"] not in ("", o.mode):
@@ -157,7 +157,7 @@ def _explain(error: str) -> str:
     return f"{error}: {REASONS[error].doc}" if error in REASONS else error
 
 
-_CLIENT_OPTIONS: Mapping[str, Option] = {
+CLIENT_OPTIONS: Mapping[str, Option] = {
     "workload": Option("text", "count only this workload (its name, or its type if it has none)", ""),
     "site": Option(
         "text", "count only clients at this site (a pattern), or on this side of a partition: majority, minority", ""
@@ -173,7 +173,7 @@ CHECKS: Mapping[str, Check] = {
         _check_availability,
         ("operations",),
         {
-            **_CLIENT_OPTIONS,
+            **CLIENT_OPTIONS,
             "atLeast": Option("share", "the least share that must be answered"),
             "atMost": Option(
                 "share", "the greatest share that may be answered; 0 for a side that must refuse everything"

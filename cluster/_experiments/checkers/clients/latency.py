@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from cluster._base.quantiles import percentile
 from cluster._experiments.checkers.checker import Check, Finding, nothing_to_check
-from cluster._experiments.checkers.clients.availability import _CLIENT_OPTIONS, _of_these_clients
+from cluster._experiments.checkers.clients.availability import CLIENT_OPTIONS, of_these_clients
 from cluster._experiments.checkers.clients.requests import Request, interrupted, matching_operations, requests_of
 from cluster._experiments.checkers.fault_windows import counted_windows, in_any_window
 from cluster._experiments.checkers.numbers import apart
@@ -59,7 +59,7 @@ def _check_latency(run: Run, options: Options) -> Finding:
     requests = [
         r
         for r in requests_of(run.operations, interrupted(run))
-        if in_any_window(r.due, chosen) and _of_these_clients(run, r, options)
+        if in_any_window(r.due, chosen) and of_these_clients(run, r, options)
     ]
     answered = sorted((r for r in requests if r.outcome == "ok"), key=lambda r: -r.latency)
     lost = [r for r in requests if _never_answered(r)]
@@ -97,7 +97,7 @@ CHECKS: Mapping[str, Check] = {
         {
             "percentile": Option("number", "the percentile to check", 99.0, above=0, most=100),
             "atMost": Option("duration", "the most that the percentile may be"),
-            **_CLIENT_OPTIONS,
+            **CLIENT_OPTIONS,
         },
     )
 }

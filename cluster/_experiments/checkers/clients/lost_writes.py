@@ -14,7 +14,7 @@ from cluster._experiments.checkers.clients.sessions import written_value
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
-from cluster._experiments.history.record import _FINAL, NEVER, Operation, freeze
+from cluster._experiments.history.record import FINAL_MODE, NEVER, Operation, freeze
 from cluster._experiments.history.run import Run
 
 WriteViolation = tuple[str, tuple[int, ...]]
@@ -94,7 +94,7 @@ def _check_lost_writes(run: Run, options: Options) -> Finding:
     figures |= {"lostFrom": min(ends), "lostUntil": max(ends), "lostSpan": max(ends) - min(ends)} if ends else {}
     if losses.unread and lost <= most:
         text = f'no final read was answered for {counted(len(losses.unread), "key")}, such as "{losses.unread[0]}"'
-        errors = [o.error for o in run.operations if o.mode == _FINAL and o.error]
+        errors = [o.error for o in run.operations if o.mode == FINAL_MODE and o.error]
         return Finding("lost-writes", "unknown", text + (f" ({errors[-1]})" if errors else ""))
     if not losses.looked_at:
         return finding
@@ -152,7 +152,7 @@ def _judge_own_register(
     history: Sequence[Operation], name: str, key: _Key, acknowledged: Sequence[int], losses: _Losses
 ) -> None:
     """Counts only the writes whose fate is known: those that the final value stems from, and those that are lost."""
-    final = next((history[n] for n in key.reads if history[n].mode == _FINAL), None)
+    final = next((history[n] for n in key.reads if history[n].mode == FINAL_MODE), None)
     kept: set[int] = set()
     found: list[WriteViolation] = []
     if final is None:
@@ -273,7 +273,7 @@ def _judge_lists(run: Run, losses: _Losses) -> None:
         for name, key, value in o.result:
             if name == "append":
                 appends.append((key, value, number))
-            elif (o.mode == _FINAL or o.workload not in own) and (key not in reads or o.start > reads[key][0]):
+            elif (o.mode == FINAL_MODE or o.workload not in own) and (key not in reads or o.start > reads[key][0]):
                 reads[key] = (o.start, number, tuple(value or ()))
     losses.unread += dict.fromkeys(key for key, _, n in appends if key not in reads and history[n].workload in own)
     sets = {key: frozenset(version) for key, (_, _, version) in reads.items()}

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from cluster._experiments.checkers.fault_windows import Window
-from cluster._experiments.history.record import _CLIENT_OFF, _FINAL, NEVER, Operation, Outcome
+from cluster._experiments.history.record import CLIENT_OFF, FINAL_MODE, NEVER, Operation, Outcome
 from cluster._experiments.history.run import Run
 
 EXPIRED = "timed out while its client waited for an earlier answer"
@@ -48,7 +48,7 @@ class Request(NamedTuple):
 def requests_of(operations: Iterable[Operation], left_out: Collection[int] = ()) -> Iterator[Request]:
     """Yields the requests of all operations but a workload's final reads, and those whose numbers are `left_out`."""
     for number, o in enumerate(operations):
-        if number in left_out or (o.mode == _FINAL and o.workload):
+        if number in left_out or (o.mode == FINAL_MODE and o.workload):
             continue
         due, count, interval, expired = o.turns or (o.start, 1, 0.0, 0)
         for turn in range(count):
@@ -62,7 +62,7 @@ def interrupted(run: Run) -> set[int]:
     """Returns the numbers of the operations that the end of the run, or of their client's machine, interrupted.
 
     One that has waited since the timeline counts as unanswered, unless others took as long."""
-    found = {n for n, o in enumerate(run.operations) if o.error == _CLIENT_OFF}
+    found = {n for n, o in enumerate(run.operations) if o.error == CLIENT_OFF}
     if "timeline" not in run.meta.phases:
         return found
     slowest = max((o.end - o.start for o in run.operations if o.outcome == "ok"), default=0.0)

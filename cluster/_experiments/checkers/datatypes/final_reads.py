@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from cluster._experiments.checkers.checker import Finding
-from cluster._experiments.history.record import _FINAL, Operation
+from cluster._experiments.history.record import FINAL_MODE, Operation
 
-FINAL = _FINAL
+FINAL = FINAL_MODE
 """Their `mode`."""
 
 

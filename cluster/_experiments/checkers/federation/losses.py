@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from cluster._base.cluster_names import HUB, cluster_of, split
-from cluster._base.config import Timing, _FederationSettings
+from cluster._base.config import FederationSettings, Timing
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.federation.state import State, disagreements
 from cluster._experiments.history.run import InjectedFault, Run
@@ -17,8 +17,8 @@ _WRITING = 1.0
 """An entry of the timeline is taken to write its objects within so many seconds."""
 
 
-def settings_of(run: Run) -> _FederationSettings:
-    return _FederationSettings(**run.meta.federation["settings"])
+def settings_of(run: Run) -> FederationSettings:
+    return FederationSettings(**run.meta.federation["settings"])
 
 
 def timing_of(run: Run, cluster: str) -> Timing:

@@ -111,7 +111,7 @@ def kubelet_ready_windows(run: Run) -> dict[str, list[tuple[float, float]]]:
     return found
 
 
-def _connected_windows(run: Run, reconnect: float) -> dict[str, list[tuple[float, float]]]:
+def connected_windows(run: Run, reconnect: float) -> dict[str, list[tuple[float, float]]]:
     """Returns the same windows without the time in which a node's components open their watches again after an outage.
     The first window follows none."""
     windows = kubelet_ready_windows(run)
@@ -175,7 +175,7 @@ def check_pod_ips_distinct(run: Run, _: Options) -> Finding:
 def check_orphans_stopped(run: Run, options: Options) -> Finding:
     """Kubernetes' kubelet (pod workers): containers of a deleted pod are stopped."""
     violations, names = ViolationCollector("ended-with-their-pods"), _names(run)
-    windows = _connected_windows(run, options["reconnect"])
+    windows = connected_windows(run, options["reconnect"])
     gone = {meta.uid_of(e.object): e.time for e in observer_events(run, "Pod") if e.type == "DELETED"}
     for container in container_runs(run):
         if container.uid not in gone:
@@ -194,7 +194,7 @@ def check_orphans_stopped(run: Run, options: Options) -> Finding:
 
 def check_graceful_termination(run: Run, options: Options) -> Finding:
     """Kubernetes, "Termination of Pods": a pod is removed within its grace period."""
-    violations, windows = ViolationCollector("deleted-pods-end"), _connected_windows(run, options["reconnect"])
+    violations, windows = ViolationCollector("deleted-pods-end"), connected_windows(run, options["reconnect"])
     marked: dict[str, tuple[float, Object]] = {}
     ended: list[tuple[float, Object, float]] = []
     for event in observer_events(run, "Pod"):
@@ -354,18 +354,18 @@ def check_status_restored(run: Run, options: Options) -> Finding:
 EVENTS, RECORDS, BOTH = ("events",), ("records",), ("records", "events")
 WITHIN: Mapping[str, Option] = {"within": Option("duration", "time that the kubelet has for it", 5.0)}
 AFTER_GRACE: Mapping[str, Option] = {"within": Option("duration", "time after the grace period", 5.0)}
-_RECONNECT = {"reconnect": Option("duration", "time that its watches need after an outage of its node", 6.0)}
+RECONNECT = {"reconnect": Option("duration", "time that its watches need after an outage of its node", 6.0)}
 CHECKS: Mapping[str, Check] = {
     "one-incarnation": Check("A container runs once at a time, and on one node only.", check_one_incarnation, RECORDS),
     "addresses-distinct": Check("No two running pods have the same address.", check_pod_ips_distinct, RECORDS),
     "ended-with-their-pods": Check(
-        "The containers of a deleted pod are stopped.", check_orphans_stopped, BOTH, {**WITHIN, **_RECONNECT}
+        "The containers of a deleted pod are stopped.", check_orphans_stopped, BOTH, {**WITHIN, **RECONNECT}
     ),
     "deleted-pods-end": Check(
         "A deleted pod is removed within its grace period.",
         check_graceful_termination,
         BOTH,
-        {**AFTER_GRACE, **_RECONNECT},
+        {**AFTER_GRACE, **RECONNECT},
     ),
     "own-status": Check("The status of a pod is about its own containers.", check_status_uid, EVENTS),
     "ready-after-probe": Check(

@@ -13,7 +13,7 @@ from typing import Any
 
 from cluster._experiments.checkers.checker import Check, Finding
 from cluster._experiments.checkers.fault_windows import fault_end, faults_affecting
-from cluster._experiments.checkers.kubernetes.containers import _RECONNECT, _connected_windows
+from cluster._experiments.checkers.kubernetes.containers import RECONNECT, connected_windows
 from cluster._experiments.checkers.kubernetes.endpoints import SERVICE
 from cluster._experiments.checkers.object_checks import ViolationCollector, journal_events, observer_events
 from cluster._experiments.checkers.options import Option, Options
@@ -87,7 +87,7 @@ class _ProxyState:
 def check_proxy_routes(run: Run, options: Options) -> Finding:
     """Kubernetes, "Virtual IPs and Service Proxies": new connections go to ready endpoints. Only the time in which the
     proxy's node is Ready and its kubelet runs counts."""
-    violations, connected = ViolationCollector("proxies-follow"), _connected_windows(run, options["reconnect"])
+    violations, connected = ViolationCollector("proxies-follow"), connected_windows(run, options["reconnect"])
     by_proxy = {host: connected.get(machine, []) for host, machine in run.meta.machines.items()}
     state = _ProxyState(options["within"], violations, by_proxy)
     # The API's endpoint is no pod, and the pods of an imported Service are in other clusters.
@@ -165,6 +165,6 @@ CHECKS: Mapping[str, Check] = {
         "No proxy sends connections to an address without a ready pod.",
         check_proxy_routes,
         ("records", "events"),
-        {"within": Option("duration", "time that the proxy has to notice", 5.0), **_RECONNECT},
+        {"within": Option("duration", "time that the proxy has to notice", 5.0), **RECONNECT},
     ),
 }

@@ -25,27 +25,27 @@ MEANINGS: Mapping[str, str] = {
     "dirty-update": "a committed write on top of one that was rolled back",
 }
 
-_BASE = ("G0", "garbage", "duplicate-elements", "dirty-update")
-_COMMITTED = (*_BASE, "G1a", "G1b", "G1c", "incompatible-order", "future-read")
-_SNAPSHOT = (*_COMMITTED, "internal", "G-single", "G-nonadjacent", "lost-update")
+BASE = ("G0", "garbage", "duplicate-elements", "dirty-update")
+COMMITTED = (*BASE, "G1a", "G1b", "G1c", "incompatible-order", "future-read")
+_SNAPSHOT = (*COMMITTED, "internal", "G-single", "G-nonadjacent", "lost-update")
 _REPEATABLE = (*_SNAPSHOT, "G2-item")
 _CYCLES = ("G0", "G1c", "G-single", "G-nonadjacent", "G2-item")
 
 
-def _with(anomalies: tuple[str, ...], *suffixes: str) -> tuple[str, ...]:
+def with_variants(anomalies: tuple[str, ...], *suffixes: str) -> tuple[str, ...]:
     return (*anomalies, *(name + suffix for suffix in suffixes for name in anomalies if name in _CYCLES))
 
 
 MODELS: Mapping[str, frozenset[str]] = {
-    "read-uncommitted": frozenset(_BASE),
-    "read-committed": frozenset(_COMMITTED),
+    "read-uncommitted": frozenset(BASE),
+    "read-committed": frozenset(COMMITTED),
     "snapshot-isolation": frozenset(_SNAPSHOT),
     "repeatable-read": frozenset(_REPEATABLE),
     "serializable": frozenset(_REPEATABLE),
-    "strong-session-snapshot-isolation": frozenset(_with(_SNAPSHOT, "-process")),
-    "strong-snapshot-isolation": frozenset(_with(_SNAPSHOT, "-process", "-realtime")),
-    "strong-session-serializable": frozenset(_with(_REPEATABLE, "-process")),
-    "strict-serializable": frozenset(_with(_REPEATABLE, "-process", "-realtime")),
+    "strong-session-snapshot-isolation": frozenset(with_variants(_SNAPSHOT, "-process")),
+    "strong-snapshot-isolation": frozenset(with_variants(_SNAPSHOT, "-process", "-realtime")),
+    "strong-session-serializable": frozenset(with_variants(_REPEATABLE, "-process")),
+    "strict-serializable": frozenset(with_variants(_REPEATABLE, "-process", "-realtime")),
 }
 """Each model with the anomalies that it forbids."""
 

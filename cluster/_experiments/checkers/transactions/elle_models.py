@@ -6,11 +6,11 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 from cluster._experiments.checkers.checker import Finding
-from cluster._experiments.checkers.transactions.anomalies import _BASE, _COMMITTED, MODELS, _with
+from cluster._experiments.checkers.transactions.anomalies import BASE, COMMITTED, MODELS, with_variants
 
 _VALUES = ("garbage", "duplicate-elements")
-_ATOMIC = (*_COMMITTED, "internal")
-_VIEW = (*_COMMITTED, "G-single", "lost-update")
+_ATOMIC = (*COMMITTED, "internal")
+_VIEW = (*COMMITTED, "G-single", "lost-update")
 _SERIAL_VALUES = (*_VALUES, "G1a", "G1b", "internal", "future-read")
 _SNAPSHOT, _SESSION = "snapshot-isolation", "strong-session-serializable"
 
@@ -22,16 +22,16 @@ _TABLE: tuple[tuple[str, tuple[str, ...] | frozenset[str], str], ...] = (
     ("PL-SI", MODELS[_SNAPSHOT], ""),
     ("conflict-serializable PL-3", MODELS["serializable"], ""),
     ("strong-serializable PL-SS", MODELS["strict-serializable"], ""),
-    ("strong-session-read-uncommitted strong-session-PL-1", _with(_BASE, "-process"), ""),
-    ("strong-session-read-committed strong-session-PL-2", _with(_COMMITTED, "-process"), ""),
-    ("strong-read-uncommitted strong-PL-1", _with(_BASE, "-process", "-realtime"), ""),
-    ("strong-read-committed strong-PL-2", _with(_COMMITTED, "-process", "-realtime"), ""),
+    ("strong-session-read-uncommitted strong-session-PL-1", with_variants(BASE, "-process"), ""),
+    ("strong-session-read-committed strong-session-PL-2", with_variants(COMMITTED, "-process"), ""),
+    ("strong-read-uncommitted strong-PL-1", with_variants(BASE, "-process", "-realtime"), ""),
+    ("strong-read-committed strong-PL-2", with_variants(COMMITTED, "-process", "-realtime"), ""),
     ("consistent-view PL-2+", _VIEW, ""),
-    ("cursor-stability PL-CS", (*_COMMITTED, "lost-update"), "consistent-view"),
-    ("monotonic-view PL-2L", _COMMITTED, "consistent-view"),
+    ("cursor-stability PL-CS", (*COMMITTED, "lost-update"), "consistent-view"),
+    ("monotonic-view PL-2L", COMMITTED, "consistent-view"),
     ("forward-consistent-view PL-FCV", _VIEW, _SNAPSHOT),
     ("update-serializable PL-3U", _VIEW, "serializable"),
-    ("monotonic-atomic-view monotonic-snapshot-read PL-MSR", _COMMITTED, _SNAPSHOT),
+    ("monotonic-atomic-view monotonic-snapshot-read PL-MSR", COMMITTED, _SNAPSHOT),
     ("read-atomic causal-cerone prefix", _ATOMIC, _SNAPSHOT),
     ("parallel-snapshot-isolation ROLA", (*_ATOMIC, "lost-update"), _SNAPSHOT),
     ("view-serializable 1SR", _SERIAL_VALUES, "serializable"),

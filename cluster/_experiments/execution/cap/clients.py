@@ -10,7 +10,7 @@ from typing import Any
 from cluster._base.config import PROFILES, ClusterSpec, Etcd
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.workloads.schedule import settled
-from cluster._experiments.history.record import Kind, Recorder, _Turns
+from cluster._experiments.history.record import Kind, Recorder, Turns
 from cluster._kubernetes.topology import store_machines, store_spec
 from cluster._world.host import Address
 from cluster._world.interface import World
@@ -61,14 +61,14 @@ class _Pace:
         self._waited = 0.0
         self._answered_at: float | None = None
 
-    def turns(self, start: float) -> _Turns:
+    def turns(self, start: float) -> Turns:
         """Returns the requests for which an operation stands that begins at `start`."""
         usual = self._quickest or 0.0
         interval = self._pause + usual
         missed = int(max(0.0, self._waited - usual) / interval) if interval else 0
-        return _Turns(start - missed * interval, 1 + missed, interval)
+        return Turns(start - missed * interval, 1 + missed, interval)
 
-    def end(self, start: float, now: float, *, answered: bool) -> _Turns:
+    def end(self, start: float, now: float, *, answered: bool) -> Turns:
         """Returns the same for an operation that has ended now."""
         turns = self.turns(start)
         if answered:

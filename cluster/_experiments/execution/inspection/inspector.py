@@ -14,7 +14,7 @@ from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from cluster._experiments.checkers.inspection import ANSWERS, FINALS, RECOVERY, SAFETY
-from cluster._experiments.execution.evidence import _with_broken_disks
+from cluster._experiments.execution.evidence import with_broken_disks
 from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.semantics import walk_steps
@@ -135,7 +135,7 @@ class Inspector:
         host = self.world.network.hosts.get(name)
         if host is None or host.boot is None or host.boots != boot:
             return  # it was killed in the middle of a turn
-        if name in _with_broken_disks(self._log.faults):
+        if name in with_broken_disks(self._log.faults):
             self.counts["members stopped by a disk"] += 1
         else:
             self.broken(RECOVERY, "members run on", f"{name} has stopped: {type(error).__name__}: {error}")

@@ -8,7 +8,7 @@ from itertools import islice
 
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.inspection import ANSWERS, LEASES, RECOVERY, SAFETY, WATCHES
-from cluster._experiments.execution import membership as _membership
+from cluster._experiments.execution import membership
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.inspection import answers
 from cluster._experiments.execution.inspection.inspector import Inspector
@@ -41,7 +41,7 @@ async def recover(context: RunContext, inspector: Inspector) -> None:
         counted = [member.host.name for member in _members(inspector)]
         for name in context.members:
             if name not in counted:
-                await _membership.discard_member(context, name)
+                await membership.discard_member(context, name)
 
 
 async def finish(context: RunContext, inspector: Inspector) -> None:

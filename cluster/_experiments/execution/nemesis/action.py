@@ -9,13 +9,13 @@ from random import Random
 from typing import Any, Literal, TypeVar
 
 from cluster._base.errors import UsageError
-from cluster._experiments.execution.context import _COMMANDS, RunContext
+from cluster._experiments.execution.context import COMMANDS, RunContext
 from cluster._experiments.execution.nemesis.programs import Hit, Reach
 from cluster._experiments.execution.observer import Observer
-from cluster._experiments.execution.targets import TargetKind, TargetResolver, _Drawn
+from cluster._experiments.execution.targets import Drawn, TargetKind, TargetResolver
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Condition, Step, Target
-from cluster._kubernetes.topology import _programs
+from cluster._kubernetes.topology import upstream_programs
 from cluster._world.faults import Rule
 
 Found = TypeVar("Found")
@@ -54,7 +54,7 @@ class ActionContext:
     rng: Random
     since: float = 0.0
     installed: dict[str, Rule] = field(default_factory=dict, init=False)
-    drawn: _Drawn = field(default_factory=dict, init=False)
+    drawn: Drawn = field(default_factory=dict, init=False)
     half_done: ActionResult | None = field(default=None, init=False)
     """Undoes what the action has changed so far, in case it fails before it returns its result."""
 
@@ -63,7 +63,7 @@ class ActionContext:
 
     async def reach(self) -> Reach:
         statuses = await self.context.world.host_statuses()
-        return Reach(_programs(self.context.spec), {host: status.machine for host, status in statuses.items()})
+        return Reach(upstream_programs(self.context.spec), {host: status.machine for host, status in statuses.items()})
 
     def if_it_fails(self, undo: Undo) -> None:
         self.half_done = ActionResult(self.step.action, args=self.plain_args(), undo=undo)
@@ -105,12 +105,12 @@ class ActionContext:
         the user's commands. The observer and the run's own clients are not among them."""
         environment = self.context.environment
         has_commands = environment.name == "proc" and environment.spec is not None
-        return (*await self.machines(), *([_COMMANDS] if has_commands else []))
+        return (*await self.machines(), *([COMMANDS] if has_commands else []))
 
     async def install_rules(self, rules: Sequence[Rule]) -> tuple[str, ...]:
         """Install rules and return their ids. They expire after the entry's `for`, or at the run's deadline, even if
         this process has ended."""
-        if _programs(self.context.spec):
+        if upstream_programs(self.context.spec):
             reach = await self.reach()
             narrowed = [reach.narrow(rule) for rule in rules]
             rules = [rule for rule, _ in narrowed]

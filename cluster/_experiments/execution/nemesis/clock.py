@@ -9,7 +9,7 @@ from functools import partial
 from cluster._base.cluster_names import split
 from cluster._experiments.execution.context import OBSERVER, RunContext
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, change
-from cluster._kubernetes.topology import _programs
+from cluster._kubernetes.topology import upstream_programs
 
 MIN_SKEW = 0.02
 """Seconds. A smaller skew cannot be distinguished from the time that it takes to read two clocks."""
@@ -26,7 +26,7 @@ async def _measure_skew(context: RunContext, machine: str) -> float:
 async def _skewed_targets(act: ActionContext) -> tuple[str, ...]:
     """The machines whose clocks the action changes. They are set right at the end of the run in any case."""
     machines = await act.targets("machines")
-    if _programs(act.context.spec):
+    if upstream_programs(act.context.spec):
         reach = await act.reach()
         for names in (await act.targets("any"), machines):  # a host's clock is that of its whole machine
             act.out_of_reach.update(dict.fromkeys(reach.missed(names, "reads the true clock")))

@@ -20,7 +20,7 @@ from cluster._experiments.execution.nemesis.action import (
     change,
     join_names,
 )
-from cluster._experiments.scenario.actions import _FIRST, _VOLUME_CALLS
+from cluster._experiments.scenario.actions import FIRST, VOLUME_CALLS
 from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
 from cluster._world.container_rules import (
     ContainerClock,
@@ -38,7 +38,7 @@ _WAYS: Mapping[str, tuple[tuple[str, ...], int]] = {
     "full": (("write", "mkdir"), errno.ENOSPC),
     "write-error": (("write",), errno.EIO),
     "sync-error": (("sync",), errno.EIO),
-    "error": (_VOLUME_CALLS, errno.EIO),
+    "error": (VOLUME_CALLS, errno.EIO),
     "slow": (("read", "write", "sync"), 0),
     "permissions": (("stat",), 0),
 }
@@ -58,7 +58,7 @@ async def _choose(act: ActionContext, *, first: bool = False) -> Chosen:
 
     Raises UsageError if none of the pods has a container that the entry names."""
     wanted = tuple(act.arg("containers"))
-    if wanted == (_FIRST,):
+    if wanted == (FIRST,):
         wanted, first = (), True
     present = {pod: [each["name"] for each in _containers(act, pod)] for pod in await act.targets("ends")}
     known = dict.fromkeys(name for names in present.values() for name in names)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from cluster._base.errors import StatusError
-from cluster._experiments.execution import membership as _membership
+from cluster._experiments.execution import membership
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, Undo, change, join_names
 from cluster._experiments.execution.nemesis.process import restart_stopped
 from cluster._kubernetes.api.meta import controller_of, name_of, namespace_of
@@ -68,7 +68,7 @@ async def join(act: ActionContext) -> ActionResult:
     context = act.context
     first = 1 + max((int(name.removeprefix("worker-")) for name in context.workers_ever), default=-1)
     machines = tuple(f"worker-{first + i}" for i in range(act.arg("workers")))
-    await _membership.add_workers(context, machines)
+    await membership.add_workers(context, machines)
     hits = [(machine, "joined", 1, 0) for machine in machines]
     return ActionResult(f"join {join_names(machines)}", machines, (), act.plain_args(), hits=hits, evidence="done")
 
@@ -81,7 +81,7 @@ async def leave(act: ActionContext) -> ActionResult:
         if not machine.startswith("worker-"):
             raise act.usage_error(f"{machine} is not a worker", "targets such as worker-0")
     for machine in machines:
-        await _membership.remove_worker(context, machine)
+        await membership.remove_worker(context, machine)
     hits = [(machine, "left", 1, 0) for machine in machines]
     return ActionResult(f"leave {join_names(machines)}", machines, (), act.plain_args(), hits=hits, evidence="done")
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from cluster._experiments.execution import membership as _membership
+from cluster._experiments.execution import membership
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, join_names
 from cluster._kubernetes.topology import store_machines
 
@@ -19,11 +19,11 @@ CATCH_UP_TIMEOUT = 30.0
 
 
 async def membership_admin(act: ActionContext) -> AdminClient:
-    return await _membership.admin_of(act.context, act.step.place)
+    return await membership.admin_of(act.context, act.step.place)
 
 
 @contextmanager
-def _changing(act: ActionContext) -> Iterator[None]:
+def changing(act: ActionContext) -> Iterator[None]:
     """Keeps changes of the members and `loseDisk` apart. Together they could leave the store without a majority."""
     inspector = act.context.inspector
     if inspector is None:
@@ -43,9 +43,9 @@ async def grow(act: ActionContext) -> ActionResult:
     joined: list[str] = []
     for _ in range(act.arg("members")):
         member = f"store-{context.next_member()}"
-        machine = _membership.free_machine(context, member) or member.replace("store", "master")
-        with _changing(act):
-            await _membership.add_member(context, admin, member, machine, within=CATCH_UP_TIMEOUT)
+        machine = membership.free_machine(context, member) or member.replace("store", "master")
+        with changing(act):
+            await membership.add_member(context, admin, member, machine, within=CATCH_UP_TIMEOUT)
         joined.append(member)
     hits = [(member, "votes", 1, 0) for member in joined]
     return ActionResult(
@@ -55,11 +55,11 @@ async def grow(act: ActionContext) -> ActionResult:
 
 async def shrink(act: ActionContext) -> ActionResult:
     admin, members = await membership_admin(act), await act.targets("hosts")
-    _check_members(act, members)
+    check_members(act, members)
     for member in members:
-        with _changing(act):
+        with changing(act):
             await admin.remove(member)
-        await _membership.discard_member(act.context, member)
+        await membership.discard_member(act.context, member)
     hits = [(member, "left", 1, 0) for member in members]
     return ActionResult(
         f"{join_names(members)} leaves the store", members, (), act.plain_args(), hits=hits, evidence="done"
@@ -68,20 +68,20 @@ async def shrink(act: ActionContext) -> ActionResult:
 
 async def replace(act: ActionContext) -> ActionResult:
     admin, old = await membership_admin(act), await act.targets("hosts")
-    _check_members(act, old)
+    check_members(act, old)
     if len(old) != 1:
         raise act.usage_error(f"only one member can be replaced at a time, not {join_names(old)}", "name one member")
     context = act.context
     member, machine = f"store-{context.next_member()}", store_machines(context.spec)[old[0]]
-    with _changing(act):
-        await _membership.add_member(context, admin, member, machine, within=CATCH_UP_TIMEOUT, instead_of=old[0])
+    with changing(act):
+        await membership.add_member(context, admin, member, machine, within=CATCH_UP_TIMEOUT, instead_of=old[0])
     hits = [(member, f"in the place of {old[0]}", 1, 0)]
     return ActionResult(
         f"{member} takes the place of {old[0]}", (old[0], member), (), act.plain_args(), hits=hits, evidence="done"
     )
 
 
-def _check_members(act: ActionContext, hosts: Sequence[str]) -> None:
+def check_members(act: ActionContext, hosts: Sequence[str]) -> None:
     other = next((host for host in hosts if host not in act.context.members), "")
     if other:
         raise act.usage_error(f"{other} is not a member of the store", f"one of {join_names(act.context.members)}")

@@ -11,12 +11,12 @@ from cluster._experiments.execution.kinds import kind_named
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, change, join_names
 from cluster._experiments.execution.targets import select_amount
 from cluster._experiments.scenario.model import Target
-from cluster._experiments.scenario.parse_context import _custom_kind
+from cluster._experiments.scenario.parse_context import custom_kind
 from cluster._experiments.scenario.target import parse_amount
 from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.meta import deleting, key_of, name_of, namespace_of, revision_of
 from cluster._kubernetes.client.cache import is_removed
-from cluster._kubernetes.client.client import Client, _strict
+from cluster._kubernetes.client.client import Client, strict_validation
 from cluster._world.faults import POD
 
 Object = Mapping[str, Any]
@@ -66,11 +66,11 @@ async def apply_all(client: Client, objects: Sequence[Object], place: str) -> li
 async def write_all(client: Client, objects: Sequence[Object], place: str) -> list[Write]:
     done = []
     for obj in objects:
-        kind = KINDS.get(str(obj.get("kind"))) or _custom_kind(obj)
+        kind = KINDS.get(str(obj.get("kind"))) or custom_kind(obj)
         if kind is None:
             raise UsageError(f"unknown kind {obj.get('kind')!r}", place=place, remedy=f"one of {', '.join(KINDS)}")
         try:
-            done.append(Write(kind, None, await client.create(dict(obj), validation=_strict(obj))))
+            done.append(Write(kind, None, await client.create(dict(obj), validation=strict_validation(obj))))
         except StatusError as error:
             if error.reason != "AlreadyExists":
                 raise

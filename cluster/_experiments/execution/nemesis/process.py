@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, change, join_names
 from cluster._experiments.scenario.upstream import wipe_refusal
-from cluster._kubernetes.topology import _programs
+from cluster._kubernetes.topology import upstream_programs
 from cluster._world.faults import KillAfter
 
 
@@ -17,7 +17,7 @@ async def _targets_and_wipe(act: ActionContext) -> tuple[tuple[str, ...], bool]:
     """Returns the hosts, and whether their disks are to be wiped. Raises UsageError if one of those is etcd's."""
     targets, wipe = await act.targets("hosts"), act.arg("disk") == "wipe"
     for host in targets if wipe else ():
-        if _programs(act.context.spec).get(host) == "etcd":
+        if upstream_programs(act.context.spec).get(host) == "etcd":
             raise wipe_refusal(host, act.step.place)
     return targets, wipe
 
@@ -118,7 +118,7 @@ async def kill_after(act: ActionContext) -> ActionResult:
     """Kill each target once: the rule is removed when the target has ended, so that it can boot again."""
     targets, kinds, n = await act.targets("hosts"), tuple(act.arg("kinds")), act.arg("n")
     world, restart_delay = act.context.world, act.arg("restart")
-    if programs := _programs(act.context.spec):
+    if programs := upstream_programs(act.context.spec):
         act.out_of_reach.update(dict.fromkeys((await act.reach()).narrow(KillAfter(src=targets))[1]))
         targets = tuple(host for host in targets if host not in programs)
     rules = [(await act.install_rules([KillAfter(src=(host,), kinds=kinds, n=n)]))[0] for host in targets]

@@ -8,16 +8,16 @@ from cluster._experiments.execution.nemesis import (
     api,
     clock,
     cloud,
+    containers,
     disk,
     machine,
     membership,
     network,
     objects,
     process,
+    protocols,
+    store,
 )
-from cluster._experiments.execution.nemesis import containers as _containers
-from cluster._experiments.execution.nemesis import protocols as _protocols
-from cluster._experiments.execution.nemesis import store as _store
 from cluster._experiments.execution.nemesis.action import ActionFunction
 
 ACTION_FUNCTIONS: Mapping[str, ActionFunction] = {
@@ -32,15 +32,15 @@ ACTION_FUNCTIONS: Mapping[str, ActionFunction] = {
     "dropNth": network.drop_nth,
     "reset": network.reset,
     "halfOpen": network.half_open,
-    "dns": _protocols.dns,
-    "http": _protocols.http,
+    "dns": protocols.dns,
+    "http": protocols.http,
     "kill": process.kill,
     "pause": process.pause,
     "resume": process.resume,
     "restart": process.restart,
     "crashLoop": process.crash_loop,
     "killAfter": process.kill_after,
-    "stress": _containers.stress,
+    "stress": containers.stress,
     "poweroff": machine.poweroff,
     "poweron": machine.poweron,
     "join": machine.join,
@@ -56,9 +56,9 @@ ACTION_FUNCTIONS: Mapping[str, ActionFunction] = {
     "shrink": membership.shrink,
     "replaceMember": membership.replace,
     "moveLeader": membership.move_leader,
-    "loseDisk": _store.lose_disk,
-    "alarm": _store.alarm,
-    "ambush": _store.ambush,
+    "loseDisk": store.lose_disk,
+    "alarm": store.alarm,
+    "ambush": store.ambush,
     "api": api.api,
     "cloud": cloud.cloud,
     "apply": objects.apply,

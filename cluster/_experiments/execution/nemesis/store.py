@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, cast
 
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, join_names
-from cluster._experiments.execution.nemesis.membership import _check_members, membership_admin
+from cluster._experiments.execution.nemesis.membership import check_members, membership_admin
 from cluster._experiments.execution.nemesis.process import restart_stopped
 from cluster._world.faults import DiskFault
 
@@ -58,7 +58,7 @@ async def alarm(act: ActionContext) -> ActionResult:
 async def lose_disk(act: ActionContext) -> ActionResult:
     """Replaces a member's disk. It takes one at a time, and of three or more voters, so a majority keeps its data."""
     inspector, targets, flips = inspector_of(act), await act.targets("hosts"), act.arg("way") == "flip"
-    _check_members(act, targets)
+    check_members(act, targets)
     if len(targets) != 1:
         raise act.usage_error(f"only one disk can be lost at a time, not those of {join_names(targets)}", "name one")
     (name,), leader = targets, inspector.leader()

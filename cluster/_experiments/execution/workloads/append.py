@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any
 
 from cluster._base.errors import StatusError
-from cluster._experiments.execution.workloads.client import OperationResult, WorkloadClient, WorkloadType, _Perform
+from cluster._experiments.execution.workloads.client import OperationResult, Perform, WorkloadClient, WorkloadType
 from cluster._experiments.execution.workloads.register import store_key
 from cluster._experiments.history.record import Kind
 from store.client.client import Compare, Put, RangeResult
@@ -30,10 +30,10 @@ async def run_client(client: WorkloadClient) -> None:
     def perform(kind: Kind, key: str, steps: Any, mode: str) -> Awaitable[OperationResult | None]:
         return client.perform(kind, key, steps, partial(transact, store, steps))
 
-    await _generate(client, perform)
+    await generate(client, perform)
 
 
-async def _generate(client: WorkloadClient, perform: _Perform) -> None:
+async def generate(client: WorkloadClient, perform: Perform) -> None:
     while True:
         await client.wait_turn()
         await perform("txn", "", _random_transaction(client), "")

@@ -23,7 +23,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.workloads.schedule import Schedule, extended, settled
-from cluster._experiments.history.record import _CLIENT_OFF, Kind, _Turns
+from cluster._experiments.history.record import CLIENT_OFF, Kind, Turns
 from cluster._experiments.scenario.model import Workload
 from cluster._kubernetes.topology import store_machines
 from cluster._world.host import Address
@@ -61,11 +61,11 @@ class OperationResult:
 
 
 @dataclass(frozen=True, slots=True)
-class _Turn:
+class Turn:
     """The turn of one request that leaves on schedule. `sender` is a name that has no other operation open."""
 
     sender: str
-    turns: _Turns
+    turns: Turns
 
 
 @dataclass(slots=True)
@@ -88,7 +88,7 @@ class WorkloadClient:
     _next: float = 0.0
     observer: Observer | None = None
     schedule: Schedule | None = None
-    _taken: _Turns | None = None
+    _taken: Turns | None = None
     """The turns that `wait_turn` has taken for the next operation."""
     _last_answer: float | None = None
     key_tag: str = ""
@@ -153,7 +153,7 @@ class WorkloadClient:
             self.schedule.due = self._taken.due + excused
             self._taken = self.schedule.take(self.context.log.now())
 
-    async def on_schedule(self, send: Callable[[_Turn], Awaitable[None]], most_open: int = 0) -> None:
+    async def on_schedule(self, send: Callable[[Turn], Awaitable[None]], most_open: int = 0) -> None:
         """Calls `send` in a new task `rate` times a second, until it is cancelled. `send` passes its turn to `perform`.
 
         While `most_open` calls are under way, turns wait and count with the next call. By default that is the client's
@@ -164,8 +164,8 @@ class WorkloadClient:
         free = list(range(most_open or max(1, _MOST_OPEN // workload.clients)))
         slots = asyncio.Semaphore(len(free))
 
-        async def send_one(slot: int, turns: _Turns) -> None:
-            await send(_Turn(f"{self.name}.{slot}" if slot else self.name, turns))
+        async def send_one(slot: int, turns: Turns) -> None:
+            await send(Turn(f"{self.name}.{slot}" if slot else self.name, turns))
             heapq.heappush(free, slot)
             slots.release()
 
@@ -183,7 +183,7 @@ class WorkloadClient:
         operation: Callable[[], Awaitable[OperationResult]],
         mode: str = "",
         *,
-        turn: _Turn | None = None,
+        turn: Turn | None = None,
         service: str = "",
     ) -> OperationResult | None:
         """Carry out one operation and record it. Returns None if it failed or if its outcome is unknown.
@@ -191,7 +191,7 @@ class WorkloadClient:
         The recorded error is the reason of the StatusError, or the text that its details have as "seen"."""
         log = self.context.log
         recorder, label, start = log.recorder, self.workload.name or self.workload.type, log.now()
-        name, turns = (turn.sender, turn.turns) if turn else (self.name, self._taken or _Turns(start))
+        name, turns = (turn.sender, turn.turns) if turn else (self.name, self._taken or Turns(start))
         self._taken = None
         number = recorder.invoke(
             name, kind, key, value, start, mode=mode, site=self.site, workload=label, service=service
@@ -205,7 +205,7 @@ class WorkloadClient:
             return None
         except asyncio.CancelledError:
             if self.site in self.context.switched_off:
-                recorder.unknown(number, _CLIENT_OFF)
+                recorder.unknown(number, CLIENT_OFF)
             elif turn is None:  # no later operation will stand for the turns that have passed
                 recorder.stands_for(number, extended(turns, log.now()))
             raise
@@ -220,7 +220,7 @@ class WorkloadClient:
         return answer
 
 
-_Perform = Callable[[Kind, str, Any, str], Awaitable[OperationResult | None]]
+Perform = Callable[[Kind, str, Any, str], Awaitable[OperationResult | None]]
 """Performs and records an operation, given its kind, key, value and mode. It returns None unless it was answered."""
 ClientFunction = Callable[[WorkloadClient], Coroutine[Any, Any, None]]
 """Uses the cluster until it is cancelled: at the end of the run, or when its machine is switched off. It is called

@@ -20,7 +20,7 @@ from typing import Any
 from cluster._base.addresses import CLUSTER_DOMAIN, dns_ip, machine_ip
 from cluster._base.cluster_names import HUB
 from cluster._base.errors import StatusError
-from cluster._experiments.execution.workloads.client import OperationResult, WorkloadClient, WorkloadType, _Turn
+from cluster._experiments.execution.workloads.client import OperationResult, Turn, WorkloadClient, WorkloadType
 from cluster._experiments.execution.workloads.http_backends import service_behind
 from cluster._experiments.execution.workloads.http_request import HttpRequest, Network, failure
 from cluster._experiments.execution.workloads.http_simulated import SimulatedNetwork
@@ -170,7 +170,7 @@ async def run_client(workload_client: WorkloadClient) -> None:
     key = f"http/{workload_client.option('host', '') or service}"
     line, request = f"{target.request.method} {target.request.path}", partial(get, workload_client, api, service)
 
-    async def send(turn: _Turn) -> None:
+    async def send(turn: Turn) -> None:
         await workload_client.perform("read", key, line, request, turn=turn, service=target.behind)
 
     await workload_client.on_schedule(send)

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from cluster._experiments.execution.workloads import past as _past
+from cluster._experiments.execution.workloads import past
 from cluster._experiments.execution.workloads.client import OperationResult, WorkloadClient, WorkloadType
 from cluster._experiments.execution.workloads.register import read, read_and_swap, store_key, write
 from store.engines import Store
@@ -28,9 +28,9 @@ async def run_client(client: WorkloadClient) -> None:
             case "deletes":
                 await client.perform("delete", key, None, partial(delete, store, key))
             case "compactions":
-                await _past.compact(client, store)
+                await past.compact(client, store)
             case "oldReads":
-                await _past.write_with_old_read(client, store, key)
+                await past.write_with_old_read(client, store, key)
             case _:
                 await read_and_swap(client, store, key)
 

@@ -31,8 +31,8 @@ from cluster._experiments.execution.workloads.own_process import (
     on_machine,
 )
 from cluster._experiments.execution.workloads.own_protocol import ProtocolError, request_for
-from cluster._experiments.history.record import _FINAL, Kind
-from cluster._experiments.history.run import _ContainerLog
+from cluster._experiments.history.record import FINAL_MODE, Kind
+from cluster._experiments.history.run import ContainerLog
 from cluster._experiments.scenario.model import Workload
 from cluster._kubernetes.api import meta, views
 from cluster._world.faults import POD
@@ -105,7 +105,7 @@ class OwnClients:
 
     async def run_client(self, client: WorkloadClient) -> None:
         driver = self._drivers[client.name]
-        generate = register._generate if self.workload.type == "register" else append._generate
+        generate = register.generate if self.workload.type == "register" else append.generate
         try:
             await generate(client, partial(self._perform, driver))
         except ProtocolError as error:
@@ -147,7 +147,7 @@ class OwnClients:
         read: tuple[Kind, str, Any] = ("read", key, None)
         if self.workload.type == "append":
             read = ("txn", "", (("r", key, None),))
-        while await driver.perform(*read, _FINAL) is None:
+        while await driver.perform(*read, FINAL_MODE) is None:
             if now() >= end:
                 return False
             await asyncio.sleep(PAUSE)
@@ -169,10 +169,10 @@ class OwnClients:
     async def end(self) -> None:
         await gather_all(*(driver.end() for driver in self._drivers.values()))
 
-    def logs(self) -> Iterator[_ContainerLog]:
+    def logs(self) -> Iterator[ContainerLog]:
         for name, driver in self._drivers.items():
             if driver.errors.lines:
-                yield _ContainerLog("", name, False, clipped(driver.errors.lines))
+                yield ContainerLog("", name, False, clipped(driver.errors.lines))
 
 
 class _Driver:

@@ -16,9 +16,9 @@ from contextlib import suppress
 from dataclasses import asdict
 from typing import Any
 
-from cluster._base.addresses import _SEARCH_LIKE_A_POD, dns_ip, machine_ip
+from cluster._base.addresses import SEARCH_LIKE_A_POD, dns_ip, machine_ip
 from cluster._base.config import ClusterSpec
-from cluster._experiments.execution import container_logs as _container_logs
+from cluster._experiments.execution import container_logs
 from cluster._experiments.execution.workloads.own_protocol import (
     MAX_LINE,
     Answer,
@@ -27,7 +27,7 @@ from cluster._experiments.execution.workloads.own_protocol import (
     one_line,
     parse_answer,
 )
-from cluster._experiments.scenario.model import _OwnClient
+from cluster._experiments.scenario.model import OwnClient
 from cluster._experiments.scenario.ready_clients import READY_CLIENTS
 from cluster._world.proc.network.interceptor import Origin
 from cluster._world.proc.supervisor.command import Command, CommandError
@@ -48,21 +48,21 @@ class ErrorLog:
     """The last lines that the processes of one client wrote to standard error, each with its time in the run."""
 
     def __init__(self, now: Callable[[], float]) -> None:
-        self.lines: deque[tuple[float, str]] = deque(maxlen=_container_logs.MAX_LINES)
+        self.lines: deque[tuple[float, str]] = deque(maxlen=container_logs.MAX_LINES)
         self._now = now
 
     def add(self, line: bytes) -> str:
-        text = line[: _container_logs.MAX_LINE].decode(errors="replace").rstrip()
+        text = line[: container_logs.MAX_LINE].decode(errors="replace").rstrip()
         self.lines.append((round(self._now(), 3), text))
         return text
 
 
-def on_machine(client: _OwnClient, spec: ClusterSpec, machine: str, env: Mapping[str, str]) -> Message:
+def on_machine(client: OwnClient, spec: ClusterSpec, machine: str, env: Mapping[str, str]) -> Message:
     """Returns the fork server's request for a client on a machine of the cluster, or outside of it if that is ""."""
     ready = (sys.executable, "-P", "-m", f"{__package__}.clients.{client.use}_client")
     ip = machine_ip(spec.subnet, machine) if machine else "127.0.0.1"
     origin = Origin(ip, machine, nameserver=dns_ip(spec.subnet) if spec.dns else "")
-    folder, names = client.folder or os.getcwd(), _SEARCH_LIKE_A_POD if spec.dns else {}
+    folder, names = client.folder or os.getcwd(), SEARCH_LIKE_A_POD if spec.dns else {}
     # The request holds text only, so bytes that are no UTF-8 are replaced.
     ours = {name.decode(errors="replace"): value.decode(errors="replace") for name, value in os.environb.items()}
     for name in (*READY_CLIENTS[client.use].variables, "PGHOSTADDR", "PGPORT", "PGSERVICE") if client.use else ():
@@ -175,8 +175,8 @@ class ClientProcess:
         try:
             while data := await self._command.stderr.read(CHUNK):
                 *lines, rest = (rest + data).split(b"\n")
-                rest = rest[: _container_logs.MAX_LINE]
-                for line in lines[-_container_logs.MAX_LINES :]:
+                rest = rest[: container_logs.MAX_LINE]
+                for line in lines[-container_logs.MAX_LINES :]:
                     self._last_words = log.add(line) or self._last_words
         finally:
             if rest:

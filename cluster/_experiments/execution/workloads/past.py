@@ -12,7 +12,7 @@ from functools import partial
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.workloads.client import OperationResult, WorkloadClient
 from cluster._experiments.execution.workloads.register import PREFIX, store_key
-from cluster._experiments.history.record import _WITH_OLD_READ
+from cluster._experiments.history.record import WITH_OLD_READ
 from store.client.client import Event, Put, Range, prefix_end
 from store.engines import Store
 
@@ -46,7 +46,7 @@ async def write_with_old_read(client: WorkloadClient, store: Store, key: str) ->
 
     if revision := await _recent_revision(client, store, READ_WITHIN):
         value = client.unique_value()
-        await client.perform("write", key, value, partial(perform, revision, value), _WITH_OLD_READ)
+        await client.perform("write", key, value, partial(perform, revision, value), WITH_OLD_READ)
 
 
 async def rewind(client: WorkloadClient, store: Store, member: str, after: int, last: int) -> None:

@@ -7,7 +7,7 @@ from functools import partial
 from typing import Any
 
 from cluster._base.errors import StatusError
-from cluster._experiments.execution.workloads.client import OperationResult, WorkloadClient, WorkloadType, _Perform
+from cluster._experiments.execution.workloads.client import OperationResult, Perform, WorkloadClient, WorkloadType
 from cluster._experiments.history.record import Kind
 from store.client.client import Compare, Put
 from store.engines import Store
@@ -16,10 +16,10 @@ PREFIX = "/experiments/"
 
 
 async def run_client(client: WorkloadClient) -> None:
-    await _generate(client, partial(_on_store, client, client.store()))
+    await generate(client, partial(_on_store, client, client.store()))
 
 
-async def _generate(client: WorkloadClient, perform: _Perform) -> None:
+async def generate(client: WorkloadClient, perform: Perform) -> None:
     shares = [float(client.option(name, default)) for name, default in OPTIONS.items()]
     while True:
         await client.wait_turn()
@@ -38,7 +38,7 @@ async def read_and_swap(client: WorkloadClient, store: Store, key: str) -> None:
     await _read_and_swap(client, partial(_on_store, client, store), key)
 
 
-async def _read_and_swap(client: WorkloadClient, perform: _Perform, key: str) -> None:
+async def _read_and_swap(client: WorkloadClient, perform: Perform, key: str) -> None:
     if (seen := await perform("read", key, None, "linearizable")) is not None:
         await perform("cas", key, (seen.result, client.unique_value()), "")
 

@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from cluster._base.errors import UsageError
-from cluster._base.program import _install_command
-from cluster._experiments.execution.workloads import past as _past
+from cluster._base.program import install_command
+from cluster._experiments.execution.workloads import past
 from cluster._experiments.execution.workloads.append import APPEND
 from cluster._experiments.execution.workloads.client import WorkloadClient, WorkloadType
 from cluster._experiments.execution.workloads.http import HTTP
@@ -18,7 +18,7 @@ from cluster._experiments.execution.workloads.lock import LOCK
 from cluster._experiments.execution.workloads.objects import OBJECTS
 from cluster._experiments.execution.workloads.register import REGISTER
 from cluster._experiments.execution.workloads.watch import WATCH
-from cluster._experiments.scenario import own_client as _own_client
+from cluster._experiments.scenario import own_client
 from cluster._experiments.scenario.model import Scenario, Workload
 
 
@@ -64,7 +64,7 @@ def find_workload(workload: Workload, scenario: Scenario, world: str) -> Workloa
         if not fits or isinstance(value, bool) is not isinstance(default, bool):
             remedy = f"a value such as {default!r}"
             raise UsageError(f"{name} cannot be {value!r}", place=workload.place, remedy=remedy)
-        if value and name in _past.OPTIONS and scenario.shape.engine not in ("raft", "etcd"):
+        if value and name in past.OPTIONS and scenario.shape.engine not in ("raft", "etcd"):
             text = f"{name} needs one history of revisions, and engine {scenario.shape.engine} has none"
             raise UsageError(text, place=workload.place, remedy="the engine raft or etcd")
     if found.needs == "cluster" and scenario.shape.only == "store":
@@ -83,11 +83,11 @@ def find_workload(workload: Workload, scenario: Scenario, world: str) -> Workloa
 
 def _check_own_client(workload: Workload, scenario: Scenario, world: str) -> None:
     if world != "proc":
-        raise UsageError(_own_client.NOT_SIMULATED, place=workload.place, remedy="run it with --world proc")
-    for text, remedy in _own_client.problems(workload, scenario):
+        raise UsageError(own_client.NOT_SIMULATED, place=workload.place, remedy="run it with --world proc")
+    for text, remedy in own_client.problems(workload, scenario):
         raise UsageError(text, place=workload.place, remedy=remedy)
-    if extras := _own_client.missing_extras(scenario):
-        remedy = _install_command(extras)
+    if extras := own_client.missing_extras(scenario):
+        remedy = install_command(extras)
         raise UsageError("the library of a ready client is not installed", place=workload.place, remedy=remedy)
     from cluster._world.proc.network import seccomp
 

@@ -15,7 +15,7 @@ from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.targets import TargetResolver
 from cluster._experiments.execution.workloads.client import WorkloadClient, WorkloadType, object_name, plain_name
 from cluster._experiments.execution.workloads.registry import find_workload
-from cluster._experiments.history.run import _ContainerLog
+from cluster._experiments.history.run import ContainerLog
 from cluster._experiments.scenario.model import Workload
 from cluster._kubernetes.api.federation.names import imported_service
 from cluster._world.host import Address
@@ -141,7 +141,7 @@ class WorkloadRunner:
             if own.workload.cluster:  # these reads have a client of their own
                 self.members.update(dict.fromkeys(own.report["names"], own.workload.cluster))
 
-    def logs(self) -> list[_ContainerLog]:
+    def logs(self) -> list[ContainerLog]:
         return sorted((log for own in self._own for log in own.logs()), key=lambda log: log.container)
 
     def _follow_power(self) -> None:

@@ -1,6 +1,6 @@
 """When the requests of one client are due. All times are on the caller's clock.
 
-A turn that passes while the client cannot send is not forgotten: the next operation stands for it too (`_Turns`).
+A turn that passes while the client cannot send is not forgotten: the next operation stands for it too (`Turns`).
 """
 
 from __future__ import annotations
@@ -8,7 +8,7 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass
 
-from cluster._experiments.history.record import _MOST_TURNS, _Turns
+from cluster._experiments.history.record import MOST_TURNS, Turns
 
 
 @dataclass(slots=True)
@@ -18,22 +18,22 @@ class Schedule:
     interval: float
     due: float
 
-    def take(self, now: float) -> _Turns:
+    def take(self, now: float) -> Turns:
         """Returns all turns that are due by now, and at least one."""
         due = min(self.due, now)
-        turns = extended(_Turns(due, 1, self.interval), now)
+        turns = extended(Turns(due, 1, self.interval), now)
         self.due = due + turns.number * self.interval
         return turns
 
 
-def extended(turns: _Turns, now: float) -> _Turns:
+def extended(turns: Turns, now: float) -> Turns:
     """Returns the turns with all later ones that are due by now."""
     if not turns.interval:
         return turns
-    return turns._replace(number=min(_MOST_TURNS, max(turns.number, 1 + int((now - turns.due) / turns.interval))))
+    return turns._replace(number=min(MOST_TURNS, max(turns.number, 1 + int((now - turns.due) / turns.interval))))
 
 
-def settled(turns: _Turns, last_answer: float | None, now: float, timeout: float) -> _Turns:
+def settled(turns: Turns, last_answer: float | None, now: float, timeout: float) -> Turns:
     """Returns the turns of an operation that was answered now, with the number of those that had expired.
 
     A turn has expired if its client got no answer at all within the timeout. So a service that is slow but keeps

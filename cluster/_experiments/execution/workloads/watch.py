@@ -10,7 +10,7 @@ import asyncio
 from functools import partial
 
 from cluster._base.errors import StatusError
-from cluster._experiments.execution.workloads import past as _past
+from cluster._experiments.execution.workloads import past
 from cluster._experiments.execution.workloads.client import WorkloadClient, WorkloadType
 from cluster._experiments.execution.workloads.keyspace import delete
 from cluster._experiments.execution.workloads.register import PREFIX, write
@@ -35,9 +35,9 @@ async def _write(client: WorkloadClient, store: Store) -> None:
         await client.wait_turn()
         key = client.random_key()
         if _chance(client, "compactions"):
-            await _past.compact(client, store)
+            await past.compact(client, store)
         elif _chance(client, "oldReads"):
-            await _past.write_with_old_read(client, store, key)
+            await past.write_with_old_read(client, store, key)
         elif client.rng.random() < float(client.option("deletes", 0.2)):
             await client.perform("delete", key, None, partial(delete, store, key))
         else:
@@ -68,7 +68,7 @@ async def _watch(client: WorkloadClient, store: Store, group: asyncio.TaskGroup)
                     revision = client.shared[client.name] = max(revision, batch.revision)
                     if batch.events and (rewind is None or rewind.done()) and _chance(client, "rewinds"):
                         last = batch.events[-1].kv.mod_revision
-                        rewind = group.create_task(_past.rewind(client, store, batches.member, after, last))
+                        rewind = group.create_task(past.rewind(client, store, batches.member, after, last))
         except StatusError as error:
             if error.reason == "Compacted":
                 # The events of the compacted revision itself can still be watched.
@@ -88,7 +88,7 @@ async def _current_revision(store: Store) -> int:
 def _log_events(client: WorkloadClient, batch: WatchBatch) -> None:
     log = client.context.log
     for event in batch.events:
-        log.add_watch_event(StoreWatchEvent(log.now(), client.name, *_past.event_row(event)))
+        log.add_watch_event(StoreWatchEvent(log.now(), client.name, *past.event_row(event)))
 
 
 def _log_mode(client: WorkloadClient, revision: int, mode: str) -> None:
@@ -100,5 +100,5 @@ def _log_mode(client: WorkloadClient, revision: int, mode: str) -> None:
 WATCH = WorkloadType(
     run_client,
     "watchers of the store, and writers for them",
-    {"writers": 1, "deletes": 0.2, **dict.fromkeys(_past.OPTIONS, 0.0)},
+    {"writers": 1, "deletes": 0.2, **dict.fromkeys(past.OPTIONS, 0.0)},
 )

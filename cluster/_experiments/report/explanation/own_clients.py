@@ -6,11 +6,11 @@ import math
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from cluster._experiments.checkers import own_clients as _own_clients
+from cluster._experiments.checkers import own_clients
 from cluster._experiments.checkers.checker import Finding, Verdict
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.object_checks import observer_events
-from cluster._experiments.history.record import _FINAL, Operation
+from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.explanation import pods, services
 from cluster._experiments.report.explanation.section import Excerpt, Section, section
@@ -25,9 +25,9 @@ MAX_MISTAKES = 4
 def client_problems(run: Run) -> Iterator[Section]:
     """Yields a section for each workload whose clients could not do their work."""
     for workload in run.meta.own_clients:
-        report = _own_clients.report_of(run, workload)
-        finals = [o for o in run.operations if o.workload == workload and o.mode == _FINAL]
-        why = report and (report["problem"] or _own_clients.never_done(run, workload, each_kind=True))
+        report = own_clients.report_of(run, workload)
+        finals = [o for o in run.operations if o.workload == workload and o.mode == FINAL_MODE]
+        why = report and (report["problem"] or own_clients.never_done(run, workload, each_kind=True))
         if not why and finals and finals[-1].outcome != "ok":
             why = f"the final reads failed ({finals[-1].error or 'no answer'})"
         if not why:
@@ -53,7 +53,7 @@ def error_logs(run: Run, workload: str, since: float = -math.inf, until: float =
     """Returns the last lines that the workload's clients wrote to standard error in that time, each text once."""
     found: dict[tuple[str, ...], Excerpt] = {}
     for log in run.logs:
-        if not log.pod and log.container in _own_clients.report_of(run, workload).get("names", ()):
+        if not log.pod and log.container in own_clients.report_of(run, workload).get("names", ()):
             if texts := tuple(text for time, text in log.lines if since <= time <= until)[-pods.MAX_LINES :]:
                 found.setdefault(texts, Excerpt(f"Standard error of {log.container}", texts))
     return list(found.values())[: pods.MAX_GROUPS]
@@ -64,8 +64,10 @@ def violations(run: Run, verdict: Verdict) -> Iterator[Section]:
     shown = set()
     for finding in (result.finding for result in verdict.results):
         numbers = [n for n in finding.evidence.get("operations", ()) if 0 <= n < len(run.operations)]
-        found = [o for n in numbers if (o := run.operations[n]).workload in run.meta.own_clients and o.mode != _FINAL]
-        is_new = finding.check not in _own_clients.MEASURES and tuple(numbers) not in shown
+        found = [
+            o for n in numbers if (o := run.operations[n]).workload in run.meta.own_clients and o.mode != FINAL_MODE
+        ]
+        is_new = finding.check not in own_clients.MEASURES and tuple(numbers) not in shown
         if finding.outcome == "violated" and found and is_new:
             shown.add(tuple(numbers))
             yield _violation(run, finding, found)

@@ -14,14 +14,14 @@ from dataclasses import replace
 from typing import Any
 
 from cluster._base.units import MAX_SECONDS
-from cluster._experiments.scenario.actions import _FIRST, _VOLUME_CALLS, ACTIONS
+from cluster._experiments.scenario.actions import ACTIONS, FIRST, VOLUME_CALLS
 from cluster._experiments.scenario.chaosmesh.selectors import (
     FieldReader,
     SelectedTargets,
-    _lasting,
-    _selector_text,
-    _words,
+    lasting_terms,
     parse_target,
+    read_words,
+    selector_text,
 )
 from cluster._experiments.scenario.fields import INVALID, parse_field, with_defaults
 from cluster._experiments.scenario.model import Step, Target, Workload
@@ -74,7 +74,7 @@ class MeshConverter:
     def expect_ready(self, chosen: SelectedTargets) -> None:
         """Makes the selected pods part of the steady state, unless they are selected for not running."""
         self.notes += chosen.notes
-        lasting = (_selector_text(namespace, name, _lasting(terms)) for namespace, name, terms in chosen.pods)
+        lasting = (selector_text(namespace, name, lasting_terms(terms)) for namespace, name, terms in chosen.pods)
         if running := dict.fromkeys(each for each in lasting if ".status.phase=" not in each):
             self.steady.append(f"pods {';'.join(running)} are Ready")
 
@@ -219,7 +219,7 @@ def _share_of(name: str) -> Callable[[YamlPart, MeshConverter, Sides, float], li
     return read
 
 
-def _bytes_per_second(part: YamlPart | None, mesh: MeshConverter) -> float:
+def bytes_per_second(part: YamlPart | None, mesh: MeshConverter) -> float:
     """Reads a rate as tc does, by powers of 1000. Returns 0 after a problem."""
     if part is None:
         return 0.0
@@ -236,8 +236,8 @@ def _bytes_per_second(part: YamlPart | None, mesh: MeshConverter) -> float:
 
 def _bandwidth(part: YamlPart, mesh: MeshConverter, sides: Sides, lasting: float) -> list[Step]:
     given = FieldReader(part, mesh.reading)
-    rate = _bytes_per_second(given.required("rate", "such as 1mbps"), mesh)
-    limit = _number(given.required("limit", "bytes that may wait"), 2**32, mesh)
+    rate = bytes_per_second(given.required("rate", "such as 1mbps"), mesh)
+    limit = number(given.required("limit", "bytes that may wait"), 2**32, mesh)
     if bursts := [name for name in ("buffer", "peakrate", "minburst") if given.optional(name) is not None]:
         mesh.notes.append(
             f"a link never exceeds its rate here, so there are no bursts for {', '.join(bursts)} to shape"
@@ -249,7 +249,7 @@ def _bandwidth(part: YamlPart, mesh: MeshConverter, sides: Sides, lasting: float
 
 def _rate(part: YamlPart, mesh: MeshConverter, sides: Sides, lasting: float) -> list[Step]:
     given = FieldReader(part, mesh.reading)
-    rate = _bytes_per_second(given.required("rate", "such as 1mbps"), mesh)
+    rate = bytes_per_second(given.required("rate", "such as 1mbps"), mesh)
     given.reject_unread()
     return [mesh.entry(part, "bandwidth", {**sides, "rate": rate}, lasting)] if rate else []
 
@@ -279,7 +279,7 @@ def pod_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     if found is None:
         return []
     target, chosen = found
-    seconds = _number(grace, 999_999, mesh, least=0) if grace is not None else 0
+    seconds = number(grace, 999_999, mesh, least=0) if grace is not None else 0
     if action != "pod-kill" and grace is not None and seconds:
         mesh.problem(grace, "gracePeriod is for pod-kill", "remove it")
     if action != "container-kill" and containers is not None:
@@ -297,10 +297,10 @@ def _containers(names: YamlPart | None, chosen: SelectedTargets, mesh: MeshConve
     """Returns `containerNames` as a field of an action. Without names, Chaos Mesh takes each pod's first container."""
     if names is not None and chosen.hosts:
         mesh.notes.append("a component is one process: containerNames names all of it")
-    return {} if chosen.hosts else {"containers": tuple(_words(names, mesh.reading)) or (_FIRST,)}
+    return {} if chosen.hosts else {"containers": tuple(read_words(names, mesh.reading)) or (FIRST,)}
 
 
-def _only_pods(spec: YamlPart, mesh: MeshConverter, why: str) -> tuple[Target, SelectedTargets] | None:
+def only_pods(spec: YamlPart, mesh: MeshConverter, why: str) -> tuple[Target, SelectedTargets] | None:
     """Returns the target of a chaos that is not possible for components, for the reason `why`."""
     found = mesh.target(spec)
     if found is not None and found[1].hosts:
@@ -309,19 +309,19 @@ def _only_pods(spec: YamlPart, mesh: MeshConverter, why: str) -> tuple[Target, S
     return found
 
 
-def _stress_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
+def stress_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     given = mesh._fields(spec)
-    found = _only_pods(spec, mesh, "cannot be put under stress")
+    found = only_pods(spec, mesh, "cannot be put under stress")
     lasting, names = mesh.duration(given.optional("duration")), given.optional("containerNames")
     stressors = given.required("stressors", "such as {cpu: {workers: 1, load: 50}}")
     given.reject_unread({"stressngStressors": "are options of stress-ng; use stressors"})
     if found is None or stressors is None:
         return []
     kinds = FieldReader(stressors, mesh.reading)
-    args: dict[str, Any] = {"targets": (found[0],), "containers": tuple(_words(names, mesh.reading))}
+    args: dict[str, Any] = {"targets": (found[0],), "containers": tuple(read_words(names, mesh.reading))}
     if (part := kinds.optional("cpu")) is not None:
         fields = FieldReader(part, mesh.reading)
-        workers = _number(fields.required("workers", "such as 1"), 64, mesh)
+        workers = number(fields.required("workers", "such as 1"), 64, mesh)
         load = mesh.percent(fields.optional("load"), 1.0)
         options = _stress_options(fields.optional("options"), mesh)
         args["cpu"] = options.get("cpu", workers) * options.get("cpu-load", load * 100) / 100
@@ -330,7 +330,7 @@ def _stress_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
         fields.reject_unread()
     if (part := kinds.optional("memory")) is not None:
         fields = FieldReader(part, mesh.reading)
-        _number(fields.required("workers", "such as 1"), 64, mesh)  # they share the size
+        number(fields.required("workers", "such as 1"), 64, mesh)  # they share the size
         if (size := fields.required("size", "such as 256MB")) is not None:
             read = parse_field(ACTIONS["stress"].fields["memory"], size, mesh.reading)
             args["memory"] = 2.0**20 if read is INVALID else read
@@ -360,7 +360,7 @@ def _stress_options(part: YamlPart | None, mesh: MeshConverter) -> dict[str, int
     return found
 
 
-def _number(part: YamlPart | None, most: int, mesh: MeshConverter, least: int = 1) -> int:
+def number(part: YamlPart | None, most: int, mesh: MeshConverter, least: int = 1) -> int:
     """Returns a whole number from `least` to `most`, and `least` for none and after a problem."""
     if part is None:
         return least
@@ -389,9 +389,9 @@ def time_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     return [mesh.entry(spec, "clockJump", args, lasting)]
 
 
-def _block_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
+def block_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     given = mesh._fields(spec)
-    found = _only_pods(spec, mesh, "have no block device")
+    found = only_pods(spec, mesh, "have no block device")
     lasting, names = mesh.duration(given.optional("duration")), given.optional("containerNames")
     volume, delay = given.required("volumeName", "a volume of the pod"), given.required("delay", "{latency: 10ms}")
     if (action := given.text("action")) != "delay":
@@ -403,7 +403,7 @@ def _block_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     by = mesh.duration(details.required("latency", "how much"))
     details.reject_unread(dict.fromkeys(("jitter", "correlation"), "cannot be said here: every call waits as long"))
     mesh.notes.append("a volume is no block device here, so only its syncs wait, as if all reads came from the cache")
-    args = {"targets": (found[0],), "containers": tuple(_words(names, mesh.reading)), "volume": volume.text or ""}
+    args = {"targets": (found[0],), "containers": tuple(read_words(names, mesh.reading)), "volume": volume.text or ""}
     return [mesh.entry(spec, "disk", {**args, "way": "slow", "by": by, "calls": ("sync",)}, lasting)]
 
 
@@ -433,7 +433,7 @@ def io_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     if found is not None:
         args |= _containers(containers, found[1], mesh)
     if on_pods:
-        args["calls"] = tuple(dict.fromkeys(_CALLS[method] for method in methods)) or _VOLUME_CALLS
+        args["calls"] = tuple(dict.fromkeys(_CALLS[method] for method in methods)) or VOLUME_CALLS
         args["volume"] = given.text("volumePath").rstrip("/")
     where = spec.fields().get("action", spec)
     only = {"latency": delay, "fault": errno, "mistake": mistake, "attrOverride": attributes}
@@ -445,7 +445,7 @@ def io_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
         if delay is None:
             mesh.problem(spec, "'delay' is missing", "such as 100ms")
     elif action == "fault" and on_pods:
-        args |= {"way": "error", "errno": _number(errno, 133, mesh)}
+        args |= {"way": "error", "errno": number(errno, 133, mesh)}
         if errno is None:
             mesh.problem(spec, "'errno' is missing", "such as 5 (EIO)")
     elif action == "mistake" and on_pods:
@@ -469,7 +469,7 @@ def io_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
 def _permissions(attributes: YamlPart | None, methods: list[str], spec: YamlPart, mesh: MeshConverter) -> str:
     """Returns the permissions of an attrOverride, which Chaos Mesh has as a decimal number, in octal."""
     given = FieldReader(attributes or null_part(spec), mesh.reading)
-    mode = _number(given.required("perm", "attr: {perm: 256}, in decimal"), 0o7777, mesh, least=0)
+    mode = number(given.required("perm", "attr: {perm: 256}, in decimal"), 0o7777, mesh, least=0)
     given.reject_unread(dict.fromkeys(given.part.fields(), "cannot be overridden here; only perm can"))
     if methods and not {"lookup", "getattr"} & set(methods):
         mesh.problem(spec, "only lookup and getattr report attributes here", "leave out methods")

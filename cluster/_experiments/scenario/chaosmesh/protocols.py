@@ -9,8 +9,8 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._experiments.scenario.application import OutsideError, has_endpoints, url_options
-from cluster._experiments.scenario.chaosmesh.faults import MeshConverter, _number, _only_pods
-from cluster._experiments.scenario.chaosmesh.selectors import FieldReader, _pairs, _words
+from cluster._experiments.scenario.chaosmesh.faults import MeshConverter, number, only_pods
+from cluster._experiments.scenario.chaosmesh.selectors import FieldReader, pairs, read_words
 from cluster._experiments.scenario.condition import parse as condition
 from cluster._experiments.scenario.model import Step, Workload
 from cluster._experiments.scenario.yaml_source import YamlPart
@@ -18,7 +18,7 @@ from cluster._experiments.scenario.yaml_source import YamlPart
 
 def dns_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     given = mesh._fields(spec)
-    found = _only_pods(spec, mesh, "look up no names")
+    found = only_pods(spec, mesh, "look up no names")
     action, lasting = given.text("action"), mesh.duration(given.optional("duration"))
     patterns = given.optional("patterns")
     if given.optional("containerNames") is not None:
@@ -27,22 +27,22 @@ def dns_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     if action not in ("error", "random"):
         mesh.problem(spec.fields().get("action", spec), f"action {action!r} is not known", "error or random")
         return []
-    args = {"way": action, "names": tuple(_words(patterns, mesh.reading))}
+    args = {"way": action, "names": tuple(read_words(patterns, mesh.reading))}
     return [mesh.entry(spec, "dns", {"targets": (found[0],), **args}, lasting)] if found else []
 
 
 def http_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     given = mesh._fields(spec)
-    found = _only_pods(spec, mesh, "speak no plain HTTP")
+    found = only_pods(spec, mesh, "speak no plain HTTP")
     lasting, phase = mesh.duration(given.optional("duration")), given.text("target")
     args: dict[str, Any] = {
         "phase": phase.lower(),
-        "port": _number(given.required("port", "the container's port, such as 80"), 65535, mesh),
+        "port": number(given.required("port", "the container's port, such as 80"), 65535, mesh),
         "path": given.text("path"),
         "method": given.text("method"),
         "ifStatus": _status(given.optional("code"), mesh),
-        "ifRequestHeaders": _pairs(given.optional("request_headers"), mesh.reading),
-        "ifResponseHeaders": _pairs(given.optional("response_headers"), mesh.reading),
+        "ifRequestHeaders": pairs(given.optional("request_headers"), mesh.reading),
+        "ifResponseHeaders": pairs(given.optional("response_headers"), mesh.reading),
         "abort": given.text("abort").lower() == "true",
         "by": mesh.duration(given.optional("delay")),
     }
@@ -58,7 +58,7 @@ def http_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
 
 
 def _status(part: YamlPart | None, mesh: MeshConverter) -> int:
-    return 0 if part is None else _number(part, 599, mesh, least=200)
+    return 0 if part is None else number(part, 599, mesh, least=200)
 
 
 def _replacements(given: FieldReader, mesh: MeshConverter) -> dict[str, Any]:
@@ -66,8 +66,8 @@ def _replacements(given: FieldReader, mesh: MeshConverter) -> dict[str, Any]:
         "setPath": given.text("path"),
         "setMethod": given.text("method"),
         "status": _status(given.optional("code"), mesh),
-        "setQuery": _pairs(given.optional("queries"), mesh.reading),
-        "setHeaders": _pairs(given.optional("headers"), mesh.reading),
+        "setQuery": pairs(given.optional("queries"), mesh.reading),
+        "setHeaders": pairs(given.optional("headers"), mesh.reading),
     }
     if (body := given.optional("body")) is not None:
         try:
@@ -83,7 +83,7 @@ def _patches(given: FieldReader, mesh: MeshConverter) -> dict[str, Any]:
     for name, ours in (("queries", "addQuery"), ("headers", "addHeaders")):
         if (part := given.optional(name)) is None:
             continue
-        pairs = [_words(item, mesh.reading) for item in part.items()]
+        pairs = [read_words(item, mesh.reading) for item in part.items()]
         if not pairs or any(len(pair) != 2 for pair in pairs):
             mesh.problem(part, "this is a list of pairs", "such as [[name, value]]")
             continue
@@ -110,7 +110,7 @@ def status_check(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     mode, http = given.text("mode", "Synchronous"), given.required("http", "the url and its criteria")
     defaults = {"timeoutSeconds": 1, "intervalSeconds": 10, "failureThreshold": 3, "successThreshold": 1}
     timeout, interval, failures, successes = (
-        default if (part := given.optional(name)) is None else _number(part, 3600, mesh)
+        default if (part := given.optional(name)) is None else number(part, 3600, mesh)
         for name, default in defaults.items()
     )
     limit = min(filter(None, (mesh.duration(given.optional("duration")), mesh.deadline)), default=0.0)
@@ -144,7 +144,7 @@ def _request(given: FieldReader, mesh: MeshConverter) -> dict[str, Any] | None:
     url, criteria = given.required("url", "such as http://web/"), given.required("criteria", "{statusCode: '200'}")
     options: dict[str, Any] = {name: text for name in ("method", "body") if (text := given.text(name))}
     if (headers := given.optional("headers")) is not None:
-        options["headers"] = {key: ", ".join(_words(part, mesh.reading)) for key, part in headers.fields().items()}
+        options["headers"] = {key: ", ".join(read_words(part, mesh.reading)) for key, part in headers.fields().items()}
     given.reject_unread()
     if criteria is not None:
         fields = FieldReader(criteria, mesh.reading)

@@ -23,12 +23,12 @@ from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.application import with_objects
 from cluster._experiments.scenario.chaosmesh.faults import (
     MeshConverter,
-    _block_chaos,
-    _stress_chaos,
+    block_chaos,
     go_duration,
     io_chaos,
     network_chaos,
     pod_chaos,
+    stress_chaos,
     time_chaos,
 )
 from cluster._experiments.scenario.chaosmesh.protocols import dns_chaos, http_chaos, status_check
@@ -42,10 +42,10 @@ GROUP = "chaos-mesh.org/v1alpha1"
 KINDS: Mapping[str, Callable[[YamlPart, MeshConverter], list[Step]]] = {
     "NetworkChaos": network_chaos,
     "PodChaos": pod_chaos,
-    "StressChaos": _stress_chaos,
+    "StressChaos": stress_chaos,
     "TimeChaos": time_chaos,
     "IOChaos": io_chaos,
-    "BlockChaos": _block_chaos,
+    "BlockChaos": block_chaos,
     "DNSChaos": dns_chaos,
     "HTTPChaos": http_chaos,
 }
@@ -91,28 +91,28 @@ def read(text: str, place: str, objects: Sequence[Mapping[str, Any]] = (), url: 
         raise UsageError("an empty file", place=place, remedy=f"a resource of {GROUP}")
     mesh = MeshConverter(ParseContext(place))
     mesh.url = url
-    resources = _take_objects(parts, "chaos-mesh.org/", mesh, objects)
+    resources = take_objects(parts, "chaos-mesh.org/", mesh, objects)
     groups = []
     # A continuous StatusCheck without a duration lasts as long as the others, so it is read after them.
-    for part in sorted(resources, key=lambda part: _word(part, "kind") == "StatusCheck"):
+    for part in sorted(resources, key=lambda part: word(part, "kind") == "StatusCheck"):
         if steps := _resource(part, mesh):
             groups.append(steps)
             mesh.span = max(mesh.span, semantics.minimum_duration(steps))
-    return _scenario((resources or parts)[0], groups, "Chaos Mesh", text, mesh)
+    return scenario((resources or parts)[0], groups, "Chaos Mesh", text, mesh)
 
 
-def _word(part: YamlPart, name: str) -> str:
+def word(part: YamlPart, name: str) -> str:
     found = part.fields().get(name)
     return (found.text if found is not None else "") or ""
 
 
-def _take_objects(
+def take_objects(
     parts: Sequence[YamlPart], group: str, mesh: MeshConverter, given: Sequence[Mapping[str, Any]]
 ) -> list[YamlPart]:
     """Keeps the documents that are ordinary API objects as the application, and returns the others."""
     resources = []
     for part in parts:
-        if (version := _word(part, "apiVersion")) and not version.startswith(group):
+        if (version := word(part, "apiVersion")) and not version.startswith(group):
             mesh.objects += mesh.reading.objects(part)
         else:
             resources.append(part)
@@ -120,7 +120,7 @@ def _take_objects(
     return resources
 
 
-def _scenario(first: YamlPart, groups: list[list[Step]], tool: str, text: str, mesh: MeshConverter) -> Scenario:
+def scenario(first: YamlPart, groups: list[list[Step]], tool: str, text: str, mesh: MeshConverter) -> Scenario:
     """Returns the scenario in which these lists of entries begin at the same time. Raises FileError."""
     reading = mesh.reading
     timeline = tuple(step for steps in groups for step in steps)
@@ -199,7 +199,7 @@ def _resource(part: YamlPart, mesh: MeshConverter) -> list[Step]:
 
 def _refuse(part: YamlPart, field: str, known: list[str], mesh: MeshConverter) -> None:
     """Reports the kind in this field. One that Chaos Mesh has is no typing error, and gets its reason."""
-    kind, where = _word(part, field), part.fields().get(field, part)
+    kind, where = word(part, field), part.fields().get(field, part)
     if kind in _REFUSED:
         reason, _, remedy = _REFUSED[kind].partition("; ")
         mesh.problem(where, f"{field} {kind!r} cannot be done here: {reason}", remedy)

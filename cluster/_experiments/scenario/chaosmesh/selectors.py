@@ -109,11 +109,11 @@ def parse_target(
     amount = _amount(fields, part, reading)
     if chosen is None or amount is None:
         return None
-    found = _as_target(chosen, amount, fields["selector"], reading)
+    found = as_target(chosen, amount, fields["selector"], reading)
     return None if found is None else (found, chosen)
 
 
-def _as_target(chosen: SelectedTargets, amount: str, part: YamlPart, reading: ParseContext) -> Target | None:
+def as_target(chosen: SelectedTargets, amount: str, part: YamlPart, reading: ParseContext) -> Target | None:
     words = ", ".join(chosen.words) + (f" on {', '.join(chosen.machines)}" if chosen.machines else "")
     try:
         found = target.parse(words if amount == "all" else f"{amount} of {words}")
@@ -155,8 +155,8 @@ def _select(part: YamlPart, default: str, reading: ParseContext) -> SelectedTarg
         return None
     given = FieldReader(part, reading)
     before = len(reading.problems.found)
-    namespaces = list(dict.fromkeys(_words(given.optional("namespaces"), reading))) or [default]
-    nodes = _words(given.optional("nodes"), reading)
+    namespaces = list(dict.fromkeys(read_words(given.optional("namespaces"), reading))) or [default]
+    nodes = read_words(given.optional("nodes"), reading)
     node_labels = _terms(given.optional("nodeSelectors"), "", reading)
     pods = given.optional("pods")
     asked = [
@@ -197,7 +197,7 @@ def _chosen(
     if _SYSTEM in namespaces and any(kinds):
         if not only_components or len(namespaces) > 1:
             return _MIXED
-        if node_labels or any(term[0] == "." for terms in alternatives for term in _lasting(terms).split("+")):
+        if node_labels or any(term[0] == "." for terms in alternatives for term in lasting_terms(terms).split("+")):
             return "components by their fields or by nodeSelectors cannot be said here; use labelSelectors and nodes"
         return _components([kind for each in kinds for kind in each], nodes)
     if wrong := next((node for node in nodes if not _MACHINE.fullmatch(node)), ""):
@@ -215,14 +215,14 @@ def _chosen(
 
 def _union(pods: Sequence[tuple[str, str, str]]) -> str:
     """Returns one term for all of them. In a list of terms each must have pods, which Chaos Mesh does not demand."""
-    return "pods:" + ";".join(_selector_text(*each) for each in pods)
+    return "pods:" + ";".join(selector_text(*each) for each in pods)
 
 
-def _selector_text(namespace: str, name: str, terms: str) -> str:
+def selector_text(namespace: str, name: str, terms: str) -> str:
     return f"{namespace}/.metadata.name={name}" if name else f"{namespace}/{terms}"
 
 
-def _lasting(terms: str) -> str:
+def lasting_terms(terms: str) -> str:
     """Returns the terms without the one that asks for running pods."""
     return "+".join(term for term in terms.split("+") if term != ".status.phase=Running")
 
@@ -257,7 +257,7 @@ def _components(kinds: Sequence[str], nodes: Sequence[str]) -> SelectedTargets |
 def _named(part: YamlPart, notes: tuple[str, ...], reading: ParseContext) -> SelectedTargets | str:
     hosts, pods = [], []
     for namespace, names in part.fields().items():
-        for name in dict.fromkeys(_words(names, reading)):
+        for name in dict.fromkeys(read_words(names, reading)):
             if namespace == _SYSTEM and (match := STATIC_POD.fullmatch(name)):
                 hosts.append(f"{KUBEADM[('component', match[1])]}-{match[2]}")
             else:
@@ -270,7 +270,7 @@ def _named(part: YamlPart, notes: tuple[str, ...], reading: ParseContext) -> Sel
     return SelectedTargets(tuple(words), bool(hosts), tuple(pods), notes=notes)
 
 
-def _words(part: YamlPart | None, reading: ParseContext) -> list[str]:
+def read_words(part: YamlPart | None, reading: ParseContext) -> list[str]:
     if part is None:
         return []
     if not part.is_list or any(item.text is None for item in part.items()):
@@ -279,7 +279,7 @@ def _words(part: YamlPart | None, reading: ParseContext) -> list[str]:
     return [item.text or "" for item in part.items()]
 
 
-def _pairs(part: YamlPart | None, reading: ParseContext) -> dict[str, str]:
+def pairs(part: YamlPart | None, reading: ParseContext) -> dict[str, str]:
     if part is None:
         return {}
     found = {key: value.text for key, value in part.fields().items()}
@@ -298,7 +298,7 @@ def _checked(terms: list[str], part: YamlPart, reading: ParseContext) -> list[st
 
 def _terms(part: YamlPart | None, prefix: str, reading: ParseContext) -> list[str]:
     """Returns a KEY=VALUE for each entry of a mapping."""
-    terms = [f"{prefix}{key}={value}" for key, value in _pairs(part, reading).items()]
+    terms = [f"{prefix}{key}={value}" for key, value in pairs(part, reading).items()]
     return _checked(terms, part, reading) if part is not None else []
 
 
@@ -310,7 +310,7 @@ def _field_terms(part: YamlPart | None, reading: ParseContext) -> list[str]:
 
 
 def _phases(part: YamlPart | None, reading: ParseContext) -> list[list[str]]:
-    phases = _words(part, reading)
+    phases = read_words(part, reading)
     for phase in phases:
         if part is not None and phase not in _PHASES:
             reading.problems.add(part, f"{phase!r} is no phase", suggest(phase, _PHASES))
@@ -324,7 +324,11 @@ def _expressions(part: YamlPart | None, reading: ParseContext) -> list[list[str]
         reading.problems.add(part, "this is a list", "such as [{key: app, operator: In, values: [web]}]")
     for item in part.items() if part is not None else ():
         fields = FieldReader(item, reading)
-        key, operator, values = fields.text("key"), fields.text("operator"), _words(fields.optional("values"), reading)
+        key, operator, values = (
+            fields.text("key"),
+            fields.text("operator"),
+            read_words(fields.optional("values"), reading),
+        )
         fields.reject_unread()
         if operator == "In" and values:
             found.append(_checked([f"{key}={value}" for value in values], item, reading))

@@ -9,17 +9,17 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from cluster._base.units import BYTES_PATTERN, DURATION_PATTERN, SHARE_PATTERN
-from cluster._experiments.scenario import own_client as _own_client
+from cluster._experiments.scenario import own_client
 from cluster._experiments.scenario.actions import ACTIONS, ActionSpec, FieldSpec
 from cluster._experiments.scenario.condition_subjects import SUBJECTS
 from cluster._experiments.scenario.parse_context import CheckSchemas
 from cluster._experiments.scenario.sections import (
-    _CLIENT,
-    _MEMBER,
-    _NEMESIS,
     CHECK,
+    CLIENT,
     CLUSTER,
     FORMAT,
+    MEMBER,
+    NEMESIS,
     STEADY,
     STEP,
     TOP,
@@ -148,7 +148,7 @@ def _groups(_: FieldSpec) -> Schema:
 
 
 def _members(spec: FieldSpec) -> Schema:
-    member = {"anyOf": [{"type": "null"}, _object(_MEMBER, "a member of the federation")]}
+    member = {"anyOf": [{"type": "null"}, _object(MEMBER, "a member of the federation")]}
     return {"anyOf": [*_words(spec)["anyOf"], {"type": "object", "additionalProperties": member, "minProperties": 1}]}
 
 
@@ -174,10 +174,10 @@ _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "mapping": lambda _: {"type": "object"},
     "scheduler": lambda _: {"type": ["string", "object"]},
     "members": _members,
-    "nemesis": lambda spec: {"anyOf": [{"const": "all"}, _object(_NEMESIS, spec.doc)]},
+    "nemesis": lambda spec: {"anyOf": [{"const": "all"}, _object(NEMESIS, spec.doc)]},
     "command": lambda _: {"type": "array", "items": _SCALAR, "minItems": 1},
     "variables": lambda _: {"type": "object", "additionalProperties": _SCALAR},
-    "client": lambda spec: {**_object(_CLIENT, spec.doc), "oneOf": [{"required": ["command"]}, {"required": ["use"]}]},
+    "client": lambda spec: {**_object(CLIENT, spec.doc), "oneOf": [{"required": ["command"]}, {"required": ["use"]}]},
     "workloads": lambda _: _many({"$ref": "#/definitions/workload"}),
     "steps": lambda _: {"type": "array", "items": {"$ref": "#/definitions/entry"}},
     "checks": lambda _: _many({"$ref": "#/definitions/check"}),
@@ -224,7 +224,7 @@ def _workload() -> Schema:
         found = _object(WORKLOAD, form.doc)
         found["properties"]["type"] = {"const": name, "description": form.doc}
         found["properties"]["options"] = _form_options(form)
-        if name not in _own_client.TYPES:
+        if name not in own_client.TYPES:
             del found["properties"]["client"]
         if any(spec.required for spec in form.options.values()):
             found["required"].append("options")

@@ -11,18 +11,18 @@ from collections.abc import Callable, Mapping, Sequence
 
 from cluster._base.errors import UsageError
 from cluster._base.units import format_duration, format_number, format_share, format_size
-from cluster._experiments.scenario import limits as _limits
+from cluster._experiments.scenario import limits
 from cluster._experiments.scenario.actions import ACTIONS, LINK_FIELDS, FieldSpec
 from cluster._experiments.scenario.condition_subjects import SUBJECTS
-from cluster._experiments.scenario.fields import _format_bound
+from cluster._experiments.scenario.fields import format_bound
 from cluster._experiments.scenario.model import WORLDS
 from cluster._experiments.scenario.parse_context import CheckSchemas
 from cluster._experiments.scenario.sections import (
-    _CLIENT,
-    _MEMBER,
-    _NEMESIS,
     CHECK,
+    CLIENT,
     CLUSTER,
+    MEMBER,
+    NEMESIS,
     STEADY,
     STEP,
     TOP,
@@ -83,7 +83,7 @@ def _type(spec: FieldSpec) -> str:
     if spec.choices:
         return ", ".join(_code(choice) for choice in spec.choices)
     bounds = (("from", spec.least), ("up to", spec.most))
-    return " ".join([spec.type, *(f"{word} {_format_bound(spec, bound)}" for word, bound in bounds if bound)])
+    return " ".join([spec.type, *(f"{word} {format_bound(spec, bound)}" for word, bound in bounds if bound)])
 
 
 def _fields(specs: Mapping[str, FieldSpec]) -> str:
@@ -173,17 +173,17 @@ def checks(known: CheckSchemas) -> str:
 TABLES: Mapping[str, Callable[[], str]] = {
     "top": lambda: _fields(TOP),
     "cluster": lambda: _fields(CLUSTER),
-    "member": lambda: _fields(_MEMBER),
+    "member": lambda: _fields(MEMBER),
     "workload": lambda: _fields(WORKLOAD),
     "workloads": workloads,
-    "client": lambda: _fields(_CLIENT),
-    "nemesis": lambda: _fields(_NEMESIS),
+    "client": lambda: _fields(CLIENT),
+    "nemesis": lambda: _fields(NEMESIS),
     "steady": lambda: _fields(STEADY),
     "step": lambda: _fields(STEP),
     "check": lambda: _fields(CHECK),
     "links": lambda: _fields(LINK_FIELDS),
     "actions": actions,
-    "limits": lambda: _table(["what", "at most"], _limits.ROWS),
+    "limits": lambda: _table(["what", "at most"], limits.ROWS),
     "roles": roles,
     "amounts": amounts,
     "subjects": subjects,

@@ -9,7 +9,7 @@ from cluster._kubernetes.api.schema import REGISTRY
 GROUP = "admissionregistration.k8s.io"
 API_EXTENSIONS = ("api-extensions",)
 
-REGISTRY.declare(schema.FIELDS, rules=validation._RULES)
+REGISTRY.declare(schema.FIELDS, rules=validation.RULES)
 KINDS = (
     Kind("MutatingWebhookConfiguration", GROUP, "v1", "mutatingwebhookconfigurations", "mutatingwebhookconfiguration",
          namespaced=False, validate=validation.webhooks, categories=API_EXTENSIONS, printer=printers.WEBHOOKS),

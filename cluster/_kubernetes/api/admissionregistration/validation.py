@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.field_errors import ROOT, Errors, Path, at
-from cluster._kubernetes.api.field_validation import _unique_items, _unique_names
+from cluster._kubernetes.api.field_validation import unique_items, unique_names
 from cluster._kubernetes.api.meta import Object, name_of
 
 Map = Mapping[str, Any]
@@ -21,7 +21,7 @@ OPERATIONS = ("*", "CREATE", "UPDATE", "DELETE", "CONNECT")
 MAX_MATCH_CONDITIONS = 64
 _URL = "desired format: https://host[:port]/path"
 _IDENTIFIER = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
-_RESERVED = frozenset(
+RESERVED = frozenset(
     """true false null in as break const continue else for function if import let loop package namespace return var
     void while""".split()
 )
@@ -107,7 +107,7 @@ def _rule(rule: Map, path: Path, errors: Errors) -> None:
         if not word:
             errors.required(at(path, "resources", index))
     _overlaps(rule.get("resources") or (), at(path, "resources"), errors)
-    _unique_items(rule.get("resourceNames") or (), at(path, "resourceNames"), errors)
+    unique_items(rule.get("resourceNames") or (), at(path, "resourceNames"), errors)
 
 
 _OTHERS = {
@@ -149,7 +149,7 @@ def _variable(variable: Map, path: Path, errors: Errors) -> None:
     name = variable["name"]
     if name.isspace():
         errors.required(at(path, "name"), "name is not specified")
-    elif name and (not _IDENTIFIER.fullmatch(name) or name in _RESERVED):
+    elif name and (not _IDENTIFIER.fullmatch(name) or name in RESERVED):
         errors.invalid(at(path, "name"), name, "name is not a valid CEL identifier")
     _expression(variable, path, errors)
 
@@ -181,7 +181,7 @@ def policy(obj: Object, errors: Errors) -> None:
     notes, path = spec.get("auditAnnotations") or (), at(_SPEC, "auditAnnotations")
     if len(notes) > 20:
         errors.invalid(path, len(notes), "must not have more than 20 auditAnnotations")
-    _unique_names(notes, path, errors, "key")
+    unique_names(notes, path, errors, "key")
     for index, note in enumerate(notes):
         key = f"{name_of(obj)}/{note.get('key', '')}"
         if wrong := formats.qualified_name(key):
@@ -228,7 +228,7 @@ def binding(obj: Object, errors: Errors) -> None:
         errors.invalid(place, list(actions), _BOTH)
 
 
-_RULES = {
+RULES = {
     **dict.fromkeys(("RuleWithOperations", "NamedRuleWithOperations"), _rule),
     **dict.fromkeys(("MatchCondition", "MutationExpression"), _expression),
     "ParamKind": _param_kind,

@@ -27,7 +27,7 @@ DEFAULTS = {
 }
 
 
-def _store_version(definition: Object, now: str = "") -> None:
+def store_version(definition: Object, now: str = "") -> None:
     """Notes the version in which objects are stored from now on, in a definition that is created or changed."""
     status = dict_or_empty(definition.get("status"))
     stored = list(status.get("storedVersions") or ())

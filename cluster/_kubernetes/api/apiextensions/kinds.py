@@ -23,11 +23,11 @@ def _row(obj: Object, now: float) -> list[str]:
     ]
 
 
-REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS, formats={"kind-name": validation._kind_name})
+REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS, formats={"kind-name": validation.kind_name})
 KINDS = (
     Kind("CustomResourceDefinition", "apiextensions.k8s.io", "v1", "customresourcedefinitions",
          "customresourcedefinition", ("crd", "crds"), namespaced=False, status=True,
          validate=validation.definition, validate_update=validation.definition_update,
-         validate_create=validation._definition_create, prepare=defaults._store_version,
+         validate_create=validation.definition_create, prepare=defaults.store_version,
          categories=("api-extensions",), printer=Printer(_COLUMNS, _row)),
 )  # fmt: skip

@@ -64,7 +64,7 @@ def check_schema(schema: Any, path: Path, errors: Errors) -> None:
             check(replace(parse_schema(schema), embedded=True), schema["default"], (path, "default"), errors)
 
 
-def _field_path(node: StructuralSchema, text: str) -> tuple[list[str], StructuralSchema | None]:
+def field_path(node: StructuralSchema, text: str) -> tuple[list[str], StructuralSchema | None]:
     """Returns the parts of a path such as .spec.labels['a.b'], and the node that it leads to, None if there is none."""
     parts: list[str] = []
     found: StructuralSchema | None = node
@@ -318,7 +318,7 @@ def _rule(rule: Schema, path: Path, errors: Errors) -> None:
 
 def _rule_paths(node: StructuralSchema, path: Path, errors: Errors) -> None:
     for index, rule in enumerate(node.rules):
-        if _field_path(node, rule.field_path)[1] is None:
+        if field_path(node, rule.field_path)[1] is None:
             place = at(path, "x-kubernetes-validations", index, "fieldPath")
             errors.invalid(place, rule.field_path, "must be a valid path")
     below = [(("properties", MapKey(name)), inner) for name, inner in node.properties.items()]

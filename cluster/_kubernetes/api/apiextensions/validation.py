@@ -29,7 +29,7 @@ _BESIDE_STATUS = frozenset(
 """The keywords that the root of a schema may have if the status is written separately."""
 
 
-def _kind_name(text: str) -> str | None:
+def kind_name(text: str) -> str | None:
     wrong = formats.dns_1035(text.lower())
     return wrong and f"may have mixed case, but should otherwise match: {wrong}"
 
@@ -72,7 +72,7 @@ def _approved(obj: Object, group: str, errors: Errors) -> None:
         errors.invalid(where, value, f'{text} with either a URL or a reason starting with "unapproved"')
 
 
-def _distinct(versions: list[Object], field: str) -> Iterator[tuple[Path, Any, list[Object]]]:
+def distinct(versions: list[Object], field: str) -> Iterator[tuple[Path, Any, list[Object]]]:
     """Yields the path, the value and the versions of each use of a field. Where all versions agree in it, Kubernetes
     reports its errors once, directly below spec."""
     values = [version.get(field) for version in versions]
@@ -97,21 +97,21 @@ def _versions(versions: list[Object], errors: Errors) -> None:
             errors.required(at(path, index, "schema", "openAPIV3Schema"), "schemas are required")
         if "deprecationWarning" in version and (wrong := _deprecation(version)):
             errors.invalid(at(path, index, "deprecationWarning"), version["deprecationWarning"], wrong)
-    for place, holder, users in _distinct(versions, "schema"):
+    for place, holder, users in distinct(versions, "schema"):
         if holder.get("openAPIV3Schema") is not None:
             _schema(holder["openAPIV3Schema"], at(place, "openAPIV3Schema"), users, errors)
-    for place, subresources, _ in _distinct(versions, "subresources"):
+    for place, subresources, _ in distinct(versions, "subresources"):
         if "scale" in subresources:
             _scale(subresources["scale"], at(place, "scale"), errors)
-    for place, columns, _ in _distinct(versions, "additionalPrinterColumns"):
+    for place, columns, _ in distinct(versions, "additionalPrinterColumns"):
         for index, column in enumerate(columns):
             _column(column, at(place, index), errors)
-    for place, fields, users in _distinct(versions, "selectableFields"):
+    for place, fields, users in distinct(versions, "selectableFields"):
         for version in users:
             _selectable(fields, _schema_of(version), place, errors)
 
 
-def _definition_create(obj: Object, errors: Errors) -> None:
+def definition_create(obj: Object, errors: Errors) -> None:
     if obj["metadata"].get("name") not in (None, f"{obj['spec']['names']['plural']}.{obj['spec']['group']}"):
         errors.invalid(
             at(ROOT, "metadata", "name"), obj["metadata"]["name"], 'must be spec.names.plural+"."+spec.group'
@@ -185,7 +185,7 @@ def _readable(path: str, where: Path, errors: Errors) -> None:
 
 
 def _selectable(fields: list[Object], schema: Any, path: Path, errors: Errors) -> None:
-    from cluster._kubernetes.api.apiextensions.schema_validation import _field_path
+    from cluster._kubernetes.api.apiextensions.schema_validation import field_path
     from cluster._kubernetes.api.apiextensions.structural_schema import parse_schema
 
     root = None
@@ -201,7 +201,7 @@ def _selectable(fields: list[Object], schema: Any, path: Path, errors: Errors) -
         if not name:
             errors.required(where)
             continue
-        parts, found = _field_path(root, name)
+        parts, found = field_path(root, name)
         if found is None or "[" in name:
             errors.invalid(where, name, "is an invalid path: does not refer to a valid field")
             continue

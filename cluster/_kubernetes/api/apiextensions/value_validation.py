@@ -22,7 +22,7 @@ from cluster._kubernetes.api.apiextensions.structural_schema import StructuralSc
 from cluster._kubernetes.api.field_errors import ROOT, UNKNOWN_FIELD, Errors, Path, format_path
 from cluster._kubernetes.api.schema import REGISTRY
 
-_NO_FIELD: Path = (ROOT, "<nil>")
+NO_FIELD: Path = (ROOT, "<nil>")
 """The path that Kubernetes reports for an error of the whole object."""
 _TYPES: dict[str, tuple[type, ...]] = {
     "string": (str,),
@@ -65,7 +65,7 @@ def _text(value: Any) -> str:
     return json.dumps(value, sort_keys=True, default=str)
 
 
-def _old_items(node: StructuralSchema, items: list[Any], old: Any) -> list[Any]:
+def old_items(node: StructuralSchema, items: list[Any], old: Any) -> list[Any]:
     """Returns the old value of each item. Only items with keys have one."""
     if node.list_type != "map" or not isinstance(old, list):
         return [None] * len(items)
@@ -124,7 +124,7 @@ def _embedded(value: dict[str, Any], path: Path, errors: Errors) -> None:
 
 def _list(node: StructuralSchema, value: list[Any], path: Path, errors: Errors, old: Any) -> None:
     if node.items is not None:
-        for index, (item, before) in enumerate(zip(value, _old_items(node, value, old), strict=True)):
+        for index, (item, before) in enumerate(zip(value, old_items(node, value, old), strict=True)):
             check(node.items, item, (path, index), errors, before)
     if node.list_type not in ("set", "map"):
         return
@@ -209,7 +209,7 @@ def _size(node: StructuralSchema, value: list[Any] | dict[str, Any], path: Path,
 
 def _combined(node: StructuralSchema, value: Any, path: Path, errors: Errors) -> None:
     def refuse(text: str) -> None:
-        errors.invalid(_NO_FIELD, "", f'"{format_path(path)}" {text}')
+        errors.invalid(NO_FIELD, "", f'"{format_path(path)}" {text}')
 
     def passing(schemas: tuple[StructuralSchema, ...]) -> int:
         """Returns how many of the schemas the value meets. If none, the errors of the first explain why."""

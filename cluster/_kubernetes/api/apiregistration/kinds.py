@@ -7,7 +7,7 @@ from cluster._kubernetes.api.apiregistration import printers, schema, strategy, 
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.schema import REGISTRY
 
-REGISTRY.declare(schema.FIELDS, rules={"APIServiceStatus": validation._status})
+REGISTRY.declare(schema.FIELDS, rules={"APIServiceStatus": validation.status})
 KINDS = (
     Kind("APIService", "apiregistration.k8s.io", "v1", "apiservices", "apiservice", namespaced=False, status=True,
          generation=False, categories=("api-extensions",), validate_name=formats.path_segment,

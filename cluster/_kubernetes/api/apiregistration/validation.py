@@ -23,7 +23,7 @@ def api_service(obj: Object, errors: Errors) -> None:
         errors.invalid(at(ROOT, "spec", "insecureSkipTLSVerify"), True, "may not be true if caBundle is present")
 
 
-def _status(status: Object, path: Path, errors: Errors) -> None:
+def status(status: Object, path: Path, errors: Errors) -> None:
     for index, condition in enumerate(status.get("conditions") or ()):
         if condition["status"] not in ("True", "False", "Unknown"):
             errors.unsupported(

@@ -3,29 +3,28 @@
 from __future__ import annotations
 
 from cluster._kubernetes.api import formats
-from cluster._kubernetes.api.apps import defaults, printers, schema, validation
-from cluster._kubernetes.api.apps import strategy as _strategy
+from cluster._kubernetes.api.apps import defaults, printers, schema, strategy, validation
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.schema import REGISTRY
 from cluster._kubernetes.api.strategy import init_status
 
-REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS, rules=validation._RULES)
+REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS, rules=validation.RULES)
 KINDS = (
     Kind("Deployment", "apps", "v1", "deployments", "deployment", ("deploy",), status=True, scale=True,
          validate=validation.deployment, validate_update=validation.selector_update,
-         validate_status_update=validation._status_update, categories=("all",), printer=printers.DEPLOYMENT),
+         validate_status_update=validation.status_update, categories=("all",), printer=printers.DEPLOYMENT),
     Kind("ReplicaSet", "apps", "v1", "replicasets", "replicaset", ("rs",), status=True, scale=True,
          validate=validation.replica_set, validate_update=validation.selector_update,
          categories=("all",), printer=printers.REPLICA_SET),
     Kind("StatefulSet", "apps", "v1", "statefulsets", "statefulset", ("sts",), status=True, scale=True,
          validate_name=formats.dns_label, validate=validation.stateful_set,
          validate_update=validation.stateful_set_update, prepare=init_status, categories=("all",),
-         validate_status_update=validation._status_update, printer=printers.STATEFUL_SET),
+         validate_status_update=validation.status_update, printer=printers.STATEFUL_SET),
     Kind("DaemonSet", "apps", "v1", "daemonsets", "daemonset", ("ds",), status=True,
          validate=validation.daemon_set, validate_update=validation.selector_update,
-         validate_status_update=validation._status_update, prepare=_strategy.prepare_daemon_set,
-         complete_update=_strategy.complete_daemon_set, categories=("all",), printer=printers.DAEMON_SET),
+         validate_status_update=validation.status_update, prepare=strategy.prepare_daemon_set,
+         complete_update=strategy.complete_daemon_set, categories=("all",), printer=printers.DAEMON_SET),
     Kind("ControllerRevision", "apps", "v1", "controllerrevisions", "controllerrevision", generation=False,
-         validate_create=validation._controller_revision,
+         validate_create=validation.controller_revision,
          validate_update=validation.controller_revision_update, printer=printers.CONTROLLER_REVISION),
 )  # fmt: skip

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from cluster._kubernetes.api.core.pod_validation import pod_template_spec
 from cluster._kubernetes.api.field_errors import ROOT, Errors, Path, at
-from cluster._kubernetes.api.field_validation import _replica_counts, at_most_100_percent, check_immutable, is_zero
+from cluster._kubernetes.api.field_validation import at_most_100_percent, check_immutable, is_zero, replica_counts
 from cluster._kubernetes.api.meta import Object, labels_of
 from cluster._kubernetes.api.schema import REGISTRY
 from cluster._kubernetes.api.selectors import from_label_selector
@@ -21,7 +21,7 @@ _STATEFUL_SET_UPDATES = (
 )
 
 
-def _is_malformed(selector: Object | None) -> bool:
+def is_malformed(selector: Object | None) -> bool:
     errors = Errors()
     REGISTRY.struct("LabelSelector").check(selector or {}, ROOT, errors)
     return bool(errors.found)
@@ -30,7 +30,7 @@ def _is_malformed(selector: Object | None) -> bool:
 def _selector_and_template(obj: Object, template: Object, kind: str, errors: Errors) -> None:
     """The selector is not empty, and the pods made from the template match it. Messages name the `kind`."""
     selector, place = obj["spec"].get("selector"), at(_SPEC, "template")
-    if errors.found and _is_malformed(selector):
+    if errors.found and is_malformed(selector):
         if kind != "DaemonSet":
             errors.invalid(at(_SPEC, "selector"), selector, "invalid label selector")
             errors.discard(place)
@@ -136,19 +136,19 @@ def controller_revision_update(new: Object, old: Object, errors: Errors) -> None
     check_immutable(new.get("data"), old.get("data"), at(ROOT, "data"), errors)
 
 
-def _controller_revision(obj: Object, errors: Errors) -> None:
+def controller_revision(obj: Object, errors: Errors) -> None:
     if type(obj.get("data")) is not dict:
         errors.required(at(ROOT, "data"), "data is mandatory, and must be a JSON object")
 
 
-def _status_update(new: Object, old: Object, errors: Errors) -> None:
+def status_update(new: Object, old: Object, errors: Errors) -> None:
     now, before = ((obj.get("status") or {}).get("collisionCount") for obj in (new, old))
     if before is not None and (now is None or now < before):
         errors.invalid(at(ROOT, "status", "collisionCount"), now or 0, "cannot be decremented")
 
 
-_RULES = {
-    "DeploymentStatus": _replica_counts("updatedReplicas"),
-    "ReplicaSetStatus": _replica_counts("fullyLabeledReplicas"),
-    "StatefulSetStatus": _replica_counts("currentReplicas", "updatedReplicas"),
+RULES = {
+    "DeploymentStatus": replica_counts("updatedReplicas"),
+    "ReplicaSetStatus": replica_counts("fullyLabeledReplicas"),
+    "StatefulSetStatus": replica_counts("currentReplicas", "updatedReplicas"),
 }

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from cluster._kubernetes.api.autoscaling import defaults, printers, schema, validation
-from cluster._kubernetes.api.core.validation import _container_resource
+from cluster._kubernetes.api.core.validation import container_resource
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.schema import REGISTRY
 from cluster._kubernetes.api.strategy import init_status
 
 REGISTRY.declare(
-    schema.FIELDS, defaults.DEFAULTS, formats={"container-metric": _container_resource}, rules=validation._RULES
+    schema.FIELDS, defaults.DEFAULTS, formats={"container-metric": container_resource}, rules=validation.RULES
 )
 KINDS = (
     Kind("HorizontalPodAutoscaler", "autoscaling", "v2", "horizontalpodautoscalers", "horizontalpodautoscaler",

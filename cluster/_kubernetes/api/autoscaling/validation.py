@@ -82,4 +82,4 @@ def _rules(rules: Object, path: Path, errors: Errors) -> None:
         errors.required(at(path, "policies"), "must specify at least one Policy")
 
 
-_RULES = {"CrossVersionObjectReference": _reference, "MetricSpec": _metric, "HPAScalingRules": _rules}
+RULES = {"CrossVersionObjectReference": _reference, "MetricSpec": _metric, "HPAScalingRules": _rules}

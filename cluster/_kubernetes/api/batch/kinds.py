@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from cluster._kubernetes.api.batch import defaults, printers, schema, strategy, validation
-from cluster._kubernetes.api.batch import status_rules as _status_rules
+from cluster._kubernetes.api.batch import defaults, printers, schema, status_rules, strategy, validation
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.schema import REGISTRY
 from cluster._kubernetes.api.strategy import init_status
@@ -12,7 +11,7 @@ REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS)
 KINDS = (
     Kind("Job", "batch", "v1", "jobs", "job", status=True, fields=("status.successful",), validate=validation.job,
          validate_update=validation.job_update, prepare=strategy.prepare_job, categories=("all",),
-         validate_status_update=_status_rules.status_update, printer=printers.JOB),
+         validate_status_update=status_rules.status_update, printer=printers.JOB),
     Kind("CronJob", "batch", "v1", "cronjobs", "cronjob", ("cj",), status=True, validate=validation.cron_job,
          prepare=init_status, categories=("all",), printer=printers.CRON_JOB),
 )  # fmt: skip

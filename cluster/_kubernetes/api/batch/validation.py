@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 
 from cluster._kubernetes.api import formats
-from cluster._kubernetes.api.apps.validation import _is_malformed
+from cluster._kubernetes.api.apps.validation import is_malformed
 from cluster._kubernetes.api.batch import cron
 from cluster._kubernetes.api.batch.status_rules import has_condition, parse_indexes
 from cluster._kubernetes.api.core.pod_formats import prefixed_path
-from cluster._kubernetes.api.core.pod_validation import _template as pod_template
+from cluster._kubernetes.api.core.pod_validation import check_template as pod_template
 from cluster._kubernetes.api.field_errors import ROOT, Errors, MapKey, Path, at
 from cluster._kubernetes.api.field_validation import IMMUTABLE
 from cluster._kubernetes.api.meta import Object, labels_of, name_of, uid_of
@@ -36,7 +36,7 @@ def job(obj: Object, errors: Errors) -> None:
     spec = obj["spec"]
     selector = spec.get("selector")
     labels = labels_of(spec["template"])
-    is_usable = selector is not None and not (errors.found and _is_malformed(selector))
+    is_usable = selector is not None and not (errors.found and is_malformed(selector))
     if selector is not None and not spec.get("manualSelector"):
         _generated(obj, labels, is_usable, errors)
     if labels_of(obj) == labels == expected_labels(name_of(obj), uid_of(obj)):

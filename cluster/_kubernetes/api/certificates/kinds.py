@@ -8,7 +8,7 @@ from cluster._kubernetes.api.field_validation import immutable
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.schema import REGISTRY
 
-REGISTRY.declare(schema.FIELDS, formats={"signer-name": validation._signer})
+REGISTRY.declare(schema.FIELDS, formats={"signer-name": validation.signer})
 KINDS = (
     Kind("CertificateSigningRequest", "certificates.k8s.io", "v1", "certificatesigningrequests",
          "certificatesigningrequest", ("csr",), namespaced=False, status=True, generation=False,

@@ -6,8 +6,7 @@ import base64
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from cluster._kubernetes.api import addresses as _addresses
-from cluster._kubernetes.api import formats
+from cluster._kubernetes.api import addresses, formats
 from cluster._kubernetes.api.field_errors import ROOT, Errors, at
 from cluster._kubernetes.api.meta import Object, name_of
 
@@ -63,12 +62,12 @@ def _unreadable(text: str) -> str | None:
     return None
 
 
-def _signer(name: str) -> str | None:
+def signer(name: str) -> str | None:
     """Returns what is wrong with a name such as example.com/my-signer."""
     domain, slash, rest = name.partition("/")
     if not slash or "/" in rest or domain.endswith(".") or len(name) > 571:
         return "must be a fully qualified domain and path of the form 'example.com/signer-name'"
-    return _addresses.domain_name(domain) or next(filter(None, map(formats.dns_subdomain, rest.split("."))), None)
+    return addresses.domain_name(domain) or next(filter(None, map(formats.dns_subdomain, rest.split("."))), None)
 
 
 def conditions(found: Sequence[Map], errors: Errors) -> None:

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from cluster._kubernetes.api import formats
-from cluster._kubernetes.api.core import defaults, pod_validation, printers, schema, strategy, validation
-from cluster._kubernetes.api.core import pod_tables as _pod_tables
+from cluster._kubernetes.api.core import defaults, pod_tables, pod_validation, printers, schema, strategy, validation
 from cluster._kubernetes.api.core import volume_validation as volumes
 from cluster._kubernetes.api.core.service_validation import service_status_update
 from cluster._kubernetes.api.kind import Kind
@@ -23,19 +22,19 @@ _POD_FIELDS = (
     *("status." + n for n in ("phase", "podIP", "nominatedNodeName")),
 )
 
-REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS, formats=validation._FORMATS, rules=validation._RULES)
-_pod_tables.declare(REGISTRY)
+REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS, formats=validation.FORMATS, rules=validation.RULES)
+pod_tables.declare(REGISTRY)
 KINDS = (
     Kind("Namespace", "", "v1", "namespaces", "namespace", ("ns",), namespaced=False, status=True, generation=False,
-         fields=("status.phase",), validate_name=formats.dns_label, validate=validation._namespace,
+         fields=("status.phase",), validate_name=formats.dns_label, validate=validation.namespace,
          validate_update=validation.namespace_update,
          validate_status_update=validation.namespace_status_update, printer=printers.NAMESPACE),
     Kind("Node", "", "v1", "nodes", "node", ("no",), namespaced=False, status=True, generation=False,
          fields=("spec.unschedulable",), validate=validation.node, validate_update=validation.node_update,
-         validate_status_update=validation._node_status_update, printer=printers.NODE),
+         validate_status_update=validation.node_status_update, printer=printers.NODE),
     Kind("Pod", "", "v1", "pods", "pod", ("po",), status=True, fields=_POD_FIELDS, validate=pod_validation.pod,
-         validate_create=pod_validation._pod_create, validate_update=pod_validation.pod_update,
-         validate_status_update=pod_validation._pod_status_update, prepare=strategy._prepare_pod,
+         validate_create=pod_validation.pod_create, validate_update=pod_validation.pod_update,
+         validate_status_update=pod_validation.pod_status_update, prepare=strategy.prepare_pod,
          categories=("all",), printer=printers.POD),
     Kind("PodTemplate", "", "v1", "podtemplates", "podtemplate", validate=validation.pod_template,
          printer=printers.POD_TEMPLATE),
@@ -56,7 +55,7 @@ KINDS = (
          printer=printers.SERVICE_ACCOUNT),
     Kind("PersistentVolume", "", "v1", "persistentvolumes", "persistentvolume", ("pv",), namespaced=False, status=True,
          generation=False, validate=volumes.volume, validate_update=volumes.volume_update,
-         prepare=strategy.prepare_volume, complete_update=strategy._complete_volume, printer=printers.VOLUME),
+         prepare=strategy.prepare_volume, complete_update=strategy.complete_volume, printer=printers.VOLUME),
     Kind("PersistentVolumeClaim", "", "v1", "persistentvolumeclaims", "persistentvolumeclaim", ("pvc",), status=True,
          generation=False, validate_update=volumes.claim_update,
          prepare=strategy.prepare_claim, printer=printers.CLAIM),

@@ -213,7 +213,7 @@ def _toleration_annotation(text: str, path: Path, errors: Errors) -> None:
 # ── templates ────────────────────────────────────────────────────────────────
 
 
-def _template(template: Map, path: Path, errors: Errors) -> None:
+def check_template(template: Map, path: Path, errors: Errors) -> None:
     """Checks a pod template of any kind."""
     spec, place = template.get("spec") or {"containers": []}, (path, "spec")
     pod_spec(spec, place, errors)
@@ -226,7 +226,7 @@ def _template(template: Map, path: Path, errors: Errors) -> None:
 
 def pod_template_spec(template: Map, kind: str, path: Path, errors: Errors) -> None:
     """Checks the template of a `kind` whose pods run until they are deleted."""
-    _template(template, path, errors)
+    check_template(template, path, errors)
     spec = template.get("spec") or {}
     if spec.get("restartPolicy", "Always") != "Always":
         errors.unsupported(at(path, "spec", "restartPolicy"), spec["restartPolicy"], ["Always"])
@@ -273,7 +273,7 @@ def _own_claims(pod_name: str, volumes: list[Map], errors: Errors) -> None:
             errors.invalid(at(_SPEC, "volumes", index, "persistentVolumeClaim", "claimName"), claim, why)
 
 
-def _pod_create(obj: Object, errors: Errors) -> None:
+def pod_create(obj: Object, errors: Errors) -> None:
     spec = obj["spec"]
     if "ephemeralContainers" in spec:
         errors.forbidden((_SPEC, "ephemeralContainers"), "cannot be set on create")
@@ -290,12 +290,12 @@ def _fixed_annotations(new: Object, old: Object, errors: Errors) -> None:
             errors.forbidden((_ANNOTATIONS, MapKey(key)), "may not be added, removed or updated")
 
 
-def _pod_status_update(new: Object, old: Object, errors: Errors) -> None:
+def pod_status_update(new: Object, old: Object, errors: Errors) -> None:
     _fixed_annotations(new, old, errors)
     status_update(new.get("status") or {}, old.get("status") or {}, old["spec"], errors)
 
 
-def _ephemeral_update(new: Object, old: Object, errors: Errors) -> None:
+def ephemeral_update(new: Object, old: Object, errors: Errors) -> None:
     """Checks that ephemeral containers are only added, and not changed or removed."""
     if _MIRROR in (old["metadata"].get("annotations") or ()):
         errors.forbidden(ROOT, "static pods do not support ephemeral containers")

@@ -5,7 +5,7 @@ This cluster has addresses of the family IPv4 only.
 
 from __future__ import annotations
 
-from cluster._kubernetes.api import addresses as _addresses
+from cluster._kubernetes.api import addresses as address_rules
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.field_errors import ROOT, Errors, MapKey, Path, at
 from cluster._kubernetes.api.meta import Object, annotations_of
@@ -85,13 +85,13 @@ def _cluster_ips(spec: Object, errors: Errors) -> None:
         elif wrong := formats.ip(address):
             errors.invalid(at(path, index), address, wrong)
     if len(addresses) > 2 or len(errors.found) == before:
-        if wrong := _addresses.one_for_each_family(addresses):
+        if wrong := address_rules.one_for_each_family(addresses):
             errors.invalid(path, addresses, wrong)
     for index, family in enumerate(families):
         if family in families[:index]:
             errors.duplicate(at(_SPEC, "ipFamilies", index), family)
         address = addresses[index] if index < len(addresses) else ""
-        if family in ("IPv4", "IPv6") and not formats.ip(address) and _addresses.family_of(address) != family:
+        if family in ("IPv4", "IPv6") and not formats.ip(address) and address_rules.family_of(address) != family:
             errors.invalid(
                 at(path, index), address, f"expected an {family} value as indicated by `ipFamilies[{index}]`"
             )

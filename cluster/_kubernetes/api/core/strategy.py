@@ -14,7 +14,7 @@ def prepare_volume(obj: Object, now: str) -> None:
     obj["status"] = {"phase": "Pending", "lastPhaseTransitionTime": now}
 
 
-def _complete_volume(new: Object, old: Object) -> None:
+def complete_volume(new: Object, old: Object) -> None:
     """A status that keeps the phase keeps the time of its last change too."""
     status, was = new.get("status"), old.get("status") or {}
     if status and "lastPhaseTransitionTime" in was and status.get("phase") == was.get("phase"):
@@ -25,7 +25,7 @@ def prepare_claim(obj: Object, now: str) -> None:
     obj["status"] = {"phase": "Pending"}
 
 
-def _prepare_pod(obj: Object, now: str) -> None:
+def prepare_pod(obj: Object, now: str) -> None:
     """Writes into a pod's spec what its labels and its AppArmor annotations imply."""
     spec, metadata = dict_or_empty(obj.get("spec")), obj["metadata"]
     annotations = dict_or_empty(metadata.get("annotations"))

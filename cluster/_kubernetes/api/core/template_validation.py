@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster._kubernetes.api.core.pod_validation import _template, pod_template_spec
+from cluster._kubernetes.api.core.pod_validation import check_template, pod_template_spec
 from cluster._kubernetes.api.field_errors import ROOT, Errors, at
 from cluster._kubernetes.api.meta import Object, labels_of
 
@@ -24,4 +24,4 @@ def replication_controller(obj: Object, errors: Errors) -> None:
 
 
 def pod_template(obj: Object, errors: Errors) -> None:
-    _template(obj.get("template") or {}, at(ROOT, "template"), errors)
+    check_template(obj.get("template") or {}, at(ROOT, "template"), errors)

@@ -11,8 +11,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from cluster._kubernetes.api import addresses as _addresses
-from cluster._kubernetes.api import formats
+from cluster._kubernetes.api import addresses, formats
 from cluster._kubernetes.api.core.service_validation import port_names
 from cluster._kubernetes.api.core.service_validation import service as service
 from cluster._kubernetes.api.core.service_validation import service_update as service_update
@@ -33,7 +32,7 @@ DATA_LIMIT = 1024 * 1024
 # ── namespaces, nodes and events ─────────────────────────────────────────────
 
 
-def _namespace(obj: Object, errors: Errors) -> None:
+def namespace(obj: Object, errors: Errors) -> None:
     for name in _finalizers(obj):
         wrong = formats.qualified_name(name)
         if not wrong and "/" not in name and name not in ("kubernetes", "orphan", "foregroundDeletion"):
@@ -75,14 +74,14 @@ def node(obj: Object, errors: Errors) -> None:
     swap = (((obj.get("status") or {}).get("nodeInfo") or {}).get("swap") or {}).get("capacity", 1)
     if swap <= 0:
         errors.invalid(at(ROOT, "nodeInfo", "swap", "capacity"), swap, "must be greater than zero")
-    if wrong := _addresses.one_for_each_family(spec.get("podCIDRs", [])):
+    if wrong := addresses.one_for_each_family(spec.get("podCIDRs", [])):
         errors.invalid(at(_SPEC, "podCIDRs"), spec["podCIDRs"], wrong)
 
 
 def _node_status(status: Object, path: Path, errors: Errors) -> None:
     for field in ("capacity", "allocatable"):
         for name, value in status.get(field, {}).items():
-            _amount(name, value, ((path, field), name), errors)
+            amount(name, value, ((path, field), name), errors)
 
 
 def node_update(new: Object, old: Object, errors: Errors) -> None:
@@ -94,7 +93,7 @@ def node_update(new: Object, old: Object, errors: Errors) -> None:
         errors.forbidden(at(_SPEC, "externalID"), "may not be updated")
 
 
-def _node_status_update(new: Object, old: Object, errors: Errors) -> None:
+def node_status_update(new: Object, old: Object, errors: Errors) -> None:
     addresses = (new.get("status") or {}).get("addresses") or []
     for index, address in enumerate(addresses if addresses != (old.get("status") or {}).get("addresses") else ()):
         if address in addresses[:index]:
@@ -233,7 +232,7 @@ def _is_native(name: str) -> bool:
     return "/" not in name or "kubernetes.io/" in name
 
 
-def _is_extended(name: str) -> bool:
+def is_extended(name: str) -> bool:
     return not (_is_native(name) or name.startswith("requests.") or formats.qualified_name(f"requests.{name}"))
 
 
@@ -241,10 +240,10 @@ def _is_standard(name: str) -> bool:
     return name in STANDARD or name.startswith(("hugepages-", "requests.hugepages-"))
 
 
-def _container_resource(name: str) -> str | None:
+def container_resource(name: str) -> str | None:
     if "/" not in name and name not in COMPUTE[:3] and not name.startswith("hugepages-"):
         return "must be a standard resource for containers"
-    if not _is_native(name) and not _is_extended(name):
+    if not _is_native(name) and not is_extended(name):
         return "doesn't follow extended resource name standard"
     return formats.qualified_name(name)
 
@@ -254,11 +253,11 @@ def _any_resource(name: str) -> str | None:
     return formats.qualified_name(name) or (None if known else "must be a standard resource type or fully qualified")
 
 
-def _amount(name: str, value: str, path: Path, errors: Errors) -> None:
+def amount(name: str, value: str, path: Path, errors: Errors) -> None:
     amount = parse(value)
     if amount.numerator < 0:
         errors.invalid(path, value, "must be greater than or equal to 0")
-    elif amount.denominator != 1 and (name in COUNTS or _is_extended(name)):
+    elif amount.denominator != 1 and (name in COUNTS or is_extended(name)):
         errors.invalid(path, value, "must be an integer")
 
 
@@ -283,7 +282,7 @@ def limit_range(obj: Object, errors: Errors) -> None:
             errors.required(at(place, "limits"), text)
         for field in (*_CALLED, "maxLimitRequestRatio"):
             for name in item.get(field, ()):
-                if wrong := (_container_resource if type in ("Pod", "Container") else _any_resource)(name):
+                if wrong := (container_resource if type in ("Pod", "Container") else _any_resource)(name):
                     errors.invalid(at(place, field, MapKey(name)), name, wrong)
         _limits(item, place, errors)
 
@@ -329,7 +328,7 @@ def _quota_amounts(holder: Map, path: Path, errors: Errors) -> None:
             place = at(path, field, MapKey(name))
             if "/" not in name and not _is_standard(name) and not formats.qualified_name(name):
                 errors.invalid(place, name, "must be a standard resource for quota")
-            _amount(name, value, place, errors)
+            amount(name, value, place, errors)
 
 
 def _scopes(scopes: list[str], hard: Map, path: Path, name_path: Path, errors: Errors) -> None:
@@ -363,9 +362,9 @@ def quota_update(new: Object, old: Object, errors: Errors) -> None:
     check_immutable(scopes, had, at(_SPEC, "scopes"), errors)
 
 
-_FORMATS: Mapping[str, Format] = {
-    "endpoint-ip": _addresses.endpoint_ip,
-    "host-name": _addresses.host_name,
+FORMATS: Mapping[str, Format] = {
+    "endpoint-ip": addresses.endpoint_ip,
+    "host-name": addresses.host_name,
     "limit-type": _limit_type,
 }
-_RULES = {"NodeStatus": _node_status, "ResourceQuotaStatus": _quota_amounts}
+RULES = {"NodeStatus": _node_status, "ResourceQuotaStatus": _quota_amounts}

@@ -166,4 +166,4 @@ def _claim_status(status: Object, path: Path, errors: Errors) -> None:
                 errors.unsupported((path, field), value, _RESIZE_STATES)
 
 
-_RULES: Mapping[str, Check] = {"PersistentVolumeClaimSpec": claim_spec, "PersistentVolumeClaimStatus": _claim_status}
+RULES: Mapping[str, Check] = {"PersistentVolumeClaimSpec": claim_spec, "PersistentVolumeClaimStatus": _claim_status}

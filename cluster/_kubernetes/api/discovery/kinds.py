@@ -6,7 +6,7 @@ from cluster._kubernetes.api.discovery import printers, schema, validation
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.schema import REGISTRY
 
-REGISTRY.declare(schema.FIELDS, {"Endpoint": validation._without_topology})
+REGISTRY.declare(schema.FIELDS, {"Endpoint": validation.without_topology})
 KINDS = (
     Kind("EndpointSlice", "discovery.k8s.io", "v1", "endpointslices", "endpointslice",
          validate=validation.endpoint_slice, validate_update=validation.endpoint_slice_update,

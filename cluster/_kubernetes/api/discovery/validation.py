@@ -5,10 +5,9 @@ Unlike Kubernetes, loopback addresses are valid endpoints: every machine of this
 
 from __future__ import annotations
 
-from cluster._kubernetes.api import addresses as _addresses
-from cluster._kubernetes.api import formats
+from cluster._kubernetes.api import addresses, formats
 from cluster._kubernetes.api.field_errors import ROOT, Errors, at
-from cluster._kubernetes.api.field_validation import _unique_names, check_immutable
+from cluster._kubernetes.api.field_validation import check_immutable, unique_names
 from cluster._kubernetes.api.meta import Object
 
 MAX_ENDPOINTS = 1000
@@ -21,22 +20,22 @@ def endpoint_slice(obj: Object, errors: Errors) -> None:
         for number, address in enumerate(endpoint["addresses"]):
             if type == "FQDN" and not address:
                 errors.required(at(ROOT, "endpoints", index, "addresses", number))
-            elif type in ("IPv4", "IPv6") and _addresses.family_of(address) != type and not formats.ip(address):
+            elif type in ("IPv4", "IPv6") and addresses.family_of(address) != type and not formats.ip(address):
                 errors.invalid(at(ROOT, "endpoints", index, "addresses"), address, f"must be an {type} address")
             elif wrong := _wrong_address(address, type):
                 errors.invalid(at(ROOT, "endpoints", index, "addresses", number), address, wrong)
         for name, hints in endpoint.get("hints", {}).items():
-            _unique_names(hints, at(ROOT, "endpoints", index, "hints", name), errors)
-    _unique_names(obj.get("ports") or (), at(ROOT, "ports"), errors)
+            unique_names(hints, at(ROOT, "endpoints", index, "hints", name), errors)
+    unique_names(obj.get("ports") or (), at(ROOT, "ports"), errors)
 
 
 def _wrong_address(address: str, type: str) -> str | None:
     if type == "FQDN":
-        return _addresses.domain_name(address)
-    return _addresses.endpoint_ip(address) if type in ("IPv4", "IPv6") else None
+        return addresses.domain_name(address)
+    return addresses.endpoint_ip(address) if type in ("IPv4", "IPv6") else None
 
 
-def _without_topology(endpoint: Object) -> None:
+def without_topology(endpoint: Object) -> None:
     """The field cannot be written in this version."""
     if isinstance(endpoint.get("deprecatedTopology"), dict):
         del endpoint["deprecatedTopology"]

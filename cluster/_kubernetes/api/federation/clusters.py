@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from cluster._kubernetes.api.apiextensions.built_in import condition_column
 from cluster._kubernetes.api.apiextensions.schema_parts import (
-    _CONDITIONS,
-    _STRING,
-    _list,
-    _number,
-    _object,
-    _one_of,
-    _ruled,
-    _text,
-    _texts,
+    CONDITIONS,
+    STRING,
+    list_of,
+    number,
+    object_of,
+    one_of,
+    ruled,
+    string,
+    strings,
 )
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.federation.definition import definition, not_acted_on
@@ -21,31 +21,31 @@ from cluster._kubernetes.api.meta import Object
 
 _MOST = 64
 _WORD = "[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?"
-_LABEL_VALUE = _text(63, f"({_WORD})?", least=0)
+_LABEL_VALUE = string(63, f"({_WORD})?", least=0)
 _TAINT = {
-    "key": _text(317, f"([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?{_WORD}"),
+    "key": string(317, f"([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?{_WORD}"),
     "value": _LABEL_VALUE,
-    "effect": _one_of("NoSchedule NoExecute"),
+    "effect": one_of("NoSchedule NoExecute"),
 }
-_AMOUNTS = _texts({"x-kubernetes-int-or-string": True}, 256)
+_AMOUNTS = strings({"x-kubernetes-int-or-string": True}, 256)
 _BY_NAME = "the hub reaches a member by its name, over the bus, so leave it out"
 
 
 def _taints(**more: Object) -> Object:
     unique = {"x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["key", "effect"]}
-    return _list(_object("key effect", **_TAINT, **more), _MOST) | unique
+    return list_of(object_of("key effect", **_TAINT, **more), _MOST) | unique
 
 
-_CLUSTER = _ruled(
-    _object(
+_CLUSTER = ruled(
+    object_of(
         "spec",
-        spec=_object(
+        spec=object_of(
             "syncMode",
-            syncMode=_one_of("Push Pull"),
-            apiEndpoint=_STRING,
+            syncMode=one_of("Push Pull"),
+            apiEndpoint=STRING,
             provider=_LABEL_VALUE,
             region=_LABEL_VALUE,
-            zones=_list(_LABEL_VALUE, _MOST),
+            zones=list_of(_LABEL_VALUE, _MOST),
             taints=_taints(timeAdded={"type": "string", "format": "date-time"}),
             zone=not_acted_on("string", "use zones"),
             id=not_acted_on("string", _BY_NAME),
@@ -56,19 +56,19 @@ _CLUSTER = _ruled(
             proxyHeader=not_acted_on("object", _BY_NAME),
             resourceModels=not_acted_on("array", "the scheduler uses status.resourceSummary"),
         ),
-        status=_object(
-            kubernetesVersion=_STRING,
-            conditions=_CONDITIONS,
+        status=object_of(
+            kubernetesVersion=STRING,
+            conditions=CONDITIONS,
             apiEnablements={
                 "type": "array",
-                "items": _object(
+                "items": object_of(
                     "groupVersion",
-                    groupVersion=_STRING,
-                    resources={"type": "array", "items": _object("name kind", name=_STRING, kind=_STRING)},
+                    groupVersion=STRING,
+                    resources={"type": "array", "items": object_of("name kind", name=STRING, kind=STRING)},
                 ),
             },
-            nodeSummary=_object(totalNum=_number(0), readyNum=_number(0)),
-            resourceSummary=_object(allocatable=_AMOUNTS, allocated=_AMOUNTS, allocating=_AMOUNTS),
+            nodeSummary=object_of(totalNum=number(0), readyNum=number(0)),
+            resourceSummary=object_of(allocatable=_AMOUNTS, allocated=_AMOUNTS, allocating=_AMOUNTS),
         ),
     ),
     {
@@ -78,18 +78,18 @@ _CLUSTER = _ruled(
     },
 )
 
-_MATCHES = _list(
-    _object(
+_MATCHES = list_of(
+    object_of(
         "conditionType operator statusValues",
-        conditionType=_text(316),
-        operator=_one_of("In NotIn"),
-        statusValues=_list(_one_of("True False Unknown"), 3, minItems=1),
+        conditionType=string(316),
+        operator=one_of("In NotIn"),
+        statusValues=list_of(one_of("True False Unknown"), 3, minItems=1),
     ),
     _MOST,
 )
-_TAINT_POLICY = _object(
+_TAINT_POLICY = object_of(
     "spec",
-    spec=_object(
+    spec=object_of(
         "taints",
         targetClusters=CLUSTER_AFFINITY,
         addOnConditions=_MATCHES,

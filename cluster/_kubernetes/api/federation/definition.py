@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from cluster._kubernetes.api.apiextensions import built_in as _built_in
-from cluster._kubernetes.api.apiextensions.schema_parts import _ruled
+from cluster._kubernetes.api.apiextensions import built_in
+from cluster._kubernetes.api.apiextensions.schema_parts import ruled
 from cluster._kubernetes.api.federation.names import API_VERSIONS, BUILT_IN
 from cluster._kubernetes.api.meta import Object
 
@@ -21,7 +21,7 @@ def definition(
 ) -> Object:
     """Returns the definition of the kind `key`. The versions in `older` have the same schema."""
     kind, _, group = key.partition(".")
-    return _built_in.definition(
+    return built_in.definition(
         kind,
         group,
         (API_VERSIONS[key].partition("/")[2], *older),
@@ -38,4 +38,4 @@ def not_acted_on(type: str, instead: str) -> Object:
     """Returns the schema of a field of Karmada's that no controller here reads, and that is therefore refused."""
     any_value = {"x-kubernetes-preserve-unknown-fields": True}
     inner: dict[str, Object] = {"object": any_value, "array": {"items": {"type": "object", **any_value}}}
-    return _ruled({"type": type, **inner.get(type, {})}, {f"Capstan does not act on this field; {instead}": "false"})
+    return ruled({"type": type, **inner.get(type, {})}, {f"Capstan does not act on this field; {instead}": "false"})

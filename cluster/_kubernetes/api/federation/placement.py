@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from cluster._kubernetes.api.apiextensions.built_in import condition_column
 from cluster._kubernetes.api.apiextensions.schema_parts import (
-    _CONDITIONS,
-    _STRING,
-    _choice,
-    _default,
-    _list,
-    _number,
-    _object,
-    _one_of,
-    _ruled,
-    _text,
-    _texts,
+    CONDITIONS,
+    STRING,
+    choice,
+    default,
+    list_of,
+    number,
+    object_of,
+    one_of,
+    ruled,
+    string,
+    strings,
 )
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.federation.definition import definition, not_acted_on
@@ -23,53 +23,53 @@ from cluster._kubernetes.api.meta import Object
 _MOST = 256
 _FLAG, _TIME = {"type": "boolean"}, {"type": "string", "format": "date-time"}
 _ANY = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
-_NAMES = _list(_STRING, _MOST)
-_COUNT, _LONG = _number(0), {"type": "integer", "minimum": 0}
+_NAMES = list_of(STRING, _MOST)
+_COUNT, _LONG = number(0), {"type": "integer", "minimum": 0}
 
-_EXPRESSION = _ruled(
-    _object("key operator", key=_STRING, operator=_one_of("In NotIn Exists DoesNotExist"), values=_NAMES),
+_EXPRESSION = ruled(
+    object_of("key operator", key=STRING, operator=one_of("In NotIn Exists DoesNotExist"), values=_NAMES),
     {
         "In and NotIn need values, and Exists and DoesNotExist take none": (
             "(self.operator in ['In', 'NotIn']) == (has(self.values) && size(self.values) > 0)"
         )
     },
 )
-_LABELS = _object(matchLabels=_texts(_STRING, _MOST), matchExpressions=_list(_EXPRESSION, 32))
-_FIELD = _object("key operator", key=_one_of("provider region zone"), operator=_one_of("In NotIn"), values=_NAMES)
+_LABELS = object_of(matchLabels=strings(STRING, _MOST), matchExpressions=list_of(_EXPRESSION, 32))
+_FIELD = object_of("key operator", key=one_of("provider region zone"), operator=one_of("In NotIn"), values=_NAMES)
 
-RESOURCE_SELECTOR = _object(
+RESOURCE_SELECTOR = object_of(
     "apiVersion kind",
-    apiVersion=_text(317, "([a-z0-9.-]+/)?[a-z0-9]+"),
-    kind=_text(63, "[A-Z][A-Za-z0-9]*"),
-    namespace=_STRING,
-    name=_STRING,
+    apiVersion=string(317, "([a-z0-9.-]+/)?[a-z0-9]+"),
+    kind=string(63, "[A-Z][A-Za-z0-9]*"),
+    namespace=STRING,
+    name=STRING,
     labelSelector=_LABELS,
 )
-CLUSTER_AFFINITY = _object(
+CLUSTER_AFFINITY = object_of(
     labelSelector=_LABELS,
-    fieldSelector=_object(matchExpressions=_list(_FIELD, _MOST)),
+    fieldSelector=object_of(matchExpressions=list_of(_FIELD, _MOST)),
     clusterNames=_NAMES,
     exclude=_NAMES,
 )
 
-_NAMED_AFFINITY = {"affinityName": _text(32), **CLUSTER_AFFINITY["properties"]}
-_GROUP = _object(
+_NAMED_AFFINITY = {"affinityName": string(32), **CLUSTER_AFFINITY["properties"]}
+_GROUP = object_of(
     "affinityName",
     **_NAMED_AFFINITY,
-    overflowAffinities=_list(_object("affinityName", **_NAMED_AFFINITY), 16, by="affinityName"),
+    overflowAffinities=list_of(object_of("affinityName", **_NAMED_AFFINITY), 16, by="affinityName"),
 )
-_TOLERATION = _object(
-    key=_STRING,
-    operator=_one_of("Exists Equal"),
-    value=_STRING,
-    effect=_one_of("NoSchedule PreferNoSchedule NoExecute"),
+_TOLERATION = object_of(
+    key=STRING,
+    operator=one_of("Exists Equal"),
+    value=STRING,
+    effect=one_of("NoSchedule PreferNoSchedule NoExecute"),
     tolerationSeconds={"type": "integer"},
 )
-_SPREAD = _ruled(
-    _object(
-        spreadByField=_choice("cluster region zone provider"),
+_SPREAD = ruled(
+    object_of(
+        spreadByField=choice("cluster region zone provider"),
         spreadByLabel=not_acted_on("string", "use spreadByField, or a labelSelector in clusterAffinity"),
-        minGroups=_default(_COUNT, 1),
+        minGroups=default(_COUNT, 1),
         maxGroups=_COUNT,
     ),
     {
@@ -78,21 +78,23 @@ _SPREAD = _ruled(
         )
     },
 )
-_DIVISION = _object(
-    replicaSchedulingType=_choice("Divided Duplicated"),
-    replicaDivisionPreference=_one_of("Weighted Aggregated"),
-    weightPreference=_object(
-        staticWeightList=_list(_object("targetCluster weight", targetCluster=CLUSTER_AFFINITY, weight=_LONG), _MOST),
-        dynamicWeight=_one_of("AvailableReplicas"),
+_DIVISION = object_of(
+    replicaSchedulingType=choice("Divided Duplicated"),
+    replicaDivisionPreference=one_of("Weighted Aggregated"),
+    weightPreference=object_of(
+        staticWeightList=list_of(
+            object_of("targetCluster weight", targetCluster=CLUSTER_AFFINITY, weight=_LONG), _MOST
+        ),
+        dynamicWeight=one_of("AvailableReplicas"),
     ),
 )
-_BY_LABEL = _object("groupByLabelKey", groupByLabelKey=_STRING)
-_PLACEMENT = _object(
+_BY_LABEL = object_of("groupByLabelKey", groupByLabelKey=STRING)
+_PLACEMENT = object_of(
     clusterAffinity=CLUSTER_AFFINITY,
-    clusterAffinities=_list(_GROUP, 16, by="affinityName"),
-    clusterTolerations=_list(_TOLERATION, _MOST),
-    spreadConstraints=_ruled(
-        _list(_SPREAD, 4, by="spreadByField"),
+    clusterAffinities=list_of(_GROUP, 16, by="affinityName"),
+    clusterTolerations=list_of(_TOLERATION, _MOST),
+    spreadConstraints=ruled(
+        list_of(_SPREAD, 4, by="spreadByField"),
         {
             "add a constraint with spreadByField: cluster": (
                 "size(self) == 0 || self.exists(c, c.spreadByField == 'cluster')"
@@ -100,7 +102,7 @@ _PLACEMENT = _object(
         },
     ),
     replicaScheduling=_DIVISION,
-    workloadAffinity=_object(affinity=_BY_LABEL, antiAffinity=_BY_LABEL),
+    workloadAffinity=object_of(affinity=_BY_LABEL, antiAffinity=_BY_LABEL),
 )
 _PLACEMENT_RULES = {
     "give clusterAffinity or clusterAffinities, not both": "!has(self.clusterAffinity) || !has(self.clusterAffinities)",
@@ -113,17 +115,17 @@ _PLACEMENT_RULES = {
         " && has(self.replicaScheduling.weightPreference.dynamicWeight))"
     ),
 }
-_STATE = _object(
-    "rules", rules=_list(_object("aliasLabelName jsonPath", aliasLabelName=_STRING, jsonPath=_STRING), _MOST)
+_STATE = object_of(
+    "rules", rules=list_of(object_of("aliasLabelName jsonPath", aliasLabelName=STRING, jsonPath=STRING), _MOST)
 )
-_FAILOVER = _object(
-    cluster=_object(purgeMode=_choice("Gracefully Directly"), statePreservation=_STATE),
-    application=_ruled(
-        _object(
+_FAILOVER = object_of(
+    cluster=object_of(purgeMode=choice("Gracefully Directly"), statePreservation=_STATE),
+    application=ruled(
+        object_of(
             "decisionConditions",
-            decisionConditions=_object(tolerationSeconds=_default(_COUNT, 300)),
-            purgeMode=_choice("Gracefully Directly Never"),
-            gracePeriodSeconds=_number(1),
+            decisionConditions=object_of(tolerationSeconds=default(_COUNT, 300)),
+            purgeMode=choice("Gracefully Directly Never"),
+            gracePeriodSeconds=number(1),
             statePreservation=_STATE,
         ),
         {
@@ -133,34 +135,34 @@ _FAILOVER = _object(
         },
     ),
 )
-_SUSPENSION = {"dispatching": _FLAG, "dispatchingOnClusters": _object(clusterNames=_NAMES)}
+_SUSPENSION = {"dispatching": _FLAG, "dispatchingOnClusters": object_of(clusterNames=_NAMES)}
 _SHARED = {
     "propagateDeps": _FLAG,
     "failover": _FAILOVER,
-    "conflictResolution": _choice("Abort Overwrite"),
+    "conflictResolution": choice("Abort Overwrite"),
     "preserveResourcesOnDeletion": _FLAG,
-    "schedulerName": _default(_STRING, "default-scheduler"),
+    "schedulerName": default(STRING, "default-scheduler"),
 }
 
-_POLICY = _ruled(
-    _object(
+_POLICY = ruled(
+    object_of(
         "resourceSelectors",
-        resourceSelectors=_list(RESOURCE_SELECTOR, _MOST, minItems=1),
-        placement=_ruled(_PLACEMENT, _PLACEMENT_RULES),
-        priority=_default(_number(-(2**31)), 0),
-        preemption=_choice("Never Always"),
+        resourceSelectors=list_of(RESOURCE_SELECTOR, _MOST, minItems=1),
+        placement=ruled(_PLACEMENT, _PLACEMENT_RULES),
+        priority=default(number(-(2**31)), 0),
+        preemption=choice("Never Always"),
         dependentOverrides=_NAMES,
-        suspension=_ruled(
-            _object(**_SUSPENSION),
+        suspension=ruled(
+            object_of(**_SUSPENSION),
             {
                 "suspend dispatching to all clusters or to some, not both": (
                     "!has(self.dispatching) || !self.dispatching || !has(self.dispatchingOnClusters)"
                 )
             },
         ),
-        schedulePriority=_object(priorityClassSource=_one_of("KubePriorityClass"), priorityClassName=_STRING),
+        schedulePriority=object_of(priorityClassSource=one_of("KubePriorityClass"), priorityClassName=STRING),
         association=not_acted_on("boolean", "use propagateDeps"),
-        activationPreference=_one_of("Lazy"),
+        activationPreference=one_of("Lazy"),
         **_SHARED,
     ),
     {
@@ -173,60 +175,60 @@ _POLICY = _ruled(
     },
 )
 
-_TARGETS = _list(_object("name", name=_STRING, replicas=_COUNT), _MOST)
-_TASK = _object(
+_TARGETS = list_of(object_of("name", name=STRING, replicas=_COUNT), _MOST)
+_TASK = object_of(
     "fromCluster producer reason",
-    fromCluster=_STRING,
-    purgeMode=_one_of("Gracefully Directly Never"),
+    fromCluster=STRING,
+    purgeMode=one_of("Gracefully Directly Never"),
     replicas=_COUNT,
-    reason=_text(32),
-    message=_text(1024, least=0),
-    producer=_STRING,
+    reason=string(32),
+    message=string(1024, least=0),
+    producer=STRING,
     gracePeriodSeconds=_COUNT,
     suppressDeletion=_FLAG,
     creationTimestamp=_TIME,
     clustersBeforeFailover=_NAMES,
 )
-_COPY = _object(
+_COPY = object_of(
     "clusterName",
-    clusterName=_STRING,
+    clusterName=STRING,
     status=_ANY,
     applied=_FLAG,
-    appliedMessage=_STRING,
-    health=_one_of("Healthy Unhealthy Unknown"),
+    appliedMessage=STRING,
+    health=one_of("Healthy Unhealthy Unknown"),
 )
-_BINDING = _object(
+_BINDING = object_of(
     "spec",
-    spec=_object(
+    spec=object_of(
         "resource",
-        resource=_object(
+        resource=object_of(
             "apiVersion kind name",
             **{field: RESOURCE_SELECTOR["properties"][field] for field in ("apiVersion", "kind", "namespace", "name")},
-            uid=_STRING,
-            resourceVersion=_STRING,
+            uid=STRING,
+            resourceVersion=STRING,
         ),
         replicas=_COUNT,
-        replicaRequirements=_object(resourceRequest=_texts({"x-kubernetes-int-or-string": True}, _MOST)),
+        replicaRequirements=object_of(resourceRequest=strings({"x-kubernetes-int-or-string": True}, _MOST)),
         placement=_PLACEMENT,
         clusters=_TARGETS,
-        gracefulEvictionTasks=_list(_TASK, _MOST),
-        requiredBy={"type": "array", "items": _object("name", namespace=_STRING, name=_STRING, clusters=_TARGETS)},
+        gracefulEvictionTasks=list_of(_TASK, _MOST),
+        requiredBy={"type": "array", "items": object_of("name", namespace=STRING, name=STRING, clusters=_TARGETS)},
         rescheduleTriggeredAt=_TIME,
-        suspension=_object(**_SUSPENSION, scheduling=_FLAG),
+        suspension=object_of(**_SUSPENSION, scheduling=_FLAG),
         **_SHARED,
     ),
-    status=_object(
+    status=object_of(
         schedulerObservedGeneration=_LONG,
-        schedulerObservingAffinityName=_STRING,
+        schedulerObservingAffinityName=STRING,
         lastScheduledTime=_TIME,
-        conditions=_CONDITIONS,
-        aggregatedStatus=_list(_COPY, _MOST),
+        conditions=CONDITIONS,
+        aggregatedStatus=list_of(_COPY, _MOST),
     ),
 )
 
 
 def definitions() -> list[Object]:
-    policy = _object("spec", spec=_POLICY)
+    policy = object_of("spec", spec=_POLICY)
     of_policy = {"Conflict-Resolution": ".spec.conflictResolution", "Priority": ".spec.priority"}
     of_binding = {type: condition_column(type) for type in ("Scheduled", "FullyApplied")}
     return [

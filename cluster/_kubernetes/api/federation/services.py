@@ -4,39 +4,39 @@ from __future__ import annotations
 
 from cluster._kubernetes.api.apiextensions.built_in import condition_column
 from cluster._kubernetes.api.apiextensions.schema_parts import (
-    _CONDITIONS,
-    _PORT,
-    _STRING,
-    _list,
-    _number,
-    _object,
-    _one_of,
-    _texts,
+    CONDITIONS,
+    PORT,
+    STRING,
+    list_of,
+    number,
+    object_of,
+    one_of,
+    strings,
 )
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.federation.definition import definition
 from cluster._kubernetes.api.meta import Object
 
-_EXPORT = _object(
-    spec=_object(exportedLabels=_texts(_STRING, 64), exportedAnnotations=_texts(_STRING, 64)),
-    status=_object(conditions=_CONDITIONS),
+_EXPORT = object_of(
+    spec=object_of(exportedLabels=strings(STRING, 64), exportedAnnotations=strings(STRING, 64)),
+    status=object_of(conditions=CONDITIONS),
 )
-_IMPORT = _object(
-    spec=_object(
+_IMPORT = object_of(
+    spec=object_of(
         "ports type",
         ports={
             "type": "array",
-            "items": _object("port", name=_STRING, protocol=_STRING, appProtocol=_STRING, port=_PORT),
+            "items": object_of("port", name=STRING, protocol=STRING, appProtocol=STRING, port=PORT),
         },
-        ips=_list(_STRING, 2),
-        ipFamilies=_list(_STRING, 2),
-        type=_one_of("ClusterSetIP Headless"),
-        sessionAffinity=_STRING,
-        sessionAffinityConfig=_object(clientIP=_object(timeoutSeconds=_number(0))),
-        internalTrafficPolicy=_STRING,
-        trafficDistribution=_STRING,
+        ips=list_of(STRING, 2),
+        ipFamilies=list_of(STRING, 2),
+        type=one_of("ClusterSetIP Headless"),
+        sessionAffinity=STRING,
+        sessionAffinityConfig=object_of(clientIP=object_of(timeoutSeconds=number(0))),
+        internalTrafficPolicy=STRING,
+        trafficDistribution=STRING,
     ),
-    status=_object(clusters=_list(_object("cluster", cluster=_STRING), 64, by="cluster"), conditions=_CONDITIONS),
+    status=object_of(clusters=list_of(object_of("cluster", cluster=STRING), 64, by="cluster"), conditions=CONDITIONS),
 )
 
 

@@ -9,7 +9,7 @@ from cluster._kubernetes.api.schema import REGISTRY
 GROUP = "flowcontrol.apiserver.k8s.io"
 
 REGISTRY.declare(
-    schema.FIELDS, rules=dict.fromkeys(("FlowSchemaStatus", "PriorityLevelConfigurationStatus"), validation._status)
+    schema.FIELDS, rules=dict.fromkeys(("FlowSchemaStatus", "PriorityLevelConfigurationStatus"), validation.status)
 )
 KINDS = (
     Kind("FlowSchema", GROUP, "v1", "flowschemas", "flowschema", namespaced=False, status=True,

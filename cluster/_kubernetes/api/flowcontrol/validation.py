@@ -88,7 +88,7 @@ def _url_path(text: str) -> str | None:
     return "wildcard can only do suffix matching" if "*" in text.removesuffix("/*") else None
 
 
-def _status(status: Map, path: Path, errors: Errors) -> None:
+def status(status: Map, path: Path, errors: Errors) -> None:
     for index, condition in enumerate(status.get("conditions") or ()):
         if not condition.get("type"):
             errors.required(at(path, "conditions", index, "type"))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from cluster._kubernetes.api.apiextensions import built_in as _built_in
+from cluster._kubernetes.api.apiextensions import built_in
 from cluster._kubernetes.api.apiextensions.custom_kinds import kinds_of
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.networking import gateway_schemas as schemas
@@ -15,7 +15,7 @@ _SHORT_NAMES = {"GatewayClass": "gc", "Gateway": "gtw", "ReferenceGrant": "refgr
 
 
 def definitions() -> list[Object]:
-    accepted, programmed = map(_built_in.condition_column, ("Accepted", "Programmed"))
+    accepted, programmed = map(built_in.condition_column, ("Accepted", "Programmed"))
     gateway_class = {"Controller": ".spec.controllerName", "Accepted": accepted}
     gateway = {"Class": ".spec.gatewayClassName", "Address": ".status.addresses[*].value", "Programmed": programmed}
     return [
@@ -39,7 +39,7 @@ def _definition(kind: str, schema: Object, **columns: str) -> Object:
         "annotations": {"api-approved.kubernetes.io": "unapproved, a part of the Gateway API"},
         "managedFields": [{**owner, "fieldsType": "FieldsV1", "fieldsV1": {"f:spec": {"f:group": {}}}}],
     }
-    return _built_in.definition(
+    return built_in.definition(
         kind,
         GROUP,
         ("v1", "v1beta1"),

@@ -7,20 +7,20 @@ field `retry`. What the controller cannot do with a valid object, it says in the
 from __future__ import annotations
 
 from cluster._kubernetes.api.apiextensions.schema_parts import (
-    _CONDITIONS,
-    _PORT,
-    _SELECTOR,
-    _STRING,
-    _choice,
-    _default,
-    _list,
-    _number,
-    _object,
-    _one_of,
-    _ruled,
-    _set,
-    _text,
-    _texts,
+    CONDITIONS,
+    PORT,
+    SELECTOR,
+    STRING,
+    choice,
+    default,
+    list_of,
+    number,
+    object_of,
+    one_of,
+    ruled,
+    set_of,
+    string,
+    strings,
 )
 from cluster._kubernetes.api.meta import Object
 
@@ -38,12 +38,12 @@ FILTER_FIELDS = {
 
 
 def _reference(group: str, kind: str, **more: Object) -> Object:
-    fields = {"group": _default(_GROUP, group), "kind": _default(_KIND, kind), "name": _NAME, "namespace": _NAMESPACE}
-    return _object("name", **fields, **more)
+    fields = {"group": default(_GROUP, group), "kind": default(_KIND, kind), "name": _NAME, "namespace": _NAMESPACE}
+    return object_of("name", **fields, **more)
 
 
 def _namespaces(words: str) -> Object:
-    return _default(_object(selector=_SELECTOR, **{"from": _choice(words)}), {"from": words.split()[0]})
+    return default(object_of(selector=SELECTOR, **{"from": choice(words)}), {"from": words.split()[0]})
 
 
 def _pending(*types: str) -> Object:
@@ -59,70 +59,70 @@ _WILDCARD = rf"(\*\.)?{_DOMAIN}"
 _SUB_DELIMITERS = r"!$&\x27()*+,;="
 _DOMAIN_PATH = f"{_DOMAIN}/[A-Za-z0-9/._~%:{_SUB_DELIMITERS}-]+"
 
-_NAME, _SECTION, _NAMESPACE = _text(253), _text(253, _DOMAIN), _text(63, _LABEL)
-_GROUP, _KIND = _text(253, f"({_DOMAIN})?", 0), _text(63, "[A-Za-z]([A-Za-z0-9-]*[A-Za-z0-9])?")
-_HOSTNAME, _CONTROLLER = _text(253, _WILDCARD), _text(253, _DOMAIN_PATH)
-_LOCAL_REFERENCE = _object("group kind name", group=_GROUP, kind=_KIND, name=_NAME)
-_FULL_REFERENCE = _object("group kind name", group=_GROUP, kind=_KIND, name=_NAME, namespace=_NAMESPACE)
+_NAME, _SECTION, _NAMESPACE = string(253), string(253, _DOMAIN), string(63, _LABEL)
+_GROUP, _KIND = string(253, f"({_DOMAIN})?", 0), string(63, "[A-Za-z]([A-Za-z0-9-]*[A-Za-z0-9])?")
+_HOSTNAME, _CONTROLLER = string(253, _WILDCARD), string(253, _DOMAIN_PATH)
+_LOCAL_REFERENCE = object_of("group kind name", group=_GROUP, kind=_KIND, name=_NAME)
+_FULL_REFERENCE = object_of("group kind name", group=_GROUP, kind=_KIND, name=_NAME, namespace=_NAMESPACE)
 
 # ── HTTPRoute ────────────────────────────────────────────────────────────────────────────────────────────────
 
-_HEADER = _text(256, r"[\w!#$%&'*+.^`|~-]+")
+_HEADER = string(256, r"[\w!#$%&'*+.^`|~-]+")
 _METHODS = "GET HEAD POST PUT DELETE CONNECT OPTIONS TRACE PATCH"
 _DURATION = {"type": "string", "pattern": "^([0-9]{1,5}(h|m|s|ms)){1,4}$"}
-_PAIRS = _list(_object("name value", name=_HEADER, value=_text(4096)), 16, by="name")
-_HEADER_CHANGES = _object(set=_PAIRS, add=_PAIRS, remove=_set(_STRING, 16))
+_PAIRS = list_of(object_of("name value", name=_HEADER, value=string(4096)), 16, by="name")
+_HEADER_CHANGES = object_of(set=_PAIRS, add=_PAIRS, remove=set_of(STRING, 16))
 _NEEDS_PORT = {"a reference to a Service needs a port": "has(self.port) || self.kind != 'Service' || self.group != ''"}
 _STAR_ALONE = {"'*' must be the only entry": "self.size() < 2 || !('*' in self)"}
-_NEW_PATH = _ruled(
-    _object(
+_NEW_PATH = ruled(
+    object_of(
         "type",
-        type=_one_of("ReplaceFullPath ReplacePrefixMatch"),
-        replaceFullPath=_text(1024, least=0),
-        replacePrefixMatch=_text(1024, least=0),
+        type=one_of("ReplaceFullPath ReplacePrefixMatch"),
+        replaceFullPath=string(1024, least=0),
+        replacePrefixMatch=string(1024, least=0),
     ),
     {
         f"the type {type} and the field {name} must be given together": f"has(self.{name}) == (self.type == '{type}')"
         for type, name in (("ReplaceFullPath", "replaceFullPath"), ("ReplacePrefixMatch", "replacePrefixMatch"))
     },
 )
-_FRACTION = _ruled(
-    _object("numerator", numerator=_number(0), denominator=_default(_number(1), 100)),
+_FRACTION = ruled(
+    object_of("numerator", numerator=number(0), denominator=default(number(1), 100)),
     {"the numerator must not exceed the denominator": "self.denominator >= self.numerator"},
 )
-_MIRROR = _ruled(
-    _object(
+_MIRROR = ruled(
+    object_of(
         "backendRef",
-        backendRef=_ruled(_reference("", "Service", port=_PORT), _NEEDS_PORT),
-        percent=_number(0, 100),
+        backendRef=ruled(_reference("", "Service", port=PORT), _NEEDS_PORT),
+        percent=number(0, 100),
         fraction=_FRACTION,
     ),
     {"give either percent or fraction": "!has(self.percent) || !has(self.fraction)"},
 )
-_ORIGIN = _text(253, r"(\*|https?://(\*|(\*\.)?[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*)(:[0-9]{1,5})?)")
-_CORS = _object(
-    allowOrigins=_ruled(_set(_ORIGIN, 64), _STAR_ALONE),
-    allowMethods=_ruled(_set(_one_of(f"{_METHODS} *"), 9), _STAR_ALONE),
-    allowHeaders=_ruled(_set(_HEADER, 64), _STAR_ALONE),
-    exposeHeaders=_set(_HEADER, 64),
+_ORIGIN = string(253, r"(\*|https?://(\*|(\*\.)?[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*)(:[0-9]{1,5})?)")
+_CORS = object_of(
+    allowOrigins=ruled(set_of(_ORIGIN, 64), _STAR_ALONE),
+    allowMethods=ruled(set_of(one_of(f"{_METHODS} *"), 9), _STAR_ALONE),
+    allowHeaders=ruled(set_of(_HEADER, 64), _STAR_ALONE),
+    exposeHeaders=set_of(_HEADER, 64),
     allowCredentials={"type": "boolean"},
-    maxAge=_default(_number(1), 5),
+    maxAge=default(number(1), 5),
 )
-_FILTER = _ruled(
-    _object(
+_FILTER = ruled(
+    object_of(
         "type",
-        type=_one_of(" ".join(FILTER_FIELDS)),
+        type=one_of(" ".join(FILTER_FIELDS)),
         requestHeaderModifier=_HEADER_CHANGES,
         responseHeaderModifier=_HEADER_CHANGES,
         requestMirror=_MIRROR,
-        requestRedirect=_object(
-            scheme=_one_of("http https"),
+        requestRedirect=object_of(
+            scheme=one_of("http https"),
             hostname=_SECTION,
-            port=_PORT,
+            port=PORT,
             path=_NEW_PATH,
             statusCode={"type": "integer", "enum": [301, 302, 303, 307, 308], "default": 302},
         ),
-        urlRewrite=_object(hostname=_SECTION, path=_NEW_PATH),
+        urlRewrite=object_of(hostname=_SECTION, path=_NEW_PATH),
         extensionRef=_LOCAL_REFERENCE,
         cors=_CORS,
     ),
@@ -131,8 +131,8 @@ _FILTER = _ruled(
         for type, name in FILTER_FIELDS.items()
     },
 )
-_FILTERS = _ruled(
-    _list(_FILTER, 16),
+_FILTERS = ruled(
+    list_of(_FILTER, 16),
     {
         "only the filters RequestMirror and ExtensionRef may be repeated": (
             "self.all(a, a.type in ['RequestMirror', 'ExtensionRef'] || self.exists_one(b, b.type == a.type))"
@@ -143,8 +143,8 @@ _FILTERS = _ruled(
     },
 )
 _EVERY_PATH = {"type": "PathPrefix", "value": "/"}
-_PATH = _ruled(
-    _object(type=_choice("PathPrefix Exact RegularExpression"), value=_default(_text(1024, least=0), "/")),
+_PATH = ruled(
+    object_of(type=choice("PathPrefix Exact RegularExpression"), value=default(string(1024, least=0), "/")),
     {
         text: f"self.type == 'RegularExpression' || {rule}"
         for text, rule in {
@@ -161,8 +161,8 @@ _PATH = _ruled(
 
 
 def _value_matches(most: int) -> Object:
-    entry = _object("name value", type=_choice("Exact RegularExpression"), name=_HEADER, value=_text(most))
-    return _list(entry, 16, by="name")
+    entry = object_of("name value", type=choice("Exact RegularExpression"), name=_HEADER, value=string(most))
+    return list_of(entry, 16, by="name")
 
 
 def _replaces_prefix(owner: str) -> str:
@@ -174,15 +174,15 @@ def _replaces_prefix(owner: str) -> str:
     return f"has({owner}.filters) && {owner}.filters.exists(f, {' || '.join(paths)})"
 
 
-_MATCH = _object(
-    path=_default(_PATH, _EVERY_PATH),
+_MATCH = object_of(
+    path=default(_PATH, _EVERY_PATH),
     headers=_value_matches(4096),
     queryParams=_value_matches(1024),
-    method=_one_of(_METHODS),
+    method=one_of(_METHODS),
 )
-_BACKEND = _reference("", "Service", port=_PORT, weight=_default(_number(0, 1_000_000), 1), filters=_FILTERS)
-_TIMEOUTS = _ruled(
-    _object(request=_DURATION, backendRequest=_DURATION),
+_BACKEND = _reference("", "Service", port=PORT, weight=default(number(0, 1_000_000), 1), filters=_FILTERS)
+_TIMEOUTS = ruled(
+    object_of(request=_DURATION, backendRequest=_DURATION),
     {
         "backendRequest must not be longer than request": (
             "!has(self.request) || !has(self.backendRequest) || duration(self.request) == duration('0s')"
@@ -190,14 +190,14 @@ _TIMEOUTS = _ruled(
         )
     },
 )
-_RULE = _ruled(
-    _object(
+_RULE = ruled(
+    object_of(
         name=_SECTION,
-        matches=_list(_MATCH, 64, default=[{"path": _EVERY_PATH}]),
+        matches=list_of(_MATCH, 64, default=[{"path": _EVERY_PATH}]),
         filters=_FILTERS,
-        backendRefs=_list(_ruled(_BACKEND, _NEEDS_PORT), 16),
+        backendRefs=list_of(ruled(_BACKEND, _NEEDS_PORT), 16),
         timeouts=_TIMEOUTS,
-        retry=_object(attempts=_number(0, 10), backoff=_DURATION, codes=_list(_number(400, 599), 64)),
+        retry=object_of(attempts=number(0, 10), backoff=_DURATION, codes=list_of(number(400, 599), 64)),
     ),
     {
         "a rule with the filter RequestRedirect must have no backendRefs": (
@@ -212,9 +212,9 @@ _RULE = _ruled(
     },
 )
 _MATCH_COUNT = " + ".join(f"(size(self) <= {index} ? 0 : size(self[{index}].matches))" for index in range(16))
-_PARENT = _reference(GROUP, "Gateway", sectionName=_SECTION, port=_PORT)
-_PARENTS = _ruled(
-    _list(_PARENT, 32),
+_PARENT = _reference(GROUP, "Gateway", sectionName=_SECTION, port=PORT)
+_PARENTS = ruled(
+    list_of(_PARENT, 32),
     {
         "references to the same parent must each have another sectionName": (
             "self.all(a, self.exists_one(b, b.name == a.name && b.kind == a.kind && b.group == a.group"
@@ -224,33 +224,33 @@ _PARENTS = _ruled(
         )
     },
 )
-_PARENT_STATUS = _object(
+_PARENT_STATUS = object_of(
     "parentRef controllerName conditions",
     parentRef=_PARENT,
     controllerName=_CONTROLLER,
-    conditions=_CONDITIONS | {"minItems": 1},
+    conditions=CONDITIONS | {"minItems": 1},
 )
-HTTP_ROUTE = _object(
+HTTP_ROUTE = object_of(
     "spec",
-    spec=_object(
+    spec=object_of(
         parentRefs=_PARENTS,
-        hostnames=_list(_HOSTNAME, 16),
-        rules=_ruled(
-            _list(_RULE, 16, minItems=1, default=[{"matches": [{"path": _EVERY_PATH}]}]),
+        hostnames=list_of(_HOSTNAME, 16),
+        rules=ruled(
+            list_of(_RULE, 16, minItems=1, default=[{"matches": [{"path": _EVERY_PATH}]}]),
             {"the rules of a route may have at most 128 matches together": f"{_MATCH_COUNT} <= 128"},
         ),
     ),
-    status=_object("parents", parents=_list(_PARENT_STATUS, 32)),
+    status=object_of("parents", parents=list_of(_PARENT_STATUS, 32)),
 )
 
 # ── Gateway ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-_ROUTE_KINDS = _list(_object("kind", group=_default(_GROUP, GROUP), kind=_KIND), 8)
-_LISTENER_TLS = _ruled(
-    _object(
-        mode=_choice("Terminate Passthrough"),
-        certificateRefs=_list(_reference("", "Secret"), 64),
-        options=_texts(_text(4096, least=0), 16),
+_ROUTE_KINDS = list_of(object_of("kind", group=default(_GROUP, GROUP), kind=_KIND), 8)
+_LISTENER_TLS = ruled(
+    object_of(
+        mode=choice("Terminate Passthrough"),
+        certificateRefs=list_of(_reference("", "Secret"), 64),
+        options=strings(string(4096, least=0), 16),
     ),
     {
         "the mode Terminate needs certificateRefs or options": (
@@ -259,15 +259,15 @@ _LISTENER_TLS = _ruled(
         )
     },
 )
-_LISTENER = _ruled(
-    _object(
+_LISTENER = ruled(
+    object_of(
         "name port protocol",
         name=_SECTION,
         hostname=_HOSTNAME,
-        port=_PORT,
-        protocol=_text(255, f"([A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?|.*{_DOMAIN}/[A-Za-z0-9]+)"),
+        port=PORT,
+        protocol=string(255, f"([A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?|.*{_DOMAIN}/[A-Za-z0-9]+)"),
         tls=_LISTENER_TLS,
-        allowedRoutes=_default(_object(namespaces=_namespaces("Same All Selector"), kinds=_ROUTE_KINDS), {}),
+        allowedRoutes=default(object_of(namespaces=_namespaces("Same All Selector"), kinds=_ROUTE_KINDS), {}),
     ),
     {
         "the protocols HTTP, TCP and UDP take no tls": "!has(self.tls) || !(self.protocol in ['HTTP', 'TCP', 'UDP'])",
@@ -278,8 +278,8 @@ _LISTENER = _ruled(
         "the protocols TCP and UDP take no hostname": "!has(self.hostname) || !(self.protocol in ['TCP', 'UDP'])",
     },
 )
-_LISTENERS = _ruled(
-    _list(_LISTENER, 64, by="name", minItems=1),
+_LISTENERS = ruled(
+    list_of(_LISTENER, 64, by="name", minItems=1),
     {
         "two listeners have the same port, protocol and hostname": (
             "self.all(a, self.exists_one(b, b.port == a.port && b.protocol == a.protocol"
@@ -288,9 +288,9 @@ _LISTENERS = _ruled(
     },
 )
 # Like the protocol's, this pattern takes more than it should, because the standard channel's is not fully anchored.
-_ADDRESS_TYPE = _text(253, f"(Hostname.*|.*(IPAddress|NamedAddress).*|.*{_DOMAIN_PATH})")
-_ADDRESS = _ruled(
-    _object(type=_default(_ADDRESS_TYPE, "IPAddress"), value=_text(253, least=0))
+_ADDRESS_TYPE = string(253, f"(Hostname.*|.*(IPAddress|NamedAddress).*|.*{_DOMAIN_PATH})")
+_ADDRESS = ruled(
+    object_of(type=default(_ADDRESS_TYPE, "IPAddress"), value=string(253, least=0))
     | {
         "anyOf": [
             *({"properties": {"value": {"format": family}}} for family in ("ipv4", "ipv6")),
@@ -303,8 +303,8 @@ _ADDRESS = _ruled(
         )
     },
 )
-_ADDRESSES = _ruled(
-    _list(_ADDRESS, 16),
+_ADDRESSES = ruled(
+    list_of(_ADDRESS, 16),
     {
         "an address is given twice": (
             "self.all(a, !has(a.value) || !(a.type in ['IPAddress', 'Hostname'])"
@@ -318,69 +318,69 @@ _KEYS = {
         " && !key.matches('^[^/]{253}'))"
     )
 }
-_INFRASTRUCTURE = _object(
-    labels=_ruled(_texts(_text(63, "([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?", 0), 8), _KEYS),
-    annotations=_ruled(_texts(_text(4096, least=0), 16), _KEYS),
+_INFRASTRUCTURE = object_of(
+    labels=ruled(strings(string(63, "([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?", 0), 8), _KEYS),
+    annotations=ruled(strings(string(4096, least=0), 16), _KEYS),
     parametersRef=_LOCAL_REFERENCE,
 )
-_CLIENT_VALIDATION = _object(
-    validation=_object(
+_CLIENT_VALIDATION = object_of(
+    validation=object_of(
         "caCertificateRefs",
-        caCertificateRefs=_list(_FULL_REFERENCE, 16, minItems=1),
-        mode=_choice("AllowValidOnly AllowInsecureFallback"),
+        caCertificateRefs=list_of(_FULL_REFERENCE, 16, minItems=1),
+        mode=choice("AllowValidOnly AllowInsecureFallback"),
     )
 )
-_GATEWAY_TLS = _object(
-    backend=_object(clientCertificateRef=_reference("", "Secret")),
-    frontend=_object(
+_GATEWAY_TLS = object_of(
+    backend=object_of(clientCertificateRef=_reference("", "Secret")),
+    frontend=object_of(
         "default",
         default=_CLIENT_VALIDATION,
-        perPort=_list(_object("port tls", port=_PORT, tls=_CLIENT_VALIDATION), 64, by="port"),
+        perPort=list_of(object_of("port tls", port=PORT, tls=_CLIENT_VALIDATION), 64, by="port"),
     ),
 )
-_LISTENER_STATUS = _object(
+_LISTENER_STATUS = object_of(
     "name attachedRoutes conditions",
     name=_NAME,
-    attachedRoutes=_number(0),
+    attachedRoutes=number(0),
     supportedKinds=_ROUTE_KINDS,
-    conditions=_CONDITIONS,
+    conditions=CONDITIONS,
 )
-_GATEWAY_STATUS = _object(
-    addresses=_list(_ADDRESS | {"required": ["value"]}, 16),
-    listeners=_list(_LISTENER_STATUS, 64, by="name"),
-    attachedListenerSets=_number(0),
-    conditions=_CONDITIONS,
+_GATEWAY_STATUS = object_of(
+    addresses=list_of(_ADDRESS | {"required": ["value"]}, 16),
+    listeners=list_of(_LISTENER_STATUS, 64, by="name"),
+    attachedListenerSets=number(0),
+    conditions=CONDITIONS,
 )
-GATEWAY = _object(
+GATEWAY = object_of(
     "spec",
-    spec=_object(
+    spec=object_of(
         "gatewayClassName listeners",
         gatewayClassName=_NAME,
         listeners=_LISTENERS,
         addresses=_ADDRESSES,
         infrastructure=_INFRASTRUCTURE,
-        allowedListeners=_object(namespaces=_namespaces("None Same All Selector")),
+        allowedListeners=object_of(namespaces=_namespaces("None Same All Selector")),
         tls=_GATEWAY_TLS,
     ),
-    status=_default(_GATEWAY_STATUS, _pending("Accepted", "Programmed")),
+    status=default(_GATEWAY_STATUS, _pending("Accepted", "Programmed")),
 )
 
 # ── GatewayClass and ReferenceGrant ──────────────────────────────────────────────────────────────────────────
 
-_FEATURES = _list(_object("name", name=_STRING), 64, by="name")
-GATEWAY_CLASS = _object(
+_FEATURES = list_of(object_of("name", name=STRING), 64, by="name")
+GATEWAY_CLASS = object_of(
     "spec",
-    spec=_object(
+    spec=object_of(
         "controllerName",
-        controllerName=_ruled(_CONTROLLER, {"field is immutable": "oldSelf == self"}),
-        description=_text(64, least=0),
+        controllerName=ruled(_CONTROLLER, {"field is immutable": "oldSelf == self"}),
+        description=string(64, least=0),
         parametersRef=_FULL_REFERENCE,
     ),
-    status=_default(_object(conditions=_CONDITIONS, supportedFeatures=_FEATURES), _pending("Accepted")),
+    status=default(object_of(conditions=CONDITIONS, supportedFeatures=_FEATURES), _pending("Accepted")),
 )
-_GRANTEE = _object("group kind namespace", group=_GROUP, kind=_KIND, namespace=_NAMESPACE)
-_GRANTED = _object("group kind", group=_GROUP, kind=_KIND, name=_NAME)
-REFERENCE_GRANT = _object(
+_GRANTEE = object_of("group kind namespace", group=_GROUP, kind=_KIND, namespace=_NAMESPACE)
+_GRANTED = object_of("group kind", group=_GROUP, kind=_KIND, name=_NAME)
+REFERENCE_GRANT = object_of(
     "spec",
-    spec=_object("from to", to=_list(_GRANTED, 16, minItems=1), **{"from": _list(_GRANTEE, 16, minItems=1)}),
+    spec=object_of("from to", to=list_of(_GRANTED, 16, minItems=1), **{"from": list_of(_GRANTEE, 16, minItems=1)}),
 )

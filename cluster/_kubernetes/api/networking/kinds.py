@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster._kubernetes.api import addresses as _addresses
+from cluster._kubernetes.api import addresses
 from cluster._kubernetes.api.field_validation import immutable
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.networking import defaults, printers, schema, validation
@@ -10,19 +10,19 @@ from cluster._kubernetes.api.schema import REGISTRY
 
 _GROUP = "networking.k8s.io"
 
-REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS, formats=validation._FORMATS, rules=validation._RULES)
+REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS, formats=validation.FORMATS, rules=validation.RULES)
 KINDS = (
     Kind("Ingress", _GROUP, "v1", "ingresses", "ingress", ("ing",), status=True, validate=validation.ingress,
-         validate_create=validation._ingress_create, printer=printers.INGRESS),
+         validate_create=validation.ingress_create, printer=printers.INGRESS),
     Kind("IngressClass", _GROUP, "v1", "ingressclasses", "ingressclass", namespaced=False,
          validate=validation.ingress_class, validate_update=validation.ingress_class_update,
          printer=printers.INGRESS_CLASS),
     Kind("NetworkPolicy", _GROUP, "v1", "networkpolicies", "networkpolicy", ("netpol",),
          validate=validation.network_policy, printer=printers.NETWORK_POLICY),
     Kind("ServiceCIDR", _GROUP, "v1", "servicecidrs", "servicecidr", namespaced=False, status=True, generation=False,
-         validate=validation.service_cidr, validate_update=validation._service_cidr_update,
+         validate=validation.service_cidr, validate_update=validation.service_cidr_update,
          printer=printers.SERVICE_CIDR),
     Kind("IPAddress", _GROUP, "v1", "ipaddresses", "ipaddress", ("ip",), namespaced=False, generation=False,
-         validate_name=_addresses.canonical_ip,
+         validate_name=addresses.canonical_ip,
          validate_update=immutable("spec.parentRef"), printer=printers.IP_ADDRESS),
 )  # fmt: skip

@@ -6,8 +6,7 @@ import ipaddress
 from collections.abc import Mapping
 from typing import Any
 
-from cluster._kubernetes.api import addresses as _addresses
-from cluster._kubernetes.api import formats
+from cluster._kubernetes.api import addresses, formats
 from cluster._kubernetes.api.core.pod_formats import prefixed_path
 from cluster._kubernetes.api.field_errors import ROOT, Errors, Path, at
 from cluster._kubernetes.api.field_validation import check_immutable
@@ -23,7 +22,7 @@ def _wildcard_host(text: str) -> str | None:
 
 
 def _ingress_host(text: str) -> str | None:
-    return _wildcard_host(text) or _addresses.host_name(text.replace("*", "a"))
+    return _wildcard_host(text) or addresses.host_name(text.replace("*", "a"))
 
 
 def ingress(obj: Object, errors: Errors) -> None:
@@ -32,7 +31,7 @@ def ingress(obj: Object, errors: Errors) -> None:
         errors.invalid(_SPEC, spec, "either `defaultBackend` or `rules` must be specified")
 
 
-def _ingress_create(obj: Object, errors: Errors) -> None:
+def ingress_create(obj: Object, errors: Errors) -> None:
     old_way, name = annotations_of(obj).get(_CLASS_ANNOTATION), obj["spec"].get("ingressClassName")
     if None not in (old_way, name) and old_way != name:
         text = "must match `ingressClassName` when both are specified"
@@ -151,11 +150,11 @@ def service_cidr(obj: Object, errors: Errors) -> None:
     cidrs = obj["spec"]["cidrs"]
     if len(cidrs) > 2:
         errors.discard(at(_SPEC, "cidrs"))
-    if (len(cidrs) > 2 or not any(map(formats.cidr, cidrs))) and (wrong := _addresses.one_for_each_family(cidrs)):
+    if (len(cidrs) > 2 or not any(map(formats.cidr, cidrs))) and (wrong := addresses.one_for_each_family(cidrs)):
         errors.invalid(at(_SPEC, "cidrs"), cidrs, wrong)
 
 
-def _service_cidr_update(new: Object, old: Object, errors: Errors) -> None:
+def service_cidr_update(new: Object, old: Object, errors: Errors) -> None:
     """A range of the other family can be added."""
     cidrs, had = new["spec"]["cidrs"], old["spec"]["cidrs"]
     if len(cidrs) < len(had):
@@ -165,8 +164,8 @@ def _service_cidr_update(new: Object, old: Object, errors: Errors) -> None:
             check_immutable(cidrs[index], before, at(_SPEC, "cidrs", index), errors)
 
 
-_FORMATS = {"wildcard-host": _wildcard_host, "ingress-host": _ingress_host, "canonical-cidr": _addresses.canonical_cidr}
-_RULES = {
+FORMATS = {"wildcard-host": _wildcard_host, "ingress-host": _ingress_host, "canonical-cidr": addresses.canonical_cidr}
+RULES = {
     "HTTPIngressPath": _ingress_path,
     "IngressBackend": _backend,
     "NetworkPolicyPort": _port,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster._kubernetes.api.core.validation import _amount, _container_resource
+from cluster._kubernetes.api.core.validation import amount, container_resource
 from cluster._kubernetes.api.field_errors import ROOT, Errors, MapKey, at
 from cluster._kubernetes.api.field_validation import check_immutable
 from cluster._kubernetes.api.meta import Object
@@ -17,9 +17,9 @@ def runtime_class(obj: Object, errors: Errors) -> None:
         seen.append(same)
     for name, value in ((obj.get("overhead") or {}).get("podFixed") or {}).items():
         place = at(ROOT, "overhead", "limits", MapKey(name))
-        if wrong := _container_resource(name):
+        if wrong := container_resource(name):
             errors.invalid(place, name, wrong)
-        _amount(name, value, place, errors)
+        amount(name, value, place, errors)
 
 
 def runtime_class_update(new: Object, old: Object, errors: Errors) -> None:

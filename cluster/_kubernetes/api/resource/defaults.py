@@ -13,7 +13,7 @@ def _request(request: Object) -> None:
 DEFAULTS = {"ExactDeviceRequest": _request, "DeviceSubRequest": _request}
 
 
-def _stamp_taints(obj: Object, now: str) -> None:
+def stamp_taints(obj: Object, now: str) -> None:
     """Gives the taints of a new ResourceSlice or DeviceTaintRule the time at which they were added."""
     spec = obj["spec"] = deep_copy(obj.get("spec"))
     devices = list_or_empty(dict_or_empty(spec).get("devices"))

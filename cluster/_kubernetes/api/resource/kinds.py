@@ -10,17 +10,17 @@ from cluster._kubernetes.api.schema import REGISTRY
 _GROUP = "resource.k8s.io"
 _OF_SLICE = ("spec.driver", "spec.nodeName", "spec.pool.name")
 
-REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS, formats=validation._FORMATS, rules=validation._RULES)
+REGISTRY.declare(schema.FIELDS, defaults.DEFAULTS, formats=validation.FORMATS, rules=validation.RULES)
 KINDS = (
     Kind("DeviceClass", _GROUP, "v1", "deviceclasses", "deviceclass", namespaced=False),
     Kind("ResourceClaim", _GROUP, "v1", "resourceclaims", "resourceclaim", status=True, generation=False,
          validate=validation.claim, validate_update=immutable("spec"),
-         validate_status_update=validation._claim_status_update, printer=printers.CLAIM),
+         validate_status_update=validation.claim_status_update, printer=printers.CLAIM),
     Kind("ResourceClaimTemplate", _GROUP, "v1", "resourceclaimtemplates", "resourceclaimtemplate", generation=False,
          validate=validation.claim_template, validate_update=immutable("spec")),
     Kind("ResourceSlice", _GROUP, "v1", "resourceslices", "resourceslice", namespaced=False, fields=_OF_SLICE,
-         validate=validation.resource_slice, validate_update=immutable(*_OF_SLICE), prepare=defaults._stamp_taints,
+         validate=validation.resource_slice, validate_update=immutable(*_OF_SLICE), prepare=defaults.stamp_taints,
          printer=printers.SLICE),
     Kind("DeviceTaintRule", _GROUP, "v1", "devicetaintrules", "devicetaintrule", namespaced=False, status=True,
-         prepare=defaults._stamp_taints),
+         prepare=defaults.stamp_taints),
 )  # fmt: skip

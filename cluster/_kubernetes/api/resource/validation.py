@@ -9,17 +9,17 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from cluster._kubernetes.api import formats
-from cluster._kubernetes.api.core.validation import _is_extended
+from cluster._kubernetes.api.core.validation import is_extended
 from cluster._kubernetes.api.core.volume_validation import driver_name
 from cluster._kubernetes.api.field_errors import ROOT, Errors, MapKey, Path, at
-from cluster._kubernetes.api.field_validation import _unique_items, _unique_names, check_immutable
+from cluster._kubernetes.api.field_validation import check_immutable, unique_items, unique_names
 from cluster._kubernetes.api.meta import Object, deleting
 
 _SPEC, _STATUS = at(ROOT, "spec"), at(ROOT, "status")
 _NUMERAL = r"0|[1-9]\d*"
 _IDENTIFIER = rf"(?:{_NUMERAL}|\d*[A-Za-z-][\dA-Za-z-]*)"
-_SEMVER = rf"({_NUMERAL})\.({_NUMERAL})\.({_NUMERAL})(?:-({_IDENTIFIER}(?:\.{_IDENTIFIER})*))?"
-_SEMVER += r"(?:\+[\dA-Za-z-]+(?:\.[\dA-Za-z-]+)*)?"
+SEMVER = rf"({_NUMERAL})\.({_NUMERAL})\.({_NUMERAL})(?:-({_IDENTIFIER}(?:\.{_IDENTIFIER})*))?"
+SEMVER += r"(?:\+[\dA-Za-z-]+(?:\.[\dA-Za-z-]+)*)?"
 _UUID = r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 _NODE_SELECTION = ("nodeName", "nodeSelector", "allNodes")
 
@@ -41,14 +41,14 @@ def claim_template(obj: Object, errors: Errors) -> None:
 
 def _claim_spec(spec: Object, path: Path, errors: Errors) -> None:
     devices, path = spec.get("devices") or {}, at(path, "devices")
-    _unique_names(devices.get("requests") or (), at(path, "requests"), errors)
+    unique_names(devices.get("requests") or (), at(path, "requests"), errors)
     for field in ("constraints", "config"):
         for index, each in enumerate(devices.get(field) or ()):
             _request_names(each.get("requests") or (), spec, at(path, field, index, "requests"), errors)
 
 
 def _request_names(names: Sequence[str], spec: Object, path: Path, errors: Errors) -> None:
-    _unique_items(names, path, errors)
+    unique_items(names, path, errors)
     for index, name in enumerate(names):
         _request_name(name, spec, at(path, index), errors)
 
@@ -65,7 +65,7 @@ def _request_name(name: str, spec: Object, path: Path, errors: Errors) -> None:
 
 def _request(request: Object, path: Path, errors: Errors) -> None:
     _exactly_one(request, ("exactly", "firstAvailable"), path, errors)
-    _unique_names(request.get("firstAvailable") or (), at(path, "firstAvailable"), errors)
+    unique_names(request.get("firstAvailable") or (), at(path, "firstAvailable"), errors)
 
 
 def _count(request: Object, path: Path, errors: Errors) -> None:
@@ -106,7 +106,7 @@ def _opaque(config: Object, path: Path, errors: Errors) -> None:
         errors.invalid(at(path, "parameters"), "<value omitted>", "must be a JSON object")
 
 
-def _claim_status_update(new: Object, old: Object, errors: Errors) -> None:
+def claim_status_update(new: Object, old: Object, errors: Errors) -> None:
     status, was = new.get("status") or {}, old.get("status") or {}
     allocation, reserved = status.get("allocation"), status.get("reservedFor") or ()
     if reserved and allocation is None:
@@ -137,7 +137,7 @@ def _allocated(device: Object, path: Path, errors: Errors) -> None:
     driver_name(device["driver"], at(path, "driver"), errors)
     _pool_name(device["pool"], at(path, "pool"), errors)
     _binding_conditions(device, path, errors)
-    _unique_items((device.get("networkData") or {}).get("ips", ()), at(path, "networkData", "ips"), errors)
+    unique_items((device.get("networkData") or {}).get("ips", ()), at(path, "networkData", "ips"), errors)
 
 
 # ── slices ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -149,7 +149,7 @@ def resource_slice(obj: Object, errors: Errors) -> None:
     _pool_name(spec["pool"]["name"], at(_SPEC, "pool", "name"), errors)
     _node_selection(spec, (*_NODE_SELECTION, "perDeviceNodeSelection"), _SPEC, errors)
     for field in ("devices", "sharedCounters"):
-        _unique_names(spec.get(field) or (), at(_SPEC, field), errors)
+        unique_names(spec.get(field) or (), at(_SPEC, field), errors)
     for index, device in enumerate(spec.get("devices") or ()):
         path = at(_SPEC, "devices", index)
         if spec.get("perDeviceNodeSelection"):
@@ -163,7 +163,7 @@ def resource_slice(obj: Object, errors: Errors) -> None:
         for field in ("attributes", "capacity"):
             for name in device.get(field, ()):
                 _attribute_name(name, at(path, field, MapKey(name)), errors)
-        _unique_names(device.get("consumesCounters", ()), at(path, "consumesCounters"), errors, "counterSet")
+        unique_names(device.get("consumesCounters", ()), at(path, "consumesCounters"), errors, "counterSet")
         _binding_conditions(device, path, errors)
         for name, capacity in device.get("capacity", {}).items():
             if "requestPolicy" in capacity and not device.get("allowMultipleAllocations"):
@@ -175,7 +175,7 @@ def resource_slice(obj: Object, errors: Errors) -> None:
 def _binding_conditions(device: Object, path: Path, errors: Errors) -> None:
     fields = ("bindingConditions", "bindingFailureConditions")
     for field, other in (fields, fields[::-1]):
-        _unique_items(device.get(field, ()), at(path, field), errors)
+        unique_items(device.get(field, ()), at(path, field), errors)
         if device.get(other) and not device.get(field):
             errors.invalid(at(path, field), None, f"{field} are required to use {other}")
     for index, name in enumerate(device.get(fields[1], ())):
@@ -197,7 +197,7 @@ def _attribute(attribute: Object, path: Path, errors: Errors) -> None:
     version = attribute.get("version", "0.0.0")
     if len(version) > 64:
         errors.too_long(at(path, "version"), "may not be more than 64 bytes")
-    if not re.fullmatch(_SEMVER, version[:200], re.ASCII):
+    if not re.fullmatch(SEMVER, version[:200], re.ASCII):
         errors.invalid(at(path, "version"), version, "must be a string compatible with semver.org spec 2.0.0")
 
 
@@ -242,12 +242,12 @@ def _interface_address(text: str) -> str | None:
     return "must be a valid address in canonical CIDR form, (e.g. 10.9.8.7/24 or 2001:db8::1/64)"
 
 
-_FORMATS = {
+FORMATS = {
     "uuid": lambda text: None if re.fullmatch(_UUID, text) else "must be a UUID in lower case, with its dashes",
     "interface-address": _interface_address,
-    "extended-resource-name": lambda text: None if _is_extended(text) else "must be a valid extended resource name",
+    "extended-resource-name": lambda text: None if is_extended(text) else "must be a valid extended resource name",
 }
-_RULES = {
+RULES = {
     "DeviceRequest": _request,
     **dict.fromkeys(("ExactDeviceRequest", "DeviceSubRequest"), _count),
     **dict.fromkeys(("DeviceRequestAllocationResult", "AllocatedDeviceStatus"), _allocated),

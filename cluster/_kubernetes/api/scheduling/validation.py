@@ -7,12 +7,12 @@ from cluster._kubernetes.api.field_validation import immutable
 from cluster._kubernetes.api.meta import Object, name_of
 
 HIGHEST_USER_PRIORITY = 1_000_000_000
-_SYSTEM_VALUES = {"system-cluster-critical": 2_000_000_000, "system-node-critical": 2_000_001_000}
+SYSTEM_VALUES = {"system-cluster-critical": 2_000_000_000, "system-node-critical": 2_000_001_000}
 
 
 def priority_class(obj: Object, errors: Errors) -> None:
     if name_of(obj).startswith("system-"):
-        if _SYSTEM_VALUES.get(name_of(obj)) != obj["value"] or obj.get("globalDefault"):
+        if SYSTEM_VALUES.get(name_of(obj)) != obj["value"] or obj.get("globalDefault"):
             text = "priority class names with 'system-' prefix are reserved for system use only"
             errors.forbidden(at(ROOT, "metadata", "name"), text)
     elif obj["value"] > HIGHEST_USER_PRIORITY:

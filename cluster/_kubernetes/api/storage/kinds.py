@@ -10,7 +10,7 @@ from cluster._kubernetes.api.strategy import init_status
 
 _GROUP = "storage.k8s.io"
 
-REGISTRY.declare(schema.FIELDS, {"VolumeAttachmentSource": validation._source_defaults})
+REGISTRY.declare(schema.FIELDS, {"VolumeAttachmentSource": validation.source_defaults})
 KINDS = (
     Kind("StorageClass", _GROUP, "v1", "storageclasses", "storageclass", ("sc",), namespaced=False, generation=False,
          validate=validation.storage_class, validate_update=validation.storage_class_update,
@@ -25,6 +25,6 @@ KINDS = (
     Kind("CSIStorageCapacity", _GROUP, "v1", "csistoragecapacities", "csistoragecapacity", generation=False,
          validate_update=immutable("storageClassName", "nodeTopology"), printer=printers.CAPACITY),
     Kind("VolumeAttributesClass", _GROUP, "v1", "volumeattributesclasses", "volumeattributesclass", ("vac",),
-         namespaced=False, generation=False, validate=validation._attributes_class,
-         validate_update=validation._attributes_class_update, printer=printers.ATTRIBUTES_CLASS),
+         namespaced=False, generation=False, validate=validation.attributes_class,
+         validate_update=validation.attributes_class_update, printer=printers.ATTRIBUTES_CLASS),
 )  # fmt: skip

@@ -5,9 +5,9 @@ from __future__ import annotations
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.core.volume_validation import driver_name, volume_spec
 from cluster._kubernetes.api.field_errors import ROOT, Errors, Path, at
-from cluster._kubernetes.api.field_validation import _unique_items, _unique_names, check_immutable
+from cluster._kubernetes.api.field_validation import check_immutable, unique_items, unique_names
 from cluster._kubernetes.api.meta import Object
-from cluster._kubernetes.api.schema import REGISTRY, _as_decoded
+from cluster._kubernetes.api.schema import REGISTRY, as_decoded
 
 _SPEC = at(ROOT, "spec")
 _INLINE = {"persistentVolumeReclaimPolicy": "Retain", "volumeMode": "Filesystem"}
@@ -24,9 +24,9 @@ def storage_class(obj: Object, errors: Errors) -> None:
     for index, term in enumerate(obj.get("allowedTopologies") or ()):
         expressions, path = term.get("matchLabelExpressions") or (), at(ROOT, "allowedTopologies", index)
         path = at(path, "matchLabelExpressions")
-        _unique_names(expressions, path, errors, "key")
+        unique_names(expressions, path, errors, "key")
         for number, each in enumerate(expressions):
-            _unique_items(each["values"], at(path, number, "values"), errors)
+            unique_items(each["values"], at(path, number, "values"), errors)
         meaning = {each["key"]: set(each["values"]) for each in expressions}
         if meaning in seen or not meaning:
             errors.duplicate(path, "")
@@ -43,13 +43,13 @@ def _parameters(parameters: Object, errors: Errors) -> None:
         errors.too_long(path, f"may not be more than {MAX_PARAMETERS_BYTES} bytes")
 
 
-def _attributes_class(obj: Object, errors: Errors) -> None:
+def attributes_class(obj: Object, errors: Errors) -> None:
     if obj["driverName"] and (wrong := formats.qualified_name(obj["driverName"].lower())):
         errors.invalid(at(ROOT, "driverName"), obj["driverName"], wrong)
     _parameters(obj["parameters"], errors)
 
 
-def _attributes_class_update(new: Object, old: Object, errors: Errors) -> None:
+def attributes_class_update(new: Object, old: Object, errors: Errors) -> None:
     _refuse_changes(new, old, ("driverName", "parameters"), errors)
 
 
@@ -79,7 +79,7 @@ def attachment(obj: Object, errors: Errors) -> None:
         _inline_volume(inline, at(path, "inlineVolumeSpec"), errors)
 
 
-def _source_defaults(source: Object) -> None:
+def source_defaults(source: Object) -> None:
     """The defaults of a PersistentVolume say what an inline volume always is, so Kubernetes does not store them."""
     spec = source.get("inlineVolumeSpec")
     for name, only in _INLINE.items() if isinstance(spec, dict) else ():
@@ -91,7 +91,7 @@ def _inline_volume(spec: Object, path: Path, errors: Errors) -> None:
     """Checks an inline volume as the spec of a PersistentVolume that has neither a claim nor a capacity."""
     whole, struct = {**spec, "capacity": {"storage": "1"}}, REGISTRY.struct("PersistentVolumeSpec")
     struct.check(whole, path, errors)
-    volume_spec(_as_decoded(struct, whole), path, errors)
+    volume_spec(as_decoded(struct, whole), path, errors)
     for name in ("claimRef", "capacity", "nodeAffinity", "storageClassName"):
         if spec.get(name) or (name in spec and name in ("claimRef", "nodeAffinity")):
             errors.discard(at(path, name))
@@ -108,7 +108,7 @@ def attachment_update(new: Object, old: Object, errors: Errors) -> None:
 
 
 def driver(obj: Object, errors: Errors) -> None:
-    _unique_names(obj["spec"].get("tokenRequests") or (), at(_SPEC, "tokenRequests"), errors, "audience")
+    unique_names(obj["spec"].get("tokenRequests") or (), at(_SPEC, "tokenRequests"), errors, "audience")
 
 
 def driver_update(new: Object, old: Object, errors: Errors) -> None:

@@ -10,8 +10,7 @@ from __future__ import annotations
 from functools import cache
 from typing import Any
 
-from cluster._kubernetes.api import quantity
-from cluster._kubernetes.api import walkers as _walkers
+from cluster._kubernetes.api import quantity, walkers
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.wire import messages
 from cluster._kubernetes.api.wire.messages import SCALAR_TYPES, MessageField
@@ -25,7 +24,7 @@ def without_empty(value: Object, message: str = "") -> Object:
 
     `message` names the value's type, such as "core.PodStatus". A whole object of a built-in kind needs none.
     """
-    found: Object = _walkers.prune(_PLANS, message or _message_of(value), value, 0)
+    found: Object = walkers.prune(_PLANS, message or _message_of(value), value, 0)
     return found
 
 
@@ -43,7 +42,7 @@ def aligned(value: Any, model: Any, message: str = "") -> Any:
 
 
 def _message_of(obj: Object) -> str:
-    return messages._known_message(str(obj.get("apiVersion", "")), str(obj.get("kind", "")))
+    return messages.known_message(str(obj.get("apiVersion", "")), str(obj.get("kind", "")))
 
 
 @cache

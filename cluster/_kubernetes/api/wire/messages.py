@@ -47,7 +47,7 @@ def message_of(version: str, kind: str) -> str:
 
 
 @lru_cache(maxsize=1024)
-def _known_message(version: str, kind: str) -> str:
+def known_message(version: str, kind: str) -> str:
     """Returns the name of a kind's message, or "" if it has none."""
     name = message_of(version, kind)
     return name if name in rows() else ""

@@ -8,7 +8,7 @@ from __future__ import annotations
 from functools import cache
 from typing import Any
 
-from cluster._kubernetes.api import walkers as _walkers
+from cluster._kubernetes.api import walkers
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.wire import messages
 from cluster._kubernetes.api.wire.messages import SCALAR_TYPES, MessageField
@@ -37,7 +37,7 @@ Python client on those that its schema requires, and `kubectl wait` on the condi
 def with_zero_values(obj: Object) -> Object:
     """An object of a built-in kind as Go writes it. Values are shared: the result must not be changed."""
     name = _message_of(obj)
-    found: Object = _walkers.add_zeros(_nested_plan(name), obj) if name else obj
+    found: Object = walkers.add_zeros(_nested_plan(name), obj) if name else obj
     return found
 
 
@@ -48,7 +48,7 @@ def without_zero_values(obj: Object, old: Object) -> Object:
     return found
 
 
-def _as_answer_to_write(obj: Object) -> Object:
+def as_answer_to_write(obj: Object) -> Object:
     """Returns a definition that has no conditions yet with Go's null for them, and any other object as it is.
 
     Reads and watches keep [], because `kubectl wait` uses those and fails on the null.
@@ -60,7 +60,7 @@ def _as_answer_to_write(obj: Object) -> Object:
 
 
 def _message_of(obj: Object) -> str:
-    return messages._known_message(str(obj.get("apiVersion", "")), str(obj.get("kind", "")))
+    return messages.known_message(str(obj.get("apiVersion", "")), str(obj.get("kind", "")))
 
 
 @cache

@@ -15,11 +15,10 @@ from itertools import islice
 from typing import Any
 from urllib.parse import parse_qs, quote, urlsplit
 
-from cluster._kubernetes.api import addresses as _addresses
-from cluster._kubernetes.api import formats, quantity
+from cluster._kubernetes.api import addresses, formats, quantity
 from cluster._kubernetes.api.apiextensions.value_validation import FORMATS
 from cluster._kubernetes.api.core.pod_formats import as_prefix
-from cluster._kubernetes.api.resource.validation import _SEMVER
+from cluster._kubernetes.api.resource.validation import SEMVER
 from cluster._kubernetes.apiserver.admission.cel_language import standard
 from cluster._kubernetes.apiserver.admission.cel_language.signatures import Overload, overloads
 from cluster._kubernetes.apiserver.admission.cel_language.standard import ORDERED, regex, text_of
@@ -127,7 +126,7 @@ def _shown(value: Any, inner: bool = False) -> str:
     return "null" if value is None else _quoted(value) if inner and isinstance(value, str) else text_of(value)
 
 
-_FORMAT_CLAUSE = re.compile(r"%(?:\.(\d{1,3}))?(.?)", re.DOTALL)
+FORMAT_CLAUSE = re.compile(r"%(?:\.(\d{1,3}))?(.?)", re.DOTALL)
 
 
 def _format(text: str, values: list[Any]) -> str:
@@ -144,7 +143,7 @@ def _format(text: str, values: list[Any]) -> str:
             return digits if verb == "x" else digits.upper()
         return format(value, f".{match[1] or 6}{verb}" if verb in ("e", "f") else verb)
 
-    return _FORMAT_CLAUSE.sub(clause, text)
+    return FORMAT_CLAUSE.sub(clause, text)
 
 
 def _find_all(text: str, pattern: str, most: int = -1) -> list[str]:
@@ -214,7 +213,9 @@ _LISTS: dict[str, Function] = {
     f"{ORDERED}: list<T>.sort() list<T>": sorted,
     f"{ORDERED}: list<T>.min() T": partial(_edge, min),
     f"{ORDERED}: list<T>.max() T": partial(_edge, max),
-    "T=int|uint|double|duration: list<T>.sum() T": lambda items: reduce(partial(_call, "_+_", False), items or [0]),
+    "T=int|uint|double|duration: list<T>.sum() T": lambda items: reduce(
+        partial(call_overload, "_+_", False), items or [0]
+    ),
     "list<A>.indexOf(A) int": lambda items, wanted: _places(items, wanted)[0],
     "list<A>.lastIndexOf(A) int": lambda items, wanted: _places(items, wanted)[-1],
     "list<A>.slice(int, int) list<A>": _part,
@@ -236,7 +237,7 @@ def _semver(text: str, normalize: bool = False) -> Opaque:
     if normalize:
         parts = [re.sub(r"^0+(?=\d)", "", part) for part in text.removeprefix("v").split(".", 2)]
         text = ".".join([*parts, "0", "0"][:3])
-    match = regex(_SEMVER).fullmatch(text)
+    match = regex(SEMVER).fullmatch(text)
     if match is None:
         raise ValueError(f"{text!r} is no semantic version")
     early = tuple((0, int(each), "") if each.isdigit() else (1, 0, each) for each in (match[4] or "").split("."))
@@ -343,7 +344,7 @@ _NETWORK: dict[str, Function] = {
     "IP.isUnspecified() bool": lambda ip: ip.value.is_unspecified,
     "IP.isLoopback() bool": lambda ip: ip.value.is_loopback,
     "IP.isLinkLocalUnicast() bool": lambda ip: ip.value.is_link_local,
-    "IP.isLinkLocalMulticast() bool": lambda ip: _addresses.is_link_local_multicast(ip.value.packed),
+    "IP.isLinkLocalMulticast() bool": lambda ip: addresses.is_link_local_multicast(ip.value.packed),
     "IP.isGlobalUnicast() bool": _global_unicast,
     "cidr(string) CIDR": _cidr,
     "isCIDR(string) bool": partial(_readable, _cidr),
@@ -400,7 +401,7 @@ _AUTHORIZATION: dict[str, Function] = {
 }
 
 
-def _call(name: str, method: bool, *args: Any) -> Any:
+def call_overload(name: str, method: bool, *args: Any) -> Any:
     """Calls the overload that fits the arguments; raises Failure."""
     key = (name, method, tuple(map(type_of, args)))
     function = _chosen.get(key)
@@ -413,19 +414,21 @@ def _call(name: str, method: bool, *args: Any) -> Any:
 
 
 def _choose(name: str, method: bool, types: tuple[str, ...]) -> Function:
-    for overload in _OVERLOADS.get(name, ()):
+    for overload in OVERLOADS.get(name, ()):
         if overload.method == method and len(overload.params) == len(types):
             pairs = zip(overload.params, types, strict=True)
             if all(len(param.name) == 1 or param.name in ("dyn", given) for param, given in pairs):
                 return overload.function
-    raise Failure("no such overload" if name in _OVERLOADS else f"undeclared reference to '{name}'")
+    raise Failure("no such overload" if name in OVERLOADS else f"undeclared reference to '{name}'")
 
 
 _chosen: dict[tuple[Any, ...], Function] = {}
-_OVERLOADS: Mapping[str, list[Overload]] = overloads(
+OVERLOADS: Mapping[str, list[Overload]] = overloads(
     standard.TABLE | _STRINGS | _LISTS | _AMOUNTS | _NETWORK | _AUTHORIZATION
 )
-FUNCTIONS: dict[str, Function] = {name: partial(_call, name, found[0].method) for name, found in _OVERLOADS.items()}
+FUNCTIONS: dict[str, Function] = {
+    name: partial(call_overload, name, found[0].method) for name, found in OVERLOADS.items()
+}
 """Maps each name to its function. A method takes its target first."""
 NAMESPACES: Mapping[str, Any] = {name: function for name, function in FUNCTIONS.items() if "." in name}
 """The functions that belong to a namespace, such as sets.contains."""

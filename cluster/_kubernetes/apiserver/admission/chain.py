@@ -6,18 +6,18 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from cluster._kubernetes.apiserver.admission import (
     addon_hints,
+    adminaccess,
     defaultclasses,
     limitranger,
     namespacelifecycle,
     nodetaint,
     podsecurity,
     priority,
+    runtimeclass,
     serviceaccount,
     storageobjects,
     tolerationseconds,
 )
-from cluster._kubernetes.apiserver.admission import adminaccess as _adminaccess
-from cluster._kubernetes.apiserver.admission import runtimeclass as _runtimeclass
 from cluster._kubernetes.apiserver.admission.review import Plugin, Review, Sources, Step
 
 PLUGINS: tuple[Plugin, ...] = (
@@ -29,14 +29,14 @@ PLUGINS: tuple[Plugin, ...] = (
     podsecurity.PLUGIN,
     podsecurity.NAMESPACES,
     priority.PLUGIN,
-    priority._SYSTEM_CLASSES,
+    priority.SYSTEM_CLASSES,
     tolerationseconds.PLUGIN,
     defaultclasses.STORAGE,
     storageobjects.RESIZE,
     storageobjects.PROTECTION,
-    _runtimeclass.PLUGIN,
+    runtimeclass.PLUGIN,
     defaultclasses.INGRESS,
-    _adminaccess.PLUGIN,
+    adminaccess.PLUGIN,
     addon_hints.BALANCER,
     addon_hints.INGRESS,
 )

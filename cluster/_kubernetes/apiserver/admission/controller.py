@@ -17,8 +17,13 @@ from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.defaults import default
 from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.meta import name_of, namespace_of
-from cluster._kubernetes.apiserver.admission import deletion_protection as _deletion_protection
-from cluster._kubernetes.apiserver.admission import mutating_policies, policies, serviceaccount, webhooks
+from cluster._kubernetes.apiserver.admission import (
+    deletion_protection,
+    mutating_policies,
+    policies,
+    serviceaccount,
+    webhooks,
+)
 from cluster._kubernetes.apiserver.admission.chain import Chain
 from cluster._kubernetes.apiserver.admission.mutating_policies import BoundPolicy
 from cluster._kubernetes.apiserver.admission.quota_accessor import QuotaAccessor
@@ -80,7 +85,7 @@ class AdmissionController:
         operation, subresource = what
         about = obj if obj is not None else old or {"metadata": {}}
         is_handled = self._chain.handles(kind.key, operation, subresource) or self._has_dynamic_admission()
-        if not is_handled and not _deletion_protection.is_labelled(about):
+        if not is_handled and not deletion_protection.is_labelled(about):
             return None
         namespace = namespace_of(about) if kind.namespaced else ""
         return Review(
@@ -116,8 +121,8 @@ class AdmissionController:
 
     async def validate(self, review: Review, call: Call) -> None:
         self._chain.validate(review)
-        if review.kind.key == "Namespace" or _deletion_protection.is_labelled(review.current):
-            _deletion_protection.validate(review, self._chain.sources, self._cache.kinds())
+        if review.kind.key == "Namespace" or deletion_protection.is_labelled(review.current):
+            deletion_protection.validate(review, self._chain.sources, self._cache.kinds())
         if not self._has_dynamic_admission():
             return
         if self._any(policies.BINDING):

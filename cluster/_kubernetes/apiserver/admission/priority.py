@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from cluster._kubernetes.api.meta import name_of
-from cluster._kubernetes.api.scheduling.validation import _SYSTEM_VALUES
+from cluster._kubernetes.api.scheduling.validation import SYSTEM_VALUES
 from cluster._kubernetes.apiserver.admission.review import CREATE, DELETE, UPDATE, Object, Plugin, Review, Sources
 
-SYSTEM_PRIORITIES: Mapping[str, int] = _SYSTEM_VALUES
+SYSTEM_PRIORITIES: Mapping[str, int] = SYSTEM_VALUES
 
 
 def compute(review: Review, sources: Sources) -> None:
@@ -81,7 +81,7 @@ def _keep_system_classes(review: Review, sources: Sources) -> None:
         raise review.forbidden("this is a system priority class and cannot be deleted")
 
 
-_SYSTEM_CLASSES = Plugin("SystemPriorityClasses", {DELETE: ("PriorityClass",)}, validate=_keep_system_classes)
+SYSTEM_CLASSES = Plugin("SystemPriorityClasses", {DELETE: ("PriorityClass",)}, validate=_keep_system_classes)
 PLUGIN = Plugin(
     "Priority",
     {CREATE: ("Pod", "PriorityClass"), UPDATE: ("Pod", "PriorityClass")},

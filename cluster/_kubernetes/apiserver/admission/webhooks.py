@@ -17,7 +17,7 @@ from typing import Any
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.meta import name_of, new_uid
 from cluster._kubernetes.api.patch import apply
-from cluster._kubernetes.api.views import _slice_ports
+from cluster._kubernetes.api.views import slice_ports
 from cluster._kubernetes.apiserver.admission.cel import CelError, CostBudget
 from cluster._kubernetes.apiserver.admission.review import Object, Review, Sources, maps
 from cluster._kubernetes.apiserver.admission.rules import (
@@ -233,7 +233,7 @@ def _endpoint(sources: Sources, service: tuple[str, str], wanted: Mapping[str, A
     slices = sources.in_namespace("EndpointSlice", namespace)
     mine = [s for s in slices if (s["metadata"].get("labels") or {}).get("kubernetes.io/service-name") == name]
     for each in sorted(mine, key=name_of):
-        port = _port(_slice_ports(each), str(wanted.get("name") or ""))
+        port = _port(slice_ports(each), str(wanted.get("name") or ""))
         for endpoint in maps(each.get("endpoints")) if port else ():
             addresses = endpoint.get("addresses") or ()
             if addresses and (endpoint.get("conditions") or {}).get("ready") is not False:

@@ -8,10 +8,10 @@ from __future__ import annotations
 from typing import Any
 
 from cluster._kubernetes.api import jsonpath
-from cluster._kubernetes.api.apiextensions.schema_validation import _field_path, check_schema, children
+from cluster._kubernetes.api.apiextensions.schema_validation import check_schema, children, field_path
 from cluster._kubernetes.api.apiextensions.structural_schema import Rule, StructuralSchema, parse_schema
-from cluster._kubernetes.api.apiextensions.validation import _distinct
-from cluster._kubernetes.api.apiextensions.value_validation import _NO_FIELD, _old_items, type_name
+from cluster._kubernetes.api.apiextensions.validation import distinct
+from cluster._kubernetes.api.apiextensions.value_validation import NO_FIELD, old_items, type_name
 from cluster._kubernetes.api.field_errors import ROOT, Errors, MapKey, Path, at
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.apiserver.admission.cel import STEPS, BudgetExceeded, CelError, CostBudget, compile_program
@@ -32,7 +32,7 @@ def _check_value(node: StructuralSchema, value: Any, old: Any, path: Path, error
         _check(node, typed(node, value), typed(node, old), path, errors, CostBudget(_OBJECT_STEPS))
     except BudgetExceeded:
         text = "validation failed due to running out of cost budget, no further validation rules will be run"
-        errors.invalid(path or _NO_FIELD, "object", text)
+        errors.invalid(path or NO_FIELD, "object", text)
 
 
 def _check(node: StructuralSchema, value: Any, old: Any, path: Path, errors: Errors, budget: CostBudget) -> None:
@@ -52,7 +52,7 @@ def _check(node: StructuralSchema, value: Any, old: Any, path: Path, errors: Err
             elif node.additional is not None:
                 _check(node.additional, item, was.get(name), (path, MapKey(name)), errors, budget)
     elif isinstance(value, list) and node.items is not None and (node.list_type == "map" or not unchanged):
-        for index, (item, before) in enumerate(zip(value, _old_items(node, value, old), strict=True)):
+        for index, (item, before) in enumerate(zip(value, old_items(node, value, old), strict=True)):
             _check(node.items, item, before, (path, index), errors, budget)
 
 
@@ -74,7 +74,7 @@ def _evaluate(
         if compile_program(rule.rule).evaluate(values, budget) is True:
             return
     except CelError as error:
-        errors.invalid(path or _NO_FIELD, node.type, f"{error} evaluating rule: {rule.message or rule.rule}".strip())
+        errors.invalid(path or NO_FIELD, node.type, f"{error} evaluating rule: {rule.message or rule.rule}".strip())
         return
     text = _message(rule, values, budget)
     messages = {
@@ -83,8 +83,8 @@ def _evaluate(
         "FieldValueDuplicate": f'Duplicate value: "{node.type}"',
     }
     shown = type_name(value) if isinstance(value, dict | list) else jsonpath.format_value(plain(value))
-    where = at(path, *_field_path(node, rule.field_path)[0])
-    errors.add(where or _NO_FIELD, rule.reason, messages.get(rule.reason, f'Invalid value: "{shown}": {text}'))
+    where = at(path, *field_path(node, rule.field_path)[0])
+    errors.add(where or NO_FIELD, rule.reason, messages.get(rule.reason, f'Invalid value: "{shown}": {text}'))
 
 
 def _message(rule: Rule, values: dict[str, Any], budget: CostBudget) -> str:
@@ -103,7 +103,7 @@ def _message(rule: Rule, values: dict[str, Any], budget: CostBudget) -> str:
 
 def check_definition(definition: Object, errors: Errors) -> None:
     """Compiles the rules of each schema that is valid otherwise, and holds its defaults against them."""
-    for path, holder, _ in _distinct(definition["spec"]["versions"], "schema"):
+    for path, holder, _ in distinct(definition["spec"]["versions"], "schema"):
         schema, place, found = holder.get("openAPIV3Schema"), at(path, "openAPIV3Schema"), Errors()
         if "x-kubernetes-validations" not in repr(schema):
             continue

@@ -9,7 +9,7 @@ from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import jsonpath, validate
-from cluster._kubernetes.api.apiextensions.value_validation import _NO_FIELD
+from cluster._kubernetes.api.apiextensions.value_validation import NO_FIELD
 from cluster._kubernetes.api.custom_model import CustomResourceSchema, ScalePaths
 from cluster._kubernetes.api.field_errors import ROOT, UNKNOWN_FIELD, Errors, FieldError
 from cluster._kubernetes.api.kind import Kind
@@ -37,7 +37,7 @@ def default_and_validate(kind: Kind, model: CustomResourceSchema, obj: Object, o
     if model.scale is not None:
         _check_scale(model.scale, full, before or {}, errors)
     if model.node.has_rules and any(error.reason in _BLOCKING for error in errors.found):
-        errors.invalid(_NO_FIELD, None, "some validation rules were not checked because the object was invalid")
+        errors.invalid(NO_FIELD, None, "some validation rules were not checked because the object was invalid")
     elif model.node.has_rules:
         cel_rules.check(model.node, full, before, errors)
     if errors.found:

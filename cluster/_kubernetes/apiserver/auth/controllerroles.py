@@ -9,7 +9,6 @@ from collections.abc import Mapping
 from typing import Any
 
 from cluster._kubernetes.apiserver.auth.defaultroles import (
-    _RESOURCE,
     APPS,
     BATCH,
     CERTIFICATES,
@@ -20,6 +19,7 @@ from cluster._kubernetes.apiserver.auth.defaultroles import (
     NETWORK,
     POLICY,
     RBAC,
+    RESOURCE,
     SCALING,
     STORAGE,
     R,
@@ -173,8 +173,8 @@ CONTROLLERS: Mapping[str, tuple[Object, ...]] = {
         rule(R, "-", "pods"),
         rule("update", "-", "pods/finalizers"),
         rule("patch update", "-", "pods/status"),
-        rule("create delete get list patch update watch", _RESOURCE, "resourceclaims"),
-        rule("patch update", _RESOURCE, "resourceclaims/status"),
+        rule("create delete get list patch update watch", RESOURCE, "resourceclaims"),
+        rule("patch update", RESOURCE, "resourceclaims/status"),
     ),
     "resourcequota-controller": (rule("list watch", "*", "*"), rule("update", "-", "resourcequotas/status")),
     "root-ca-cert-publisher": (rule("create update", "-", "configmaps"),),

@@ -16,7 +16,7 @@ NETWORK, POLICY, RBAC, STORAGE = "networking.k8s.io", "policy", "rbac.authorizat
 COORDINATION, DISCOVERY, EVENTS = "coordination.k8s.io", "discovery.k8s.io", "events.k8s.io"
 CERTIFICATES, AUTHENTICATION = "certificates.k8s.io", "authentication.k8s.io"
 AUTHORIZATION, METRICS, ANY = "authorization.k8s.io", "metrics.k8s.io", "*"
-_RESOURCE = "resource.k8s.io"
+RESOURCE = "resource.k8s.io"
 
 READ = ("get", "list", "watch")
 WRITE = ("create", "delete", "deletecollection", "patch", "update")
@@ -176,8 +176,8 @@ CLUSTER_ROLES: Mapping[str, tuple[Object, ...]] = {
         rule("create", AUTHENTICATION, "tokenreviews"),
         rule("create", AUTHORIZATION, "subjectaccessreviews"),
         rule(R, STORAGE, "csinodes csidrivers csistoragecapacities storageclasses volumeattachments"),
-        rule(R, _RESOURCE, "deviceclasses resourceslices"),
-        rule("get list patch update watch", _RESOURCE, "resourceclaims resourceclaims/status"),
+        rule(R, RESOURCE, "deviceclasses resourceslices"),
+        rule("get list patch update watch", RESOURCE, "resourceclaims resourceclaims/status"),
         rule("update", "-", "pods/finalizers"),
         rule(R, "scheduling.k8s.io", "priorityclasses"),
     ),

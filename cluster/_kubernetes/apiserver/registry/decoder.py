@@ -90,7 +90,7 @@ def _strict_decoding_error(kind: Kind, problems: str, patch: Any) -> StatusError
     return _decoding_error(kind, f"strict decoding error: {problems}", patch)
 
 
-def _as_decoding_error(kind: Kind, error: StatusError, patch: Any) -> StatusError:
+def as_decoding_error(kind: Kind, error: StatusError, patch: Any) -> StatusError:
     """Returns the error that Kubernetes has instead if a value has the wrong type, and else `error` itself. Go fails to
     decode such a body, and never validates it. Of a custom resource it decodes only the metadata."""
     wrong = [

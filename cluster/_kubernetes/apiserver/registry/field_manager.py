@@ -18,7 +18,7 @@ from cluster._kubernetes.api import conversion, field_sets, managed_fields
 from cluster._kubernetes.api.apps.strategy import TEMPLATE_GENERATION
 from cluster._kubernetes.api.custom_model import CustomResourceSchema
 from cluster._kubernetes.api.defaults import default
-from cluster._kubernetes.api.field_errors import MAX_REPORTED, ROOT, UNKNOWN_FIELD, Errors, _ShapeErrors
+from cluster._kubernetes.api.field_errors import MAX_REPORTED, ROOT, UNKNOWN_FIELD, Errors, ShapeErrors
 from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.managed_fields import APPLY, Manager
 from cluster._kubernetes.api.meta import Object, annotations_of, name_of, namespace_of, timestamp
@@ -165,7 +165,7 @@ def add_owner(obj: Object, call: Call, manager: Manager) -> Object:
     return own_created_object(obj, manager)
 
 
-def _with_creator(kind: Kind, obj: Object, given: Object, call: Call, manager: Manager) -> Object:
+def with_creator(kind: Kind, obj: Object, given: Object, call: Call, manager: Manager) -> Object:
     """Returns a new object whose creator owns what it sent, which is `given`."""
     if kind.custom or call.size > _MOST_CACHED_BYTES:
         return managed_fields.with_entries(obj, _managed_fields(add_owner(_as_sent(kind, given), call, manager)))
@@ -204,7 +204,7 @@ def _entries_of_creator(version: str, text: bytes) -> list[Object]:
     return _managed_fields(own_created_object(_as_sent(kind, given), Manager("any", version, "any", "", _struct(kind))))
 
 
-def _with_given_owners(obj: Object, given: Object) -> Object:
+def with_given_owners(obj: Object, given: Object) -> Object:
     """Returns a new object with the owners that its request has named, unless those are malformed."""
     try:
         entries = managed_fields.parse_entries(_managed_fields(given))
@@ -256,7 +256,7 @@ def check_apply_configuration(kind: Kind, config: Object, subresource: str = "")
     managedFields, unknown fields, or fields of another type."""
     if config["metadata"].get("managedFields"):
         raise apiserver_errors.bad_request("metadata.managedFields must be nil")
-    errors = _ShapeErrors("FieldValueDuplicate")
+    errors = ShapeErrors("FieldValueDuplicate")
     if kind.model is None:
         _struct(kind).check(config, ROOT, errors)
     else:
@@ -276,7 +276,7 @@ def check_apply_configuration(kind: Kind, config: Object, subresource: str = "")
             f"failed to create typed patch object ({place}; {kind.api_version}, Kind={kind.kind}): {text}"
         )
     if subresource:
-        names = ("name", "namespace", "uid", "resourceVersion", *subresources._metadata_through_status(kind))
+        names = ("name", "namespace", "uid", "resourceVersion", *subresources.metadata_through_status(kind))
         meta = {name: value for name, value in config["metadata"].items() if name in names}
         return {name: config[name] for name in ("apiVersion", "kind", "status") if name in config} | {"metadata": meta}
     return {name: value for name, value in config.items() if name != "status"} if kind.status else config
@@ -291,15 +291,15 @@ def _check_custom(model: CustomResourceSchema, config: Object, errors: Errors) -
 def apply_configuration(kind: Kind, old: Object, config: Object, manager: Manager, *, force: bool) -> PreparedWrite:
     """Apply `config` to `old`. Conflict, as `merge_applied_configuration`."""
     meta = config["metadata"]
-    strategy._require_same_uid(kind, config, old)
-    strategy._refuse_deletion_marks(kind, config, old)
+    strategy.require_same_uid(kind, config, old)
+    strategy.refuse_deletion_marks(kind, config, old)
     strategy.check_preconditions(kind, old, "", meta.get("resourceVersion") or "")
     new = merge_applied_configuration(old, config, manager, force=force)
     if new is old:
         return NO_CHANGE
     new = strategy.as_sent_over_https(kind, new, old)
     if manager.subresource == "status":
-        changed = subresources._set_status_and_metadata(kind, old, new).obj or old
+        changed = subresources.set_status_and_metadata(kind, old, new).obj or old
         outcome = strategy.finish_update(old, managed_fields.with_entries(changed, _managed_fields(new)))
     else:
         outcome = strategy.prepare_update(kind, old, new)
@@ -314,10 +314,10 @@ def _without_times(obj: Object) -> Object:
     return managed_fields.with_entries(obj, sorted(rows, key=lambda row: [str(row.get(name)) for name in _OWNER]))
 
 
-def _apply_scale(kind: Kind, old: Object, scale: Object, manager: Manager, force: bool) -> PreparedWrite:
+def apply_scale(kind: Kind, old: Object, scale: Object, manager: Manager, force: bool) -> PreparedWrite:
     """Applies a Scale as a configuration of the object that has only its replicas."""
     subresources.set_scale(kind, old, scale)  # which refuses a wrong Scale
     config: Object = {"apiVersion": kind.api_version, "kind": kind.kind, "metadata": {}}
     if "replicas" in (scale.get("spec") or {}):
-        config = subresources._with_replicas(kind, config, scale["spec"]["replicas"])
+        config = subresources.with_replicas(kind, config, scale["spec"]["replicas"])
     return apply_configuration(kind, old, config, manager, force=force)

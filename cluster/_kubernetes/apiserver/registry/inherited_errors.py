@@ -13,7 +13,7 @@ from cluster._kubernetes.api.defaults import default
 from cluster._kubernetes.api.field_errors import FieldError
 from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty
-from cluster._kubernetes.api.validate import _standing_errors, _validate
+from cluster._kubernetes.api.validate import standing_errors, validate_with_excuses
 from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache
 
 _OWNERS = {
@@ -58,15 +58,15 @@ def excused(kind: Kind, obj: Object, owners: list[Object]) -> Object | None:
     """Returns the object with its defaults if one of the owners has all of its errors, else None."""
     full = default(obj)
     for owner in owners:
-        is_outdated = bool(_standing_errors(KINDS[owner["kind"]], owner))
+        is_outdated = bool(standing_errors(KINDS[owner["kind"]], owner))
         for metadata, spec in _templates(kind, m.name_of(obj), owner):
             names = {key: obj["metadata"][key] for key in ("name", "namespace", "uid")}
             made = {"apiVersion": kind.api_version, "kind": kind.kind, "metadata": {**metadata, **names}, "spec": spec}
             if kind.prepare is not None:
                 kind.prepare(made, obj["metadata"]["creationTimestamp"])
-            errors = _standing_errors(kind, made, kind.validate_create)
+            errors = standing_errors(kind, made, kind.validate_create)
             had = [error for error in errors if is_outdated or _is_unseen_in_templates(error)]
-            if had and not _validate(full, None, "", had.copy):
+            if had and not validate_with_excuses(full, None, "", had.copy):
                 return full
     return None
 

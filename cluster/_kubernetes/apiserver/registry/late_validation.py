@@ -8,8 +8,8 @@ from contextlib import suppress
 from cluster._kubernetes.api.field_errors import UNDECODABLE, Errors, FieldError
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.meta import Object
-from cluster._kubernetes.api.schema import _RULE_FAILURES
-from cluster._kubernetes.api.validate import _without
+from cluster._kubernetes.api.schema import RULE_FAILURES
+from cluster._kubernetes.api.validate import without
 from cluster._kubernetes.apiserver.apiextensions import cel_rules
 
 KINDS = frozenset(
@@ -32,14 +32,14 @@ def with_errors(kind: Kind, obj: Object, old: Object | None, found: list[FieldEr
             kind.validate_update(obj, old, errors)
         return list(dict.fromkeys(errors.found))
     more = _of_expressions(kind, obj, tolerant=bool(found))
-    return [*found, *(_without(more, _of_expressions(kind, old, tolerant=True)) if more and old else more)]
+    return [*found, *(without(more, _of_expressions(kind, old, tolerant=True)) if more and old else more)]
 
 
 def _of_expressions(kind: Kind, obj: Object, tolerant: bool) -> list[FieldError]:
     """Returns the errors of an object's expressions. If the object is invalid otherwise, a check may fail on a wrong
     value; what it found until then counts."""
     errors = Errors()
-    with suppress(*(_RULE_FAILURES if tolerant else ())):
+    with suppress(*(RULE_FAILURES if tolerant else ())):
         if kind.key == "CustomResourceDefinition":
             cel_rules.check_definition(obj, errors)
         else:

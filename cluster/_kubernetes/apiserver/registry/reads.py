@@ -36,8 +36,8 @@ from cluster._kubernetes.apiserver.storage.watch_cache import (
     Selection,
     VersionedObject,
     WatchCache,
-    _within_bytes,
     parse_token,
+    within_bytes,
 )
 from cluster._world.host import Host
 from cluster._world.wire import pack
@@ -169,7 +169,7 @@ class ReadVerbs:
     async def _page_for_one_message(self, kind: Kind, call: Call) -> ListPage:
         page = await self.page(kind, call)
         is_whole = call.args.number("limit") or kind.read_only or kind.key in PARTLY_COMPUTED
-        return page if is_whole else _within_bytes(page, _MESSAGE_BYTES)
+        return page if is_whole else within_bytes(page, _MESSAGE_BYTES)
 
     def count(self, kind: Kind) -> int:
         """How many objects the cache has."""

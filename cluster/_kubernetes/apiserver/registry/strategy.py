@@ -12,9 +12,9 @@ from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._kubernetes.api import meta as m
-from cluster._kubernetes.api.apiextensions.defaults import _store_version
+from cluster._kubernetes.api.apiextensions.defaults import store_version
 from cluster._kubernetes.api.defaults import default
-from cluster._kubernetes.api.field_errors import ROOT, UNDECODABLE, FieldError, _ShapeErrors
+from cluster._kubernetes.api.field_errors import ROOT, UNDECODABLE, FieldError, ShapeErrors
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.schema import REGISTRY
 from cluster._kubernetes.api.validate import validate
@@ -23,8 +23,7 @@ from cluster._kubernetes.api.wire.empty_values import aligned
 from cluster._kubernetes.api.wire.zero_values import without_zero_values
 from cluster._kubernetes.apiserver import errors as apiserver_errors
 from cluster._kubernetes.apiserver.apiextensions import strategy
-from cluster._kubernetes.apiserver.registry import late_validation as _late_validation
-from cluster._kubernetes.apiserver.registry import service_update as _service_update
+from cluster._kubernetes.apiserver.registry import late_validation, service_update
 
 Object = dict[str, Any]
 
@@ -66,7 +65,7 @@ class PreparedWrite:
 NO_CHANGE = PreparedWrite(None)
 
 
-class _InvalidUpdate(StatusError):
+class InvalidUpdate(StatusError):
     """The error of an update that mutating admission may still make valid. `obj` is the object to give to it."""
 
     def __init__(self, error: StatusError, obj: Object) -> None:
@@ -136,7 +135,7 @@ def _require_decodable(kind: Kind, given: Object, old: Object) -> None:
     own = {name: sent[name] for name in _REPLACED if name in sent and sent[name] != had.get(name)}
     status = given.get("status") if kind.status and not kind.custom else None
     if own or status not in (None, {}, old.get("status")):
-        errors, struct = _ShapeErrors(), REGISTRY.struct("Pod" if kind.custom else kind.kind)
+        errors, struct = ShapeErrors(), REGISTRY.struct("Pod" if kind.custom else kind.kind)
         struct.check({"metadata": own, "status": status}, ROOT, errors)
         if wrong := [error for error in errors.found if error.reason == UNDECODABLE]:
             raise apiserver_errors.invalid(kind, m.name_of(given), wrong)
@@ -187,8 +186,8 @@ def default_and_validate(kind: Kind, obj: Object, old: Object | None = None, *, 
     errors = validate(full, old, subresource=subresource)
     if errors and old is not None and (before := _renewed(old, full)) != old:
         errors = validate(full, before, subresource=subresource)
-    if not subresource and (kind.form is not None or kind.key in _late_validation.KINDS):
-        errors = _late_validation.with_errors(kind, full, old and _renewed(old, full), errors)
+    if not subresource and (kind.form is not None or kind.key in late_validation.KINDS):
+        errors = late_validation.with_errors(kind, full, old and _renewed(old, full), errors)
     if errors:
         raise apiserver_errors.invalid(kind, m.name_of(obj), errors)
     if old is not None and kind.complete_update is not None:
@@ -218,19 +217,19 @@ def prepare_update(kind: Kind, old: Object, given: Object) -> PreparedWrite:
     if kind.kind == "Namespace" and isinstance(new.get("spec") or {}, dict):
         new["spec"] = {**(new.get("spec") or {}), "finalizers": (old.get("spec") or {}).get("finalizers", [])}
     if kind.kind == "Service":
-        new = _service_update.complete_update(new, old)
+        new = service_update.complete_update(new, old)
     elif kind.kind == "CertificateSigningRequest":  # what was requested, and by which user, stays
         new["spec"] = old["spec"]
     elif kind.kind == "CustomResourceDefinition":
-        _store_version(new)
+        store_version(new)
     try:
         new = default_and_validate(kind, new, old)
     except StatusError as error:
         if error.reason != "Invalid" or any(each["reason"] == UNDECODABLE for each in error.details["causes"]):
             raise
         defaulted = default(new) if kind.model is None else kind.model.apply_defaults(kind.model.prune(new))
-        raise _InvalidUpdate(error, defaulted) from None
-    if (kind.generation or kind.key == "CSIDriver") and _changes_generation(kind, old, new):
+        raise InvalidUpdate(error, defaulted) from None
+    if (kind.generation or kind.key == "CSIDriver") and changes_generation(kind, old, new):
         new["metadata"]["generation"] = m.generation_of(old) + 1
     return finish_update(old, new)
 
@@ -261,13 +260,13 @@ def check_preconditions(kind: Kind, old: Object, uid: str, resource_version: str
 
 def as_sent_over_https(kind: Kind, given: Object, old: Object) -> Object:
     """The object of a PUT, or the result of a patch, without the zero values that answers have."""
-    _refuse_deletion_marks(kind, given, old)
+    refuse_deletion_marks(kind, given, old)
     if given["metadata"].get("managedFields") == []:  # like [{}] it removes all owners, but would be dropped as empty
         given = {**given, "metadata": {**given["metadata"], "managedFields": [{}]}}
     return given if kind.custom else without_zero_values(given, old)
 
 
-def _refuse_deletion_marks(kind: Kind, given: Object, old: Object) -> None:
+def refuse_deletion_marks(kind: Kind, given: Object, old: Object) -> None:
     """Raises Invalid if an update sets what only a deletion may set. A stale update is left to its Conflict."""
     meta, had = given["metadata"], old["metadata"]
     names = ("deletionGracePeriodSeconds",) if m.deleting(old) else ("deletionTimestamp", "deletionGracePeriodSeconds")
@@ -286,7 +285,7 @@ def require_resource_version(kind: Kind, given: Object) -> None:
         )
 
 
-def _require_same_uid(kind: Kind, patched: Object, old: Object) -> None:
+def require_same_uid(kind: Kind, patched: Object, old: Object) -> None:
     """Raises Invalid for a patch that names another uid. In a PUT, and on the bus, the uid is a precondition."""
     if (uid := patched["metadata"].get("uid")) and uid != m.uid_of(old):
         error = FieldError("metadata.uid", "FieldValueInvalid", f'Invalid value: "{uid}": field is immutable')
@@ -317,7 +316,7 @@ def _server_metadata(old: Object, given: Object) -> Object:
     return {k: v for k, v in result.items() if v not in (None, [], {}) or k == "deletionGracePeriodSeconds"}
 
 
-def _changes_generation(kind: Kind, old: Object, new: Object) -> bool:
+def changes_generation(kind: Kind, old: Object, new: Object) -> bool:
     """Returns whether the update changes the desired state."""
     if kind.key == "PriorityClass":
         return False  # all that matters in it is immutable

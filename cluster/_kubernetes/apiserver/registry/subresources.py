@@ -17,7 +17,7 @@ from cluster._kubernetes.apiserver import errors
 from cluster._kubernetes.apiserver.apiextensions import strategy
 from cluster._kubernetes.apiserver.registry.strategy import (
     PreparedWrite,
-    _changes_generation,
+    changes_generation,
     check_preconditions,
     default_and_validate,
     finish_update,
@@ -40,14 +40,14 @@ _METADATA_THROUGH_STATUS = {
 }
 
 
-def _metadata_through_status(kind: Kind) -> tuple[str, ...]:
+def metadata_through_status(kind: Kind) -> tuple[str, ...]:
     """Returns the fields of metadata that a write to the kind's status changes too (Kubernetes: GetResetFields)."""
     return () if kind.custom else _METADATA_THROUGH_STATUS.get(kind.key, _CLIENTS_METADATA)
 
 
-def _set_status_and_metadata(kind: Kind, old: Object, given: Object) -> PreparedWrite:
+def set_status_and_metadata(kind: Kind, old: Object, given: Object) -> PreparedWrite:
     """Replaces status, and those labels, annotations, finalizers and owners that Kubernetes takes with a status."""
-    names, had, wanted = _metadata_through_status(kind), old["metadata"], given["metadata"]
+    names, had, wanted = metadata_through_status(kind), old["metadata"], given["metadata"]
     if not kind.status or all((wanted.get(name) or None) == (had.get(name) or None) for name in names):
         return set_status(kind, old, given)
     check_preconditions(kind, old, m.uid_of(given), wanted.get("resourceVersion") or "")
@@ -119,7 +119,7 @@ def reapply_after_admission(kind: Kind, old: Object, new: Object, subresource: s
         return prepare_update(kind, old, new)
     if subresource == "resize":
         return resize(kind, old, new)
-    return _set_status_and_metadata(kind, old, new) if subresource == "status" else None
+    return set_status_and_metadata(kind, old, new) if subresource == "status" else None
 
 
 def gates_are_closed(spec: Object) -> bool:
@@ -151,7 +151,7 @@ def bind(kind: Kind, old: Object, node: str, uid: str, now: float) -> PreparedWr
     return PreparedWrite(new)
 
 
-def _with_metadata(bound: PreparedWrite, name: str, more: Object) -> PreparedWrite:
+def with_metadata(bound: PreparedWrite, name: str, more: Object) -> PreparedWrite:
     """Returns the write with further labels or annotations, as `name` says."""
     if not more or bound.obj is None:
         return bound
@@ -162,10 +162,10 @@ def _with_metadata(bound: PreparedWrite, name: str, more: Object) -> PreparedWri
 def with_topology_labels(bound: PreparedWrite, node: Object) -> PreparedWrite:
     """A pod gets the zone and region of its node (Kubernetes: PodTopologyLabels)."""
     labels = {key: value for key, value in m.labels_of(node).items() if key in TOPOLOGY_LABELS}
-    return _with_metadata(bound, "labels", labels)
+    return with_metadata(bound, "labels", labels)
 
 
-def _binding_metadata(kind: Kind, given: Object) -> Object:
+def binding_metadata(kind: Kind, given: Object) -> Object:
     """Returns the labels and annotations of a Binding, which its pod gets. Raises Invalid if a pod cannot have them."""
     found, wrong = {name: given[name] for name in ("labels", "annotations") if given.get(name)}, Errors()
     REGISTRY.struct("ObjectMeta").check(found, at(ROOT, "metadata"), wrong)
@@ -198,7 +198,7 @@ def resize(kind: Kind, old: Object, given: Object) -> PreparedWrite:
     if wrong.found:
         raise errors.invalid(kind, m.name_of(old), wrong.found)
     new = default_and_validate(kind, {**old, "spec": spec}, old, subresource="resize")
-    if _changes_generation(kind, old, new):
+    if changes_generation(kind, old, new):
         new["metadata"]["generation"] = m.generation_of(old) + 1
     return finish_update(old, new)
 
@@ -250,10 +250,10 @@ def set_scale(kind: Kind, old: Object, given: Object) -> PreparedWrite:
         raise errors.invalid(kind, m.name_of(old), [FieldError("spec.replicas", reason, message)])
     meta = given["metadata"]
     check_preconditions(kind, old, m.uid_of(given), meta.get("resourceVersion") or "")
-    return prepare_update(kind, old, _with_replicas(kind, old, replicas))
+    return prepare_update(kind, old, with_replicas(kind, old, replicas))
 
 
-def _with_replicas(kind: Kind, obj: Object, replicas: int) -> Object:
+def with_replicas(kind: Kind, obj: Object, replicas: int) -> Object:
     """Returns the object with that value in the field that the kind's Scale stands for."""
     path = kind.model.scale.spec if kind.model is not None and kind.model.scale is not None else "spec.replicas"
     return strategy.with_replicas(obj, path, replicas)
@@ -274,6 +274,6 @@ def replace_ephemeral_containers(kind: Kind, old: Object, given: Object) -> Prep
     spec = old.get("spec") or {}
     new = {**old, "spec": {**spec, "ephemeralContainers": (given.get("spec") or {}).get("ephemeralContainers") or []}}
     full = default_and_validate(kind, new, old, subresource=EPHEMERAL_CONTAINERS)
-    if _changes_generation(kind, old, full):
+    if changes_generation(kind, old, full):
         full["metadata"]["generation"] = m.generation_of(old) + 1
     return finish_update(old, full)

@@ -42,11 +42,11 @@ from cluster._kubernetes.apiserver.offload import Offload
 from cluster._kubernetes.apiserver.registry import (
     deletion_conditions,
     field_manager,
+    inherited_errors,
     service_allocator,
     strategy,
     subresources,
 )
-from cluster._kubernetes.apiserver.registry import inherited_errors as _inherited_errors
 from cluster._kubernetes.apiserver.registry.decoder import decode, decode_request_object, require_well_formed
 from cluster._kubernetes.apiserver.registry.reads import ReadVerbs
 from cluster._kubernetes.apiserver.registry.service_allocator import ServiceAllocator
@@ -110,7 +110,7 @@ class WriteVerbs:
 
     async def update_status(self, kind: Kind, call: Call) -> Object:
         # A program on the bus may send a status with no more metadata than the name.
-        prepare = subresources._set_status_and_metadata if _over_https(call) else subresources.set_status
+        prepare = subresources.set_status_and_metadata if _over_https(call) else subresources.set_status
         return await self._replace(kind, call, partial(prepare, kind), "status")
 
     async def finalize(self, kind: Kind, call: Call) -> Object:
@@ -130,7 +130,7 @@ class WriteVerbs:
         if type == "apply":
             manager = field_manager.manager_of_call(kind, call, self._host.clock.now(), "scale")
             scale, force = require_well_formed(kind, patch, typed=False), call.args.flag("force")
-            applied = partial(field_manager._apply_scale, kind, scale=scale, manager=manager, force=force)
+            applied = partial(field_manager.apply_scale, kind, scale=scale, manager=manager, force=force)
             return subresources.scale_of(kind, await self._modify(kind, key, call, applied, None, (UPDATE, "scale")))
 
         def change(old: Object) -> PreparedWrite:
@@ -149,7 +149,7 @@ class WriteVerbs:
     async def patch_status(self, kind: Kind, call: Call) -> Object:
         if call.args.text("type") == "apply":
             return await self._apply(kind, call, "status")
-        return await self._patch(kind, call, partial(subresources._set_status_and_metadata, kind), owned="status")
+        return await self._patch(kind, call, partial(subresources.set_status_and_metadata, kind), owned="status")
 
     async def patch_ephemeral(self, kind: Kind, call: Call) -> Object:
         return await self._patch(
@@ -208,7 +208,7 @@ class WriteVerbs:
     async def bind(self, kind: Kind, call: Call) -> Object:
         node, uid, now = call.args.text("node"), call.args.text("uid"), self._host.clock.now()
         key, given = call.args.key(kind), dict_or_empty(call.args.any("metadata"))
-        passed_on = subresources._binding_metadata(kind, given) if given else {}
+        passed_on = subresources.binding_metadata(kind, given) if given else {}
         stored = self._cache.get("Node", node)
         target = stored.obj if stored else None  # not in `change`, which may run beside the loop
 
@@ -216,7 +216,7 @@ class WriteVerbs:
             strategy.check_preconditions(kind, old, "", str(given.get("resourceVersion") or ""))
             bound = subresources.bind(kind, old, node=node, uid=uid, now=now)
             for name, more in passed_on.items():
-                bound = subresources._with_metadata(bound, name, more)
+                bound = subresources.with_metadata(bound, name, more)
             return bound if target is None else subresources.with_topology_labels(bound, target)
 
         return await self._modify(kind, key, call, change, operation=(CREATE, "binding"))
@@ -239,9 +239,9 @@ class WriteVerbs:
             obj = managed_fields.with_entries(obj, entries)
         elif call.args.text("fieldManager"):
             manager = field_manager.manager_of_call(kind, call, self._host.clock.now())
-            obj = await self._offload.run(call.size, field_manager._with_creator, kind, obj, given, call, manager)
+            obj = await self._offload.run(call.size, field_manager.with_creator, kind, obj, given, call, manager)
         elif kind.key == "CustomResourceDefinition":  # an add-on's definition leaves its fields free for upstream's
-            obj = field_manager._with_given_owners(obj, given)
+            obj = field_manager.with_given_owners(obj, given)
         if review is not None:
             review.obj = obj
             await self._admission.validate(review, call)
@@ -260,8 +260,8 @@ class WriteVerbs:
         try:
             return await self._offload.run(call.size, strategy.default_and_validate, kind, obj)
         except StatusError as error:
-            owners = _inherited_errors.stored_owners(kind, obj, self._cache) if error.reason == "Invalid" else []
-            full = await self._offload.run(call.size, _inherited_errors.excused, kind, obj, owners) if owners else None
+            owners = inherited_errors.stored_owners(kind, obj, self._cache) if error.reason == "Invalid" else []
+            full = await self._offload.run(call.size, inherited_errors.excused, kind, obj, owners) if owners else None
             if full is None:
                 raise
             return full
@@ -332,7 +332,7 @@ class WriteVerbs:
                 size = call.size + current.size if validates else 0
                 try:
                     changed, refusal = await self._offload.run(size, change, current.obj), None
-                except strategy._InvalidUpdate as error:
+                except strategy.InvalidUpdate as error:
                     changed, refusal = PreparedWrite(error.obj), error
                 outcome, charges = await self._admit(kind, operation, call, changed, current.obj, refusal)
                 outcome = self._allocator.allocate(kind, outcome, current.obj, taken)
@@ -381,7 +381,7 @@ class WriteVerbs:
         call: Call,
         outcome: PreparedWrite,
         old: Object,
-        refusal: strategy._InvalidUpdate | None,
+        refusal: strategy.InvalidUpdate | None,
     ) -> tuple[PreparedWrite, tuple[QuotaUpdate, ...]]:
         """Returns the change after admission, and its charges to quotas. Raises StatusError if it is refused.
 
@@ -459,7 +459,7 @@ class WriteVerbs:
         def owning(old: Object) -> PreparedWrite:
             try:
                 return field_manager.carry_owners(old, change(old), manager)
-            except strategy._InvalidUpdate as error:
+            except strategy.InvalidUpdate as error:
                 error.with_owners = partial(field_manager.update_owners, old, error.obj, manager)
                 raise
 
@@ -537,7 +537,7 @@ class WriteVerbs:
             if _key(kind, new) != key_of(old):
                 raise errors.bad_request("a patch may not change name or namespace")
             if _over_https(call):
-                strategy._require_same_uid(kind, new, old)
+                strategy.require_same_uid(kind, new, old)
             return prepare(old, strategy.as_sent_over_https(kind, new, old) if _over_https(call) else new)
 
         return await self._modify(kind, call.args.key(kind), call, change, owned)

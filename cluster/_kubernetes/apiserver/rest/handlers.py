@@ -10,13 +10,13 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from cluster._base.addresses import _host_at
+from cluster._base.addresses import host_at
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.meta import key_of, timestamp
-from cluster._kubernetes.api.warnings import _ORPHANED_PODS, DEPRECATED_KINDS, warnings_about
+from cluster._kubernetes.api.warnings import DEPRECATED_KINDS, ORPHANED_PODS, warnings_about
 from cluster._kubernetes.api.wire.empty_values import without_empty
-from cluster._kubernetes.api.wire.zero_values import _as_answer_to_write
+from cluster._kubernetes.api.wire.zero_values import as_answer_to_write
 from cluster._kubernetes.apiserver import errors
 from cluster._kubernetes.apiserver.arguments import Arguments
 from cluster._kubernetes.apiserver.audit.policy import AuditRecord
@@ -26,11 +26,10 @@ from cluster._kubernetes.apiserver.auth.authorization import authorize
 from cluster._kubernetes.apiserver.call import SHARE, Call
 from cluster._kubernetes.apiserver.flowcontrol import width_of_list
 from cluster._kubernetes.apiserver.pipeline import ExternalRequest
-from cluster._kubernetes.apiserver.registry.decoder import _as_decoding_error
+from cluster._kubernetes.apiserver.registry.decoder import as_decoding_error
 from cluster._kubernetes.apiserver.registry.reads import parse_selection
 from cluster._kubernetes.apiserver.registry.strategy import CREATED_BY_UPDATE
-from cluster._kubernetes.apiserver.rest import requests, reviews
-from cluster._kubernetes.apiserver.rest import review_envelope as _review_envelope
+from cluster._kubernetes.apiserver.rest import requests, review_envelope, reviews
 from cluster._kubernetes.apiserver.rest import status as rest_status
 from cluster._kubernetes.apiserver.rest.discovery import KindCatalog
 from cluster._kubernetes.apiserver.rest.http_messages import (
@@ -197,7 +196,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             user=self.user,
             annotations=self.audit.annotations,
             verb=self._operation.verb,
-            client=_host_at(http.client_address) or self.user.name,
+            client=host_at(http.client_address) or self.user.name,
             size=len(http.body),
         )
 
@@ -260,12 +259,12 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         try:
             answer = await handler(info.kind, call)
         except StatusError as error:
-            raise _as_decoding_error(info.kind, error, call.args.any("patch")) from None
+            raise as_decoding_error(info.kind, error, call.args.any("patch")) from None
         self.audit.set_response_object(answer)
         if call.verb.startswith(("create", "update", "patch")):
             call.warn(warnings_about(info.kind.key, answer, info.subresource, call.replaced))
         elif call.verb.startswith("delete") and info.kind.key == "Job" and call.args.flag("orphansByDefault"):
-            call.warn([_ORPHANED_PODS])
+            call.warn([ORPHANED_PODS])
         now = self._server.host.clock.now()
         if call.verb == "create" and (stored := self._cached(info.kind, call, answer)) is not None:
             return self._response(201, responses.stored_body(info.kind, self._media, stored, now, self._include))
@@ -326,7 +325,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
 
     def _object_response(self, kind: Kind, call: Call, answer: Any, now: float) -> HttpResponse:
         if call.verb == "delete-collection":
-            items = [responses._list_item(kind, item) for item in answer["items"]]
+            items = [responses.list_item(kind, item) for item in answer["items"]]
             answer = {"kind": kind.kind + "List", "apiVersion": kind.api_version, **answer, "items": items}
         elif call.verb == "delete" and kind.kind not in OBJECT_ON_DELETE and not is_terminating(answer):
             answer = rest_status.success_status(kind, answer)
@@ -337,7 +336,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         elif call.verb == "delete" and call.args.flag("mayAnswerAccepted") and is_terminating(answer):
             return self._response(202, responses.object_body(kind, self._media, answer, now, self._include))
         elif call.verb.startswith(("create", "update", "patch")) and not self._media.transform:
-            answer = _as_answer_to_write(answer)
+            answer = as_answer_to_write(answer)
         body = responses.object_body(kind, self._media, answer, now, self._include)
         return self._response(201 if call.created else self._operation.status, body)
 
@@ -384,7 +383,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         check_write_options(http.method, http.query)
         validation = http.query.get("fieldValidation", "")
         body, self.warnings = await self._server.offload.run(
-            len(http.body), _review_envelope.decode, info, self._body, validation, self._duplicates or ()
+            len(http.body), review_envelope.decode, info, self._body, validation, self._duplicates or ()
         )
         if info.kind.kind == "TokenReview":
             found = await reviews.answer_token_review(body, auth, DEFAULT_TIMEOUT)
@@ -394,7 +393,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
                 await auth.wait_until_fresh()
                 found = reviews.answer_access_review(info, body, self.user, authorizers)
         now = timestamp(self._server.host.clock.now())
-        found = _review_envelope.with_metadata(found, body, self._field_manager(), now)
+        found = review_envelope.with_metadata(found, body, self._field_manager(), now)
         response = self._response(201, responses.encode_document(self._media, found))
         if self.warnings:
             response.headers = warning_headers(self.warnings)

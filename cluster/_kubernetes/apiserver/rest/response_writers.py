@@ -83,7 +83,7 @@ def _enable_keepalive(request: web.BaseRequest) -> None:
             end.setsockopt(socket.IPPROTO_TCP, option, value)
 
 
-async def _abandon(source: StreamingResponse) -> None:
+async def abandon(source: StreamingResponse) -> None:
     """A stream gives back what it holds, such as its place among the user's watches, only if it has begun."""
     with suppress(TimeoutError):
         async with asyncio.timeout(0):
@@ -98,7 +98,7 @@ async def write_stream(request: web.BaseRequest, source: StreamingResponse, trac
     try:
         await response.prepare(request)
     except ConnectionError:
-        await _abandon(source)
+        await abandon(source)
         return response
     _enable_keepalive(request)
     buffer = _SendBuffer()
@@ -148,7 +148,7 @@ async def write_stream_to_websocket(
     try:
         socket = await _accept_websocket(request, source.protocol)
     except StatusError as error:
-        await _abandon(source)
+        await abandon(source)
         return build_response(error_response(error), request)
     buffer = _SendBuffer()
     work = track(source.run(buffer.write))

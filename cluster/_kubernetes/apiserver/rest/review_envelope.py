@@ -13,10 +13,10 @@ from cluster._kubernetes.api.field_errors import MAX_REPORTED, ROOT, UNDECODABLE
 from cluster._kubernetes.api.managed_fields import Manager, track_create
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.schema import REGISTRY, Struct
-from cluster._kubernetes.api.strict_fields import _drop_unknown, _unknown
+from cluster._kubernetes.api.strict_fields import drop_unknown, unknown_paths
 from cluster._kubernetes.api.wire.empty_values import without_empty
 from cluster._kubernetes.apiserver.errors import bad_request
-from cluster._kubernetes.apiserver.rest import review_specs as _review_specs
+from cluster._kubernetes.apiserver.rest import review_specs
 from cluster._kubernetes.apiserver.rest.request_info import ReviewInfo
 
 _WIPED = ("uid", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "selfLink", "managedFields")
@@ -25,7 +25,7 @@ _WIPED = ("uid", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodS
 
 @cache
 def _struct(kind: str) -> Struct:
-    own = _review_specs.struct_of(kind)
+    own = review_specs.struct_of(kind)
     fields = dict(own.fields or {})
     fields["metadata"] = replace(fields["metadata"], type=REGISTRY.struct("ObjectMeta"))
     return replace(own, fields=fields)
@@ -43,7 +43,7 @@ def decode(info: ReviewInfo, body: Any, validation: str, duplicates: Sequence[st
     for name, expected in head.items():
         if (body.get(name) or expected) != expected:
             raise bad_request(f"the object's {name} is {body[name]!s:.64}; this path is for {expected}")
-    known, errors = _drop_unknown(struct, body), Errors()
+    known, errors = drop_unknown(struct, body), Errors()
     review = dict(head)
     for name, field in (struct.fields or {}).items():
         if name not in head and field.type.fill is not None:
@@ -51,7 +51,7 @@ def decode(info: ReviewInfo, body: Any, validation: str, duplicates: Sequence[st
             field.type.check(review[name], at(ROOT, name), errors)
     if wrong := next((error for error in errors.found if error.reason == UNDECODABLE), None):
         raise _undecodable(kind, str(wrong))
-    unknown = list(_unknown(struct, body, ""))
+    unknown = list(unknown_paths(struct, body, ""))
     problems = [*duplicates, *(f'unknown field "{path}"' for path in unknown[:MAX_REPORTED])]
     if len(unknown) > MAX_REPORTED:
         problems.append(f"and {len(unknown) - MAX_REPORTED} more unknown fields")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from cluster._kubernetes.api.field_errors import ROOT, UNDECODABLE, Errors, FieldError, Path, at
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.schema import Registry, Struct
-from cluster._kubernetes.api.strict_fields import _drop_unknown
+from cluster._kubernetes.api.strict_fields import drop_unknown
 from cluster._kubernetes.apiserver.errors import bad_request
 
 _SPEC = at(ROOT, "spec")
@@ -126,7 +126,7 @@ def decode(kind: str, review: Object, namespace: str) -> tuple[Object, list[Fiel
     """Returns the spec without unknown fields, and what is wrong with the review; raises BadRequest."""
     struct, errors = _REGISTRY.struct(kind.removeprefix("Local")), Errors()
     assert struct.fill is not None  # structs always have one
-    spec = struct.fill(_drop_unknown(struct, {} if review.get("spec") is None else review["spec"]))
+    spec = struct.fill(drop_unknown(struct, {} if review.get("spec") is None else review["spec"]))
     struct.check(spec, _SPEC, errors)
     metadata = {} if review.get("metadata") is None else review["metadata"]
     if not isinstance(metadata, dict):

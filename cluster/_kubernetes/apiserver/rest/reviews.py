@@ -15,7 +15,7 @@ from cluster._kubernetes.apiserver.auth.authenticator import Authenticator
 from cluster._kubernetes.apiserver.auth.authorization import authorizer_reasons
 from cluster._kubernetes.apiserver.auth.tokens import InvalidToken
 from cluster._kubernetes.apiserver.errors import bad_request
-from cluster._kubernetes.apiserver.rest import review_specs as _review_specs
+from cluster._kubernetes.apiserver.rest import review_specs
 from cluster._kubernetes.apiserver.rest.request_info import ReviewInfo
 
 
@@ -41,7 +41,7 @@ def answer_access_review(info: ReviewInfo, body: Any, user: UserInfo, authorizer
     for name, expected in (("kind", kind.kind), ("apiVersion", kind.api_version)):
         if obj.get(name, expected) != expected:
             raise bad_request(f"the object's {name} is {obj[name]!s:.64}; this path is for {expected}")
-    spec, wrong = _review_specs.decode(kind.kind, obj, info.namespace)
+    spec, wrong = review_specs.decode(kind.kind, obj, info.namespace)
     if wrong:
         raise invalid_error(Kind(kind.kind, kind.group, kind.version, kind.plural, kind.singular), "", wrong)
     meta: Object = {}

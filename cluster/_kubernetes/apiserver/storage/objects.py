@@ -14,7 +14,7 @@ from cluster._kubernetes.apiserver.offload import LARGE
 from cluster._kubernetes.apiserver.registry.strategy import stored_metadata
 from cluster._kubernetes.apiserver.storage.watch_cache import StoreEvent, VersionedObject
 from cluster._kubernetes.pki.encryption_at_rest import ENCRYPTED_PREFIX, DecryptionError, EncryptionKeys
-from cluster._world.wire import _MAX_OBJECT_DEPTH, WireError, _nests_deeper, pack, unpack
+from cluster._world.wire import MAX_OBJECT_DEPTH, WireError, nests_deeper, pack, unpack
 from store.engines import KeySpace
 from store.mvcc.values import Compare, Delete, KeyValue, Op, Put, Range, RangeResult, prefix_end
 
@@ -188,11 +188,11 @@ def encode(obj: Object) -> bytes:
     """The value of a key: msgpack of the object without resourceVersion, which is the key's mod_revision. Raises
     BadRequest for an object that is too deep for a client to send back, which admission can make of any."""
     value = pack({**obj, "metadata": stored_metadata(obj)})
-    if _nests_deeper(obj, value, _MAX_OBJECT_DEPTH):
+    if nests_deeper(obj, value, MAX_OBJECT_DEPTH):
         # Managed fields repeat the object a few levels further down, for which the bus has room.
         own = {**obj, "metadata": {**obj["metadata"], "managedFields": None}}
-        if _nests_deeper(own, value, _MAX_OBJECT_DEPTH) or _nests_deeper(obj, value, _MAX_OBJECT_DEPTH + 8):
-            raise StatusError("BadRequest", f"the object is more than {_MAX_OBJECT_DEPTH} levels deep")
+        if nests_deeper(own, value, MAX_OBJECT_DEPTH) or nests_deeper(obj, value, MAX_OBJECT_DEPTH + 8):
+            raise StatusError("BadRequest", f"the object is more than {MAX_OBJECT_DEPTH} levels deep")
     return value
 
 

@@ -444,7 +444,7 @@ def _cut(revision: int, items: Sequence[VersionedObject], limit: int, selection:
     return ListPage(revision, page, f"{revision}:{stored_key(page[-1])}", remaining)
 
 
-def _within_bytes(page: ListPage, most: int) -> ListPage:
+def within_bytes(page: ListPage, most: int) -> ListPage:
     """Returns the beginning of a page that has about `most` bytes in the store, with the token of the rest."""
     for count, stored in enumerate(page.items[:-1], 1):
         most -= stored.size

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial
 
-from cluster._base.config import _FederationSettings
+from cluster._base.config import FederationSettings
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
@@ -31,14 +31,14 @@ class _Renewal:
     """The hub's answer to the last renewal, or None if that one failed."""
 
 
-def renewer(settings: _FederationSettings, cluster: str) -> Reconciler:
+def renewer(settings: FederationSettings, cluster: str) -> Reconciler:
     work = partial(_renew, settings)
     return Reconciler(
         Controller("cluster-lease-controller", (), lambda *_: (), work, memory=_Renewal, extra_keys=(cluster,))
     )
 
 
-def _renew(settings: _FederationSettings, view: View, key: str, ctx: Context) -> Plan:
+def _renew(settings: FederationSettings, view: View, key: str, ctx: Context) -> Plan:
     """A renewal that fails is not a failure of the plan, since the queue's backoff could outlast the grace."""
     if ctx.monotonic < ctx.memory.due:
         return Plan(requeue_after=ctx.memory.due - ctx.monotonic)
@@ -68,7 +68,7 @@ async def _write_lease(renewal: _Renewal, cluster: str, spec: Object, client: Cl
     return written
 
 
-def monitor(settings: _FederationSettings) -> Reconciler:
+def monitor(settings: FederationSettings) -> Reconciler:
     kinds, work = (names.CLUSTER, "Lease"), partial(reconcile, settings)
     return Reconciler(Controller("cluster-monitor", kinds, _keys, work, memory=dict, observe=observe))
 
@@ -92,7 +92,7 @@ def renewed_by(old: Object | None, new: Object | None) -> str:
     return meta.name_of(new) if meta.namespace_of(new) == names.execution_space(meta.name_of(new)) else ""
 
 
-def reconcile(settings: _FederationSettings, view: View, key: str, ctx: Context) -> Plan:
+def reconcile(settings: FederationSettings, view: View, key: str, ctx: Context) -> Plan:
     cluster = view.get(names.CLUSTER, "", key)
     if cluster is None or not names.pulls(cluster) or (ready := names.readiness(cluster)) == "Unknown":
         return DONE

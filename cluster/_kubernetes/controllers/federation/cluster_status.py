@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from cluster._base.config import _FederationSettings
+from cluster._base.config import FederationSettings
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta, quantity, views
 from cluster._kubernetes.api.federation import names
@@ -45,14 +45,14 @@ class Probes:
             self.on_pass(began)
 
 
-def reconciler(settings: _FederationSettings, cluster: str, on_pass: Callable[[float], None] | None) -> Reconciler:
+def reconciler(settings: FederationSettings, cluster: str, on_pass: Callable[[float], None] | None) -> Reconciler:
     """Returns the controller. It calls `on_pass` with the time at which each probe that passes has begun."""
     keys, work, memory = partial(_keys, cluster), partial(reconcile, settings), partial(Probes, on_pass=on_pass)
     controller = Controller("cluster-status-controller", (names.CLUSTER,), keys, work, memory=memory)
     return Reconciler(controller, lambda kind, obj: _SUMMED_UP)
 
 
-def reconcile(settings: _FederationSettings, view: View, key: str, ctx: Context) -> Plan:
+def reconcile(settings: FederationSettings, view: View, key: str, ctx: Context) -> Plan:
     probes: Probes = ctx.memory
     cluster = view.get(names.CLUSTER, "", key)
     if cluster is None:
@@ -69,7 +69,7 @@ def reconcile(settings: _FederationSettings, view: View, key: str, ctx: Context)
     return Plan(tuple(_report(settings, view, cluster, probes, ctx.now)), requeue_after=max(wait, 0.0))
 
 
-def is_settled(settings: _FederationSettings, cluster: Object, probes: Probes) -> bool:
+def is_settled(settings: FederationSettings, cluster: Object, probes: Probes) -> bool:
     """Returns whether the last probe decides Ready. Only a change between True and False waits for a threshold, and not
     that of a member that has never been Ready."""
     status, lasted = names.readiness(cluster), probes.began - probes.since
@@ -82,7 +82,7 @@ def _was_ready(cluster: Object) -> bool:
     return "kubernetesVersion" in (cluster.get("status") or {})
 
 
-def _report(settings: _FederationSettings, view: View, cluster: Object, probes: Probes, now: float) -> Iterator[Action]:
+def _report(settings: FederationSettings, view: View, cluster: Object, probes: Probes, now: float) -> Iterator[Action]:
     if not is_settled(settings, cluster, probes):
         return
     old, passed = cluster.get("status") or {}, probes.result == READY

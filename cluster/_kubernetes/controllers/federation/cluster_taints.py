@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from functools import partial
 
-from cluster._base.config import _FederationSettings
+from cluster._base.config import FederationSettings
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
@@ -32,7 +32,7 @@ Warned = dict[str, set[str]]
 """The subjects for which each key has had its warning."""
 
 
-def reconciler(settings: _FederationSettings) -> Reconciler:
+def reconciler(settings: FederationSettings) -> Reconciler:
     kinds, work = (names.CLUSTER, names.TAINT_POLICY, "Namespace"), partial(reconcile, settings.failover)
     return Reconciler(Controller("cluster-taint-controller", kinds, _keys, work, memory=dict))
 

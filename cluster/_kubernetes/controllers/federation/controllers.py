@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from cluster._base.config import _FederationSettings
+from cluster._base.config import FederationSettings
 from cluster._kubernetes.controllers.federation import (
     binding_works,
     cluster_lease,
@@ -23,7 +23,7 @@ from cluster._kubernetes.controllers.federation import (
 from cluster._kubernetes.controllers.federation.reconciler import Reconciler
 
 
-def of_hub(settings: _FederationSettings, clocks: eviction.Clocks) -> list[Reconciler]:
+def of_hub(settings: FederationSettings, clocks: eviction.Clocks) -> list[Reconciler]:
     return [
         detector.reconciler(),
         scheduler.reconciler(settings.failover),
@@ -37,7 +37,7 @@ def of_hub(settings: _FederationSettings, clocks: eviction.Clocks) -> list[Recon
     ]
 
 
-def of_link(settings: _FederationSettings, cluster: str, clocks: eviction.Clocks | None) -> list[Reconciler]:
+def of_link(settings: FederationSettings, cluster: str, clocks: eviction.Clocks | None) -> list[Reconciler]:
     """Returns the controllers between the hub and the member `cluster`. The manager gives its `clocks`, and an agent
     has none."""
     return [

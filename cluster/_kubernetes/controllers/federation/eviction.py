@@ -15,7 +15,7 @@ from functools import partial
 from operator import itemgetter
 from typing import Literal
 
-from cluster._base.config import _FederationSettings
+from cluster._base.config import FederationSettings
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
@@ -57,12 +57,12 @@ class Clocks:
             self.spared.pop(cluster, None)
 
 
-def clocks_for(settings: _FederationSettings) -> Clocks:
+def clocks_for(settings: FederationSettings) -> Clocks:
     """Returns the clocks of one term. Two periods pass before any member is missed, since that takes three."""
     return Clocks(patience=2 * max(settings.status_update, settings.lease_renew))
 
 
-def reconciler(settings: _FederationSettings, clocks: Clocks) -> Reconciler:
+def reconciler(settings: FederationSettings, clocks: Clocks) -> Reconciler:
     kinds, work = (names.CLUSTER, "Lease", *BINDINGS), partial(reconcile, settings)
     return Reconciler(Controller("eviction-controller", kinds, _keys, work, memory=lambda: clocks, observe=observe))
 
@@ -92,7 +92,7 @@ def _evicting(cluster: Object) -> list[Object]:
     return [dict(taint) for taint in views.taints(cluster) if taint["effect"] == "NoExecute"]
 
 
-def reconcile(settings: _FederationSettings, view: View, key: str, ctx: Context) -> Plan:
+def reconcile(settings: FederationSettings, view: View, key: str, ctx: Context) -> Plan:
     namespace, name = meta.split_key(key)
     binding = view.get(binding_kind(namespace), namespace, name)
     before = ctx.memory.since.pop(key, {})
@@ -105,7 +105,7 @@ class _Review:
     """One look at the tasks and targets of a binding."""
 
     def __init__(
-        self, settings: _FederationSettings, view: View, ctx: Context, binding: Object, before: dict[str, float]
+        self, settings: FederationSettings, view: View, ctx: Context, binding: Object, before: dict[str, float]
     ) -> None:
         self._settings, self._view, self._ctx, self._binding, self._before = settings, view, ctx, binding, before
         self._clocks: Clocks = ctx.memory

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from cluster._base.cluster_names import in_world
-from cluster._base.config import Timing, _FederationSettings
+from cluster._base.config import FederationSettings, Timing
 from cluster._base.errors import StatusError
 from cluster._kubernetes.addons.install import install
 from cluster._kubernetes.api import meta
@@ -40,7 +40,7 @@ class Config:
 
     apiservers: tuple[str, ...]
     timing: Timing = field(default_factory=Timing)
-    settings: _FederationSettings = field(default_factory=_FederationSettings)
+    settings: FederationSettings = field(default_factory=FederationSettings)
     hub_apiservers: tuple[str, ...] = ()
 
 

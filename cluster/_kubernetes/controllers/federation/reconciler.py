@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
 from cluster._kubernetes.controllers.controller import Controller
-from cluster.controllers.plan import Action, Object, _Elsewhere
+from cluster.controllers.plan import Action, Elsewhere, Object
 
 _MEMBER = "member:"
 
@@ -40,9 +40,9 @@ class Reconciler:
 
 def to_member(*actions: Action) -> Action:
     """Returns an action of a link's plan that carries these out in the member. All other actions go to the hub."""
-    return _Elsewhere(actions)
+    return Elsewhere(actions)
 
 
 def to_hub(*actions: Action) -> Action:
     """Returns an action that leads back to the hub, for the answer to an `Ask` that went to the member."""
-    return _Elsewhere(actions)
+    return Elsewhere(actions)

@@ -12,7 +12,7 @@ from cluster._kubernetes.client.cache import Cache
 from cluster._kubernetes.controllers.controller import Controller, Failure
 from cluster._kubernetes.controllers.federation.reconciler import Reconciler
 from cluster._kubernetes.controllers.federation.watches import BothSides, Watches
-from cluster._kubernetes.controllers.manager import Runner, _Recorder
+from cluster._kubernetes.controllers.manager import Recorder, Runner
 from cluster._kubernetes.controllers.plan_executor import PlanExecutor
 from cluster._world.host import Host
 from cluster.controllers.plan import Object, Plan
@@ -103,8 +103,8 @@ class _Runner(Runner):
 
 
 def _executor(controller: Controller, hub: Watches, member: Watches | None) -> PlanExecutor:
-    executor = PlanExecutor(hub.client, hub.cache, _Recorder(hub.client, controller))
+    executor = PlanExecutor(hub.client, hub.cache, Recorder(hub.client, controller))
     if member is not None:
-        executor.other = PlanExecutor(member.client, member.cache, _Recorder(member.client, controller))
+        executor.other = PlanExecutor(member.client, member.cache, Recorder(member.client, controller))
         executor.other.other = executor
     return executor

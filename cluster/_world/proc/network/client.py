@@ -27,15 +27,15 @@ async def ask(path: Path, op: str, request: Message | None = None) -> Message:
         return {}
 
 
-def _has_started(path: Path) -> bool:
+def has_started(path: Path) -> bool:
     """Returns whether the cluster has a data path. One that has ended leaves its socket behind."""
     return path.exists()
 
 
-async def _ensure_data_path(path: Path) -> None:
+async def ensure_data_path(path: Path) -> None:
     """Has the supervisor start the data path, unless it runs, and waits until it has made its socket."""
     await ask(path.with_name(CONTROL_SOCKET), "daemon", start_request(path))
-    while not _has_started(path):  # noqa: ASYNC110
+    while not has_started(path):  # noqa: ASYNC110
         await asyncio.sleep(TICK / 10)
 
 
@@ -54,7 +54,7 @@ async def connect(ip: str, port: int, source: str = "", path: Path | None = None
     """A TCP connection from the address `source`. Without `path` only a Service's address leads over the data path."""
     answer: Message = {}
     local = ip.startswith("127.")
-    if path is not None and source and local and _has_started(path):
+    if path is not None and source and local and has_started(path):
         answer = await _open(path, {"protocol": "TCP", "from": source, "to": [ip, port]})
     if "errno" in answer:
         raise OSError(answer["errno"], os.strerror(answer["errno"]))

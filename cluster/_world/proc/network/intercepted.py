@@ -29,7 +29,7 @@ def start_intercepted(
 
     def prepare() -> None:
         die_with(parent)
-        seccomp._hand_over(theirs, b".", [seccomp.install(more)])
+        seccomp.hand_over(theirs, b".", [seccomp.install(more)])
 
     with ours, theirs:
         try:

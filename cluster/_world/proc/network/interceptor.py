@@ -27,12 +27,11 @@ from pathlib import Path
 from typing import NamedTuple, TypeVar
 
 from cluster._base.addresses import DNS_PORT
-from cluster._world.proc.network import seccomp
-from cluster._world.proc.network import sockets as _sockets
+from cluster._world.proc.network import seccomp, sockets
 from cluster._world.proc.network.link import TIMEOUT as TIMEOUT
 from cluster._world.proc.network.link import UNREACHABLE, Link
 from cluster._world.proc.network.localhost import PRIVATE, Localhost, is_localhost
-from cluster._world.proc.network.ports import _ephemeral_ports, _is_taken, bind_source, local_port
+from cluster._world.proc.network.ports import bind_source, ephemeral_ports, is_taken, local_port
 from cluster._world.proc.network.seccomp import SystemCall
 from cluster._world.proc.network.sockets import ANY as ANY
 from cluster._world.proc.network.sockets import MAPPED as MAPPED
@@ -72,14 +71,14 @@ def join_network(env: Mapping[str, str]) -> None:
         if sock.connect_ex(env["CAPSTAN_NETWORK"]):
             return  # the cluster is going down
         # `unavailable` would fork. Under uvloop a `preexec_fn` is a fork handler, so this function would run again.
-        listeners, unreached = [], seccomp._lacking()
+        listeners, unreached = [], seccomp.lacking()
         if not unreached:
             try:
                 listeners.append(seccomp.install())
             except OSError as error:
-                unreached = seccomp._explain_refusal(error.errno or errno.EINVAL)
+                unreached = seccomp.explain_refusal(error.errno or errno.EINVAL)
         place = (env.get(f"CAPSTAN_{name}", "") for name in ("POD_IP", "MACHINE", "POD", "NAMESERVER"))
-        seccomp._hand_over(sock, encode_frame({"op": "intercept", "origin": [*place, unreached]}), listeners)
+        seccomp.hand_over(sock, encode_frame({"op": "intercept", "origin": [*place, unreached]}), listeners)
         for listener in listeners:
             os.close(listener)
 
@@ -205,12 +204,12 @@ class Interceptor:
         try:
             if call.name == "getsockopt":
                 return _report_lost_connect(call)
-            headers = _sockets.read_headers(call) if call.name in ("sendmsg", "sendmmsg") else []
+            headers = sockets.read_headers(call) if call.name in ("sendmsg", "sendmmsg") else []
             if call.name in ("bind", "connect", "sendto"):
                 names = [call.arguments[4:6] if call.name == "sendto" else call.arguments[1:3]]
             else:
                 names = [header[:2] for header in headers]
-            addresses = [_sockets.read_address(call, *name) for name in names]
+            addresses = [sockets.read_address(call, *name) for name in names]
             if not any(address and (address[1] or call.name == "bind") for address in addresses):
                 return None
             sock = call.socket()
@@ -246,7 +245,7 @@ class Interceptor:
         """Carries out a `connect`, or a send that connects (TCP Fast Open)."""
         if call.name != "connect" and not _flags(call) & _MSG_FASTOPEN:
             return None
-        if sock.type == socket.SOCK_STREAM and not _sockets.is_closed(sock):
+        if sock.type == socket.SOCK_STREAM and not sockets.is_closed(sock):
             return None  # it asks how its earlier connect has ended
         target = yield from self._destination(sock, to, caller, connects=True)
         if target.address == to:
@@ -268,19 +267,19 @@ class Interceptor:
         target = yield from self._datagram_target(sock, to, caller)
         if target == _Target(to):
             return None
-        sent = _send(sock, _sockets.read_buffers(call, [(call.arguments[1], call.arguments[2])]), [], call, target)
+        sent = _send(sock, sockets.read_buffers(call, [(call.arguments[1], call.arguments[2])]), [], call, target)
         if target is not None and to[1] == DNS_PORT and _flags(call) == socket.MSG_NOSIGNAL:
             # This is how musl asks a name server. It drops an answer unless that comes from the address which it has
             # passed here, and no ordinary user can send from port 53. So it gets the real address of the server.
             with suppress(OSError):
-                _sockets.write_address(call, sock, call.arguments[4], target.address)
+                sockets.write_address(call, sock, call.arguments[4], target.address)
         return sent
 
     def _send_messages(
         self,
         call: SystemCall,
         sock: socket.socket,
-        headers: list[_sockets.Header],
+        headers: list[sockets.Header],
         addresses: list[SocketAddress | None],
         caller: _Caller,
     ) -> _Asking[int | None]:
@@ -291,14 +290,14 @@ class Interceptor:
                     targets[to] = yield from self._datagram_target(sock, to, caller)
                 if to is not None and len(headers) == 1 and targets[to] == _Target(to):
                     return None
-                data, controls = _sockets.read_message(call, header)
+                data, controls = sockets.read_message(call, header)
                 if to is None:
                     sent = sock.sendmsg([data], controls, _flags(call) | socket.MSG_DONTWAIT)
                 else:
                     sent = _send(sock, data, controls, call, targets[to])
                 if call.name == "sendmsg":
                     return sent
-                call.write(call.arguments[1] + count * _sockets.BATCHED + _sockets.HEADER.size, struct.pack("I", sent))
+                call.write(call.arguments[1] + count * sockets.BATCHED + sockets.HEADER.size, struct.pack("I", sent))
             except OSError:
                 if count:
                     return count
@@ -334,7 +333,7 @@ class Interceptor:
         if "errno" in answer:
             raise OSError(answer["errno"], "")
         if "ip" in answer:  # a policy denies it
-            _sockets.allow_ipv4(sock)
+            sockets.allow_ipv4(sock)
             return _Target((answer["ip"], answer["port"]))
         if ip.startswith(_OF_THE_MACHINE):
             return _Target((f"127.0.{ip.removeprefix(PRIVATE)}", port))
@@ -345,17 +344,17 @@ class Interceptor:
         origin, localhost, real = caller.origin, caller.localhost, local_port(port)
         datagrams = sock.type == socket.SOCK_DGRAM
         private = not is_localhost(ip) or any(each.exposes(sock.type, ip, port) for each in self._localhosts.values())
-        if datagrams and not private and own_address(sock)[0] == origin.ip and port in _ephemeral_ports():
+        if datagrams and not private and own_address(sock)[0] == origin.ip and port in ephemeral_ports():
             return ip, port  # a server of the pod answers a client on the machine, which it has seen as 127.0.0.1
         early = datagrams and connects and localhost is not None
         if not origin.contained and not private and not (localhost and localhost.uses(sock.type, real)):
-            if _is_taken(sock.type, (origin.ip, real)) and not _sockets.only_ipv6(sock):
+            if is_taken(sock.type, (origin.ip, real)) and not sockets.only_ipv6(sock):
                 return origin.ip, real
-            if real != port and _is_taken(sock.type, ("127.0.0.1", real)):
+            if real != port and is_taken(sock.type, ("127.0.0.1", real)):
                 return ip, real
-            if not early or _is_taken(sock.type, (ip, port)):
+            if not early or is_taken(sock.type, (ip, port)):
                 return ip, port
-        if localhost and early and not _is_taken(sock.type, (origin.ip, real)) and _sockets.allow_ipv4(sock):
+        if localhost and early and not is_taken(sock.type, (origin.ip, real)) and sockets.allow_ipv4(sock):
             return localhost.expect(sock, real)
         raise OSError(errno.ECONNREFUSED, "")
 
@@ -366,7 +365,7 @@ def _in_pod(sock: socket.socket, ip: str, port: int, localhost: Localhost, conne
     if binding is None:
         return None
     address = binding.reached_at(ip)
-    if ":" not in address[0] and not _sockets.allow_ipv4(sock):
+    if ":" not in address[0] and not sockets.allow_ipv4(sock):
         return None
     if sock.type == socket.SOCK_STREAM:
         return _Target(address)
@@ -385,7 +384,7 @@ def _bind(sock: socket.socket, address: SocketAddress, caller: _Caller) -> int |
         return None
     elif origin.contained and not ip_address(ip).is_multicast and ip != "255.255.255.255":
         raise OSError(errno.EADDRNOTAVAIL, "")
-    elif ip in ANY and _sockets.only_ipv6(sock):
+    elif ip in ANY and sockets.only_ipv6(sock):
         sock.bind(("::1", 0))  # machines have no IPv6 address, and must not take the port from each other
     elif ip in ANY or port != address[1] or origin.contained:
         sock.bind(in_family(sock, (origin.ip if ip in ANY else ip, port)))
@@ -407,11 +406,11 @@ def _flags(call: SystemCall) -> int:
 
 
 def _send(
-    sock: socket.socket, data: bytes, controls: list[_sockets.Control], call: SystemCall, target: _Target | None
+    sock: socket.socket, data: bytes, controls: list[sockets.Control], call: SystemCall, target: _Target | None
 ) -> int:
     if target is None:
         return len(data)
-    controls = [*controls, _sockets.sent_from(target.source)] if target.source else controls
+    controls = [*controls, sockets.sent_from(target.source)] if target.source else controls
     return sock.sendmsg([data], controls, _flags(call) | socket.MSG_DONTWAIT, in_family(sock, target.address))
 
 
@@ -421,7 +420,7 @@ def _report_lost_connect(call: SystemCall) -> int | None:
     That call has returned EINTR, after which POSIX says that the connection is still being made. So the program waits
     until the socket is writable, as an unconnected one is, and asks for its error. The kernel would say "none"."""
     with suppress(OSError), call.socket() as sock:
-        if _sockets.never_connected(sock) and int.from_bytes(call.read(call.arguments[4], 4), "little") >= 4:
+        if sockets.never_connected(sock) and int.from_bytes(call.read(call.arguments[4], 4), "little") >= 4:
             call.write(call.arguments[3], struct.pack("i", errno.ECONNABORTED))
             call.write(call.arguments[4], struct.pack("i", 4))
             return 0

@@ -14,7 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from cluster._world.proc.layout import _CONTAINER_SOCKET, CONTROL_SOCKET
+from cluster._world.proc.layout import CONTAINER_SOCKET, CONTROL_SOCKET
 from cluster._world.proc.supervisor.control_protocol import FrameReader, Message, encode_frame
 from cluster._world.proc.supervisor.os_process import is_stopped
 from cluster._world.proc.syscalls import set_timer, timerfd_create
@@ -30,7 +30,7 @@ UNREACHABLE: Message = {"errno": errno.ENETUNREACH}
 
 def start_request(path: Path) -> Message:
     """Returns the arguments of the supervisor's `daemon` that start the data path of `path`, unless it runs."""
-    config = {"socket": str(path), "container_socket": str(path.with_name(_CONTAINER_SOCKET))}
+    config = {"socket": str(path), "container_socket": str(path.with_name(CONTAINER_SOCKET))}
     return {"name": NAME, "target": "nodes._network.datapath.component:run", "config": config}
 
 

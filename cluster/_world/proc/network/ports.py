@@ -15,7 +15,7 @@ from cluster._base.addresses import real_port
 
 _LIMIT = Path("/proc/sys/net/ipv4/ip_unprivileged_port_start")
 USUAL_LIMIT = 1024
-_CONTAINED = "CAPSTAN_CONTAINED"
+CONTAINED = "CAPSTAN_CONTAINED"
 """Set for Capstan's own programs in a container. Their uid is not the real one, and the interceptor shifts for them."""
 _IP_BIND_ADDRESS_NO_PORT = 24
 _CAP_NET_BIND_SERVICE, _NS_GET_USERNS = 10, 0xB701
@@ -31,7 +31,7 @@ def unprivileged_start() -> int:
 
 
 @cache
-def _ephemeral_ports() -> range:
+def ephemeral_ports() -> range:
     """Returns the ports that the kernel gives to clients."""
     try:
         first, last = map(int, _LIMIT.with_name("ip_local_port_range").read_text().split())
@@ -55,7 +55,7 @@ def _root_binds_low_ports() -> bool:
 
 def local_port(port: int) -> int:
     """The port to bind or dial on this machine for a pod's `port` (see `addresses.real_port`)."""
-    if _CONTAINED in os.environ:
+    if CONTAINED in os.environ:
         return port
     privileged = os.geteuid() == 0 and _root_binds_low_ports()
     return real_port(port, unprivileged_start(), euid=0 if privileged else 1)
@@ -67,7 +67,7 @@ def bind_source(sock: socket.socket, ip: str) -> None:
     sock.bind((ip, 0))
 
 
-def _is_taken(kind: int, address: tuple[str, int]) -> bool:
+def is_taken(kind: int, address: tuple[str, int]) -> bool:
     """Returns whether a server has this address. It finds that out by binding, so the server notices nothing."""
     with socket.socket(socket.AF_INET6 if ":" in address[0] else socket.AF_INET, kind) as probe, suppress(OSError):
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, kind == socket.SOCK_STREAM)

@@ -57,7 +57,7 @@ _NOTIFICATION = struct.Struct("QIIiIQ6Q")
 _IOVEC = struct.Struct("QQ")
 _UNTAGGED = 2**56 - 1
 """The highest byte of a pointer may be a tag."""
-_UNINTERCEPTED = 0x40000800
+UNINTERCEPTED = 0x40000800
 """The flags with which our own code makes a `sendmsg` that the filter lets pass. They are MSG_CONFIRM and
 MSG_CMSG_CLOEXEC, which means nothing when sending, so that no other program has a reason to give them."""
 
@@ -65,7 +65,7 @@ MSG_CMSG_CLOEXEC, which means nothing when sending, so that no other program has
 @cache
 def unavailable() -> str:
     """Returns why system calls cannot be intercepted on this machine, or "" if they can. The first call forks."""
-    if why := _lacking():
+    if why := lacking():
         return why
     try:
         return try_in_child(_try_filter) or ""
@@ -73,7 +73,7 @@ def unavailable() -> str:
         return ""
 
 
-def _explain_refusal(number: int) -> str:
+def explain_refusal(number: int) -> str:
     """Returns in words why `install` has failed with this errno."""
     if number == errno.EBUSY:
         return (
@@ -83,7 +83,7 @@ def _explain_refusal(number: int) -> str:
     return f"a seccomp filter is refused: {os.strerror(number)}"
 
 
-def _lacking() -> str:
+def lacking() -> str:
     """Returns what this machine lacks, as far as that can be known without installing a filter."""
     if os.environ.get("CAPSTAN_INTERCEPT") == "off":
         return "CAPSTAN_INTERCEPT is off"
@@ -109,7 +109,7 @@ def _try_filter() -> str:
     try:
         install()
     except OSError as error:
-        return _explain_refusal(error.errno or errno.EINVAL)
+        return explain_refusal(error.errno or errno.EINVAL)
     return ""
 
 
@@ -117,7 +117,7 @@ def install(more: Sequence[int] = ()) -> int:
     """Installs the filter. From now on this process and its descendants wait for answers on the descriptor that is
     returned. `more` has the numbers of further system calls that wait. Raises OSError.
 
-    A plain `sendmsg` waits too, so the descriptor has to be passed on with the flags `_UNINTERCEPTED`."""
+    A plain `sendmsg` waits too, so the descriptor has to be passed on with the flags `UNINTERCEPTED`."""
     program = _filter(more)
     code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *line) for line in program))
     header = struct.pack("HP", len(program), ctypes.addressof(code))
@@ -151,7 +151,7 @@ def _filter(more: Sequence[int]) -> list[tuple[int, int, int, int]]:
         _NUMBERS.bind: with_address(2),
         _NUMBERS.connect: with_address(2),
         # A filter cannot look into memory, where these two have their addresses.
-        _NUMBERS.sendmsg: [argument(2), (equal, 1, 0, _UNINTERCEPTED), wait, allow],
+        _NUMBERS.sendmsg: [argument(2), (equal, 1, 0, UNINTERCEPTED), wait, allow],
         _NUMBERS.sendmmsg: [wait],
         _NUMBERS.getsockopt: [
             *(argument(1), (equal, 0, 3, socket.SOL_SOCKET)),
@@ -167,10 +167,10 @@ def _filter(more: Sequence[int]) -> list[tuple[int, int, int, int]]:
     return [*program, allow]
 
 
-def _hand_over(sock: socket.socket, data: bytes, fds: Sequence[int]) -> None:
+def hand_over(sock: socket.socket, data: bytes, fds: Sequence[int]) -> None:
     """Sends descriptors from a process that has called `install`, before its calls are answered."""
     rights = [(socket.SOL_SOCKET, socket.SCM_RIGHTS, struct.pack(f"{len(fds)}i", *fds))] if fds else []
-    sock.sendmsg([data], rights, _UNINTERCEPTED)
+    sock.sendmsg([data], rights, UNINTERCEPTED)
 
 
 def _copy_memory(number: int, pid: int, buffer: ctypes.Array[ctypes.c_char], pointer: int) -> int:

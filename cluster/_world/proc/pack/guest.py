@@ -94,7 +94,7 @@ class Guest:
         self._pack = pack
         self._ended = False
         self._log = logging.Logger(name, settings["log_level"].upper())
-        self._log_file = text_log._RotatingFile(settings["log"], "a", FILE_BYTES, 1, "utf-8", errors="backslashreplace")
+        self._log_file = text_log.RotatingFile(settings["log"], "a", FILE_BYTES, 1, "utf-8", errors="backslashreplace")
         self._log.addHandler(self._log_file)
         self._journal = Journal(
             Path(where["path"]),

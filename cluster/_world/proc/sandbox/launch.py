@@ -258,7 +258,7 @@ class _Child:
             try:
                 listener = seccomp.install(identity.CALLS if required else ())
             except OSError as error:
-                text = seccomp._explain_refusal(error.errno or errno.EINVAL)
+                text = seccomp.explain_refusal(error.errno or errno.EINVAL)
         if listener is None and required and self._program.intercept:
             raise OSError(errno.EPERM, text, "cannot intercept the container's system calls")
         if capabilities and listener is not None:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import zmq
 
 from cluster._world.faults import Link
-from cluster._world.proc.network.ports import _is_taken
+from cluster._world.proc.network.ports import is_taken
 from cluster._world.proc.transport.network_state import PeerAddress
 
 if TYPE_CHECKING:
@@ -99,7 +99,7 @@ class PeerSocket:
         self._disarm()
 
     def _give_up(self, deadline: float) -> None:
-        listens = _is_taken(socket.SOCK_STREAM, (self.peer.ip, self.peer.port))
+        listens = is_taken(socket.SOCK_STREAM, (self.peer.ip, self.peer.port))
         if listens and self._loop.time() < deadline:
             self._timer = self._loop.call_later(HOLD, self._give_up, deadline)
             return

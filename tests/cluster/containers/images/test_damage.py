@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._containers.images import trees as _trees
+from cluster._containers.images import trees
 from cluster._containers.images.stack import OPAQUE
 from cluster._entrances.admin.doctor.shared_folders import check_images
 from cluster._entrances.cli.image import local_registry
@@ -132,15 +132,15 @@ def test_a_copy_of_the_store_is_whole(monkeypatch):
     assert (tree(stored())["d/run"], problems()) == ("right", [])
 
 
-@pytest.mark.parametrize("count", [1, 2 * _trees.FEW])
+@pytest.mark.parametrize("count", [1, 2 * trees.FEW])
 @pytest.mark.parametrize("is_real", [True, False])
 def test_everything_is_synced_before_it_gets_its_name(count, is_real, monkeypatch):
     synced, unsynced_when_named, changed_folders = set(), [], set()
-    fsync, sync_file_system, rename = os.fsync, _trees._sync_file_system, os.rename
+    fsync, sync_file_system, rename = os.fsync, trees._sync_file_system, os.rename
     root = local_registry().root
 
     def inodes(top):
-        return {path: status.st_ino for path, status in _trees.walk(top) if not os.path.islink(path)}
+        return {path: status.st_ino for path, status in trees.walk(top) if not os.path.islink(path)}
 
     def syncing(fd):
         fsync(fd)
@@ -165,7 +165,7 @@ def test_everything_is_synced_before_it_gets_its_name(count, is_real, monkeypatc
     monkeypatch.setattr(os, "fsync", syncing)
     monkeypatch.setattr(os, "rename", renaming)
     monkeypatch.setattr(os, "replace", renaming)
-    monkeypatch.setattr(_trees, "_sync_file_system", syncing_all)
+    monkeypatch.setattr(trees, "_sync_file_system", syncing_all)
     assert (load(docker_archive("new", [layer])) if is_real else build("FROM nginx\nCOPY src /src")) == 0
     assert (unsynced_when_named, changed_folders) == ([], set())
     assert inodes(stored("new").folder)[f"{stored('new').folder}/image.json"] in synced

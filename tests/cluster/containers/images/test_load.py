@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster._containers.images import layer as _layer
-from cluster._containers.images import streams as _streams
+from cluster._containers.images import layer as image_layer
+from cluster._containers.images import streams
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.stack import OPAQUE, Stack, children
 from cluster._entrances.cli.image import local_registry
@@ -159,7 +159,7 @@ def test_nothing_leads_outside(tmp_path, capsys):
 
 def huge():
     entry = tarfile.TarInfo("huge")
-    entry.size = _layer.MAX_LAYER_BYTES + 1
+    entry.size = image_layer.MAX_LAYER_BYTES + 1
     return entry.tobuf()
 
 
@@ -183,8 +183,8 @@ def huge():
     ],
 )
 def test_a_bad_archive_changes_nothing(data, message, capsys, monkeypatch):
-    monkeypatch.setattr(_layer, "MAX_ENTRIES", 10)
-    monkeypatch.setattr(_streams, "FREE_BYTES", 10**6)
+    monkeypatch.setattr(image_layer, "MAX_ENTRIES", 10)
+    monkeypatch.setattr(streams, "FREE_BYTES", 10**6)
     stacked(Layer().file("before"))
     before = stored(), sorted(local_registry().root.rglob("*"))
     assert load(data()) == 1

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from capstan import Cluster
-from cluster._containers.images import remote as _remote
+from cluster._containers.images import remote
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.stack import Stack
 from cluster._entrances.cli.image import local_registry
@@ -74,9 +74,9 @@ def test_an_index_of_platforms_with_zstd(host, tmp_path):
         config = skopeo("inspect", "--config", f"oci:layout:{entry.pop('annotations').popitem()[1]}")
         entry["platform"] = {name: json.loads(config)[name] for name in ("os", "architecture")}
     text = json.dumps(index).encode()
-    digest = _remote.oci.digest_of(text)
+    digest = remote.oci.digest_of(text)
     Path("layout/blobs/sha256", digest[7:]).write_bytes(text)
-    entry = {"mediaType": _remote.oci.INDEXES[0], "digest": digest, "size": len(text)}
+    entry = {"mediaType": remote.oci.INDEXES[0], "digest": digest, "size": len(text)}
     Path("layout/index.json").write_text(json.dumps({"schemaVersion": 2, "manifests": [entry]}))
     push("oci:layout", f"{host}/public/both", "--all", "--preserve-digests")
     assert pull(f"{host}/public/both") == main(["image", "load", "layout", "-t", "both"]) == 0
@@ -118,7 +118,7 @@ def test_a_redirected_download_resumes_and_gets_no_login(host):
         assert local_registry().references() == []
         is_down = False
         assert pull(f"{address}/public/app:1") == 0
-    assert seen == [(0, None), *[(200_000, None)] * (_remote.ATTEMPTS + 1)]
+    assert seen == [(0, None), *[(200_000, None)] * (remote.ATTEMPTS + 1)]
     assert data_of(f"{address}/public/app:1") == DATA
 
 
@@ -136,8 +136,8 @@ def test_a_wrong_digest_leaves_nothing(host, part, capsys):
 
 
 def test_plain_http_needs_loopback_or_the_flag(host, monkeypatch, capsys):
-    monkeypatch.setattr(_remote, "is_loopback", lambda url: False)
-    monkeypatch.setattr(_remote.urllib.request, "getproxies", dict)
+    monkeypatch.setattr(remote, "is_loopback", lambda url: False)
+    monkeypatch.setattr(remote.urllib.request, "getproxies", dict)
     assert pull(f"{host}/public/app:1") == 1
     assert "--plain-http" in capsys.readouterr().err
     assert main(["image", "pull", "--plain-http", f"{host}/public/app:1"]) == 0

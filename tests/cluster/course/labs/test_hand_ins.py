@@ -13,7 +13,7 @@ from cluster._course.labs.definition import shipped_lab
 from cluster._course.labs.handins import tree
 from cluster._course.labs.handins.exports import hand_ins, one_hand_in
 from cluster._course.labs.handins.roster import parse_roster
-from cluster._course.labs.submission import _submission_of, read_submission
+from cluster._course.labs.submission import read_submission, submission_of
 from cluster._course.labs.trials.registry import TRIALS
 from tests.cluster.course.labs.folders import change, solve
 
@@ -81,7 +81,7 @@ def inside(folder, files=CACHE):
 def test_the_solution_is_found(files):
     write(files)
     (hand_in,) = hand_ins([Path("in")])
-    found = _submission_of(hand_in, LAB)
+    found = submission_of(hand_in, LAB)
     assert (found.error, found.student, found.files["cache.py"]) == ("", "ada", "# mine")
 
 
@@ -146,7 +146,7 @@ def with_offset_past_64_bits():
 def test_a_bad_zip_is_refused_by_name(data, error, monkeypatch):
     monkeypatch.setattr(tree, "MAX_BYTES", 1 << 20)
     write({"in/work.zip": data})
-    found = _submission_of(one_hand_in(Path("in")), LAB)
+    found = submission_of(one_hand_in(Path("in")), LAB)
     assert error in (found.error or found.unreadable["cache.py"])
     assert [str(path) for path in Path().rglob("*")] == ["in", "in/work.zip"]
 
@@ -215,7 +215,7 @@ def test_an_export_may_be_unpacked_or_packed_again(export, ids):
     for paths in ([Path("in")], sorted(Path("in").iterdir()), [Path("again.zip")]):
         found = sorted(hand_ins(paths), key=lambda hand_in: int(hand_in.id))
         assert [hand_in.id for hand_in in found] == ids
-        assert _submission_of(found[0], LAB).files == solution("ada")
+        assert submission_of(found[0], LAB).files == solution("ada")
 
 
 @pytest.mark.parametrize(

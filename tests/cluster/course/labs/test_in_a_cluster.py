@@ -14,7 +14,7 @@ from cluster._course.labs import handout
 from cluster._course.labs.definition import shipped_lab
 from cluster._course.labs.hosts.folders import read_code
 from cluster._course.labs.hosts.scheduler import StudentScheduler
-from cluster._course.labs.process import stopwatch as _stopwatch
+from cluster._course.labs.process import stopwatch
 from cluster._entrances.admin import boot, options
 from cluster._entrances.admin.replacements import add_labs, with_labs
 from cluster._entrances.admin.session import save_spec
@@ -416,7 +416,7 @@ def test_what_does_not_fit_is_refused(tmp_path, labs, words, says):
 def test_a_file_that_does_not_import_is_refused(tmp_path, monkeypatch, added, says):
     if "while" in added:
         planned(tmp_path, [solution(tmp_path, 8)])  # so that the short limit meets no import of Python's library
-        monkeypatch.setattr(_stopwatch, "CALL_SECONDS", 0.5)
+        monkeypatch.setattr(stopwatch, "CALL_SECONDS", 0.5)
     with pytest.raises(UsageError, match=says):
         planned(tmp_path, [solution(tmp_path, 8, scheduler=added)])
 

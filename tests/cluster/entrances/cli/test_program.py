@@ -11,7 +11,7 @@ import click
 import pytest
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._base.program import _cluster_command, _command_line, _installed_script, called_as, program
+from cluster._base.program import _installed_script, called_as, cluster_command, command_line, program
 from cluster._entrances.cli.main import cli, main
 
 ROOT = Path(__file__).resolve().parents[4]
@@ -68,9 +68,9 @@ def test_a_checkout_that_is_not_installed_names_its_launcher(origin, script, mon
 
 def test_command_lines_are_quoted_and_absolute(named, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    assert _command_line("report", Path("a run")) == f"capstan report '{tmp_path}/a run'"
-    assert _cluster_command(Path("/a b/.capstan/dev"), "up") == "capstan -C '/a b' up"
-    assert _cluster_command(Path("/a/.capstan/x"), "exec", "p", "--", "ls") == "capstan -C /a exec p --name x -- ls"
+    assert command_line("report", Path("a run")) == f"capstan report '{tmp_path}/a run'"
+    assert cluster_command(Path("/a b/.capstan/dev"), "up") == "capstan -C '/a b' up"
+    assert cluster_command(Path("/a/.capstan/x"), "exec", "p", "--", "ls") == "capstan -C /a exec p --name x -- ls"
 
 
 def test_a_command_works_in_the_folder_of_option_c(tmp_path, monkeypatch):

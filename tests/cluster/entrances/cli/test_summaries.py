@@ -7,7 +7,7 @@ import pytest
 
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import expanded, listed, ranges
-from cluster._entrances.admin.doctor.finding import _summed_up
+from cluster._entrances.admin.doctor.finding import summed_up
 from cluster._entrances.admin.doctor.running import check_failures, stopped_hosts
 from cluster._entrances.cli.faults import _links, _tidy
 from cluster._entrances.cli.host_table import host_table
@@ -49,7 +49,7 @@ def test_a_problem_of_many_hosts_is_one_finding_with_a_command_for_all():
     crashed, paused = [f"kubelet-{i}" for i in range(250)], [f"proxy-{i}" for i in range(100)]
     known = {host["name"]: host for host in hosts(300, signal_9=crashed, exit_1=["store-0"], stopped=paused)}
     status = {"hosts": known, "fork_server": 2**30}
-    alone, many = _summed_up(list(check_failures(Path("dev"), status)))
+    alone, many = summed_up(list(check_failures(Path("dev"), status)))
     assert alone.problem == "store-0 has ended by itself: exit 1"
     assert many.problem == "each of 250 hosts (kubelet-0..kubelet-249) has ended by itself: signal 9"
     assert " restart kubelet-0..kubelet-249" in many.remedy

@@ -4,8 +4,7 @@ import pytest
 
 from cluster._base.errors import UsageError
 from cluster._entrances.cli.main import main
-from cluster._entrances.gym import moves as _moves
-from cluster._entrances.gym import state as _state
+from cluster._entrances.gym import moves, state
 from cluster._entrances.gym.catalogue import AREAS, GRADES, catalogue, choose
 from cluster._entrances.gym.round import Answer, Round
 
@@ -92,11 +91,11 @@ def test_an_open_round_gives_nothing_away():
 
 def test_the_page_learns_only_the_hints_that_were_given_until_the_round_is_over(tmp_path):
     def standing(played):
-        _state.save(tmp_path, played)
-        return _moves.standing(tmp_path)
+        state.save(tmp_path, played)
+        return moves.standing(tmp_path)
 
-    assert _moves.standing(tmp_path) is None
-    (tmp_path / _state.LOCK).touch()
+    assert moves.standing(tmp_path) is None
+    (tmp_path / state.LOCK).touch()
     played = struck("worker-off")
     assert standing(played) == standing(Round("store-full", 1, 0, 5))
     assert standing(played)["hints"] == []

@@ -10,7 +10,7 @@ import pytest
 
 from cluster._base.errors import UsageError
 from cluster._entrances.ui.branch import branch, same_until
-from cluster._entrances.ui.clicks import _kept, apply_entry, command_of, portable, read_click
+from cluster._entrances.ui.clicks import apply_entry, command_of, kept, portable, read_click
 from cluster._entrances.ui.draft import Click, Draft
 from cluster._entrances.ui.replay import history_of
 from cluster._entrances.ui.runs import catalogue
@@ -95,7 +95,7 @@ def drafted(*clicks):
         for number, role in enumerate(roles.split()):
             picture.member(0, f"store-{number}", role=role)
         picture.take_changes()
-        draft.clicks.append(_kept(time, read_click({**entry, "for": "1s"}, SHAPE), picture, None))
+        draft.clicks.append(kept(time, read_click({**entry, "for": "1s"}, SHAPE), picture, None))
     return draft
 
 

@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._experiments.checkers import inspection as _inspection
+from cluster._experiments.checkers import inspection
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster._experiments.history.record import NEVER
-from cluster._experiments.history.run import LinkCount, TimelineEvent, _MemberRecord
+from cluster._experiments.history.run import LinkCount, MemberRecord, TimelineEvent
 from tests.cluster.experiments.checkers import test_federation, test_raft
 from tests.cluster.experiments.checkers.clients import test_locks as locks
 from tests.cluster.experiments.checkers.clients.test_sessions import OLD_NEW, SESSIONS
@@ -78,7 +78,7 @@ VIOLATIONS = {
     **test_federation.WRONG,
     **{name: (run(**parts), sentence) for name, _, parts, sentence in test_raft.CASES if sentence},
     **{name: (history(*operations), "c: after the") for name, _, operations, holds in SESSIONS if not holds},
-    **{name: (inspected(name), "a rule: a sentence (found at 2.000 s)") for name in _inspection.CHECKS},
+    **{name: (inspected(name), "a rule: a sentence (found at 2.000 s)") for name in inspection.CHECKS},
     "policies-follow": (
         replace(
             run(
@@ -178,7 +178,7 @@ def unobserved(case):
         moments=tuple(replace(moment, outcome="unknown") for moment in case.moments),
         records=tuple(note(0, host, "boot") for host in case.meta.machines),
         events=(),
-        members=dict.fromkeys(case.members, _MemberRecord()),
+        members=dict.fromkeys(case.members, MemberRecord()),
         watches=(watched("a", 0, mode="began"),),
         finals={"store": {}, "unanswered": {"store-0": "Timeout"}},
     )

@@ -5,12 +5,12 @@ from dataclasses import asdict, replace
 
 import pytest
 
-from cluster._base.config import PROFILES, _Federation
+from cluster._base.config import PROFILES, FederationMembers
 from cluster._base.errors import UsageError
 from cluster._entrances.ui.world_picture import WorldPicture
 from cluster._experiments.checkers.clusters import OF_FEDERATION
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
-from cluster._experiments.history.run import ObjectEvent, TimelineEvent, _Gap, _MemberRecord
+from cluster._experiments.history.run import Gap, MemberRecord, ObjectEvent, TimelineEvent
 from cluster._experiments.report.beliefs import Beliefs
 from cluster._experiments.scenario.reader import read
 from cluster._kubernetes.api.federation import names
@@ -37,9 +37,9 @@ def federation(hub=(), east=(), west=(), failover=True, **parts):
         )
 
     whole = run(events=events(hub), **parts)
-    about = {"settings": asdict(_Federation(failover=failover).settings("fast"))}
+    about = {"settings": asdict(FederationMembers(failover=failover).settings("fast"))}
     meta = replace(whole.meta, machines=MACHINES, federation=about, timing=asdict(PROFILES["fast"]))
-    members = {"east": _MemberRecord(events=events(east)), "west": _MemberRecord(events=events(west))}
+    members = {"east": MemberRecord(events=events(east)), "west": MemberRecord(events=events(west))}
     return replace(whole, meta=meta, members=members)
 
 
@@ -368,7 +368,7 @@ def test_a_failover_to_pods_that_are_not_ready_is_unknown():
 
 @pytest.mark.parametrize(("since", "outcome"), [(14, "unknown"), (15.5, "ok")])
 def test_a_gap_after_the_last_fault_does_not_matter_to_a_failover(since, outcome):
-    case = in_member(failover(until=15), "east", gaps=(_Gap("Deployment", since, math.inf, "why"),))
+    case = in_member(failover(until=15), "east", gaps=(Gap("Deployment", since, math.inf, "why"),))
     assert run_check("cluster-failover", case).outcome == outcome
 
 
@@ -443,7 +443,7 @@ WRONG = {
 
 @pytest.mark.parametrize("name", WRONG)
 def test_a_gap_in_a_member_is_a_gap_of_the_federation(name):
-    case = in_member(WRONG[name][0], "west", gaps=(_Gap("Pod", 0, math.inf, "why"),))
+    case = in_member(WRONG[name][0], "west", gaps=(Gap("Pod", 0, math.inf, "why"),))
     finding = run_check(name, case, **OPTIONS.get(name, {}))
     assert finding.outcome == "unknown"
     assert finding.summary.endswith("from 0.0 s to the end (in west, why)")
@@ -492,7 +492,7 @@ def test_a_single_cluster_has_no_members_to_name():
 def test_a_member_without_pods_is_named_and_one_with_a_gap_is_unknown():
     case = federation(east=BOUND)
     assert run_check("bound-once", case).summary.endswith("; nothing to check in west")
-    assert run_check("bound-once", in_member(case, "west", gaps=(_Gap("Pod", 1, 2, "why"),))).outcome == "unknown"
+    assert run_check("bound-once", in_member(case, "west", gaps=(Gap("Pod", 1, 2, "why"),))).outcome == "unknown"
     assert run_check("bound-once", federation()).outcome == "unknown"
 
 

@@ -5,19 +5,18 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._experiments.checkers import grounds as _grounds
-from cluster._experiments.checkers import own_clients as _own_clients
+from cluster._experiments.checkers import grounds, own_clients
 from cluster._experiments.checkers.checker import Finding
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster._experiments.execution.observer import KINDS
-from cluster._experiments.history.run import TimelineEvent, _Gap
+from cluster._experiments.history.run import Gap, TimelineEvent
 from tests.cluster.experiments.checkers.kubernetes import test_jobs
 from tests.cluster.experiments.checkers.runs import note, obj, op, pod, run, seen, strike, write
 from tests.cluster.experiments.checkers.test_every_check import OPTIONS, VIOLATIONS
 
 PLACEHOLDER = {"name": "c", "image": "shop:1", "imageID": "placeholder://shop", "state": {"running": {}}}
 WEB = obj("Pod", "web", 1, spec={"containers": [{"name": "c", "image": "shop:1"}]})
-OF_EVENTS = [n for n, c in CHECKS.items() if "events" in c.looks_at and n not in _grounds.WITHOUT_HISTORY]
+OF_EVENTS = [n for n, c in CHECKS.items() if "events" in c.looks_at and n not in grounds.WITHOUT_HISTORY]
 OF_APPLICATION = ["failover", "availability", "latency"]
 APPEND = (("append", "x", 1),)
 OPERATIONS_OF = {
@@ -47,7 +46,7 @@ def unenforced(case):
 
 
 def gap(kind, since=0.0, until=math.inf):
-    return lambda case: replace(case, gaps=(_Gap(kind, since, until, "why"),))
+    return lambda case: replace(case, gaps=(Gap(kind, since, until, "why"),))
 
 
 def missed(case):
@@ -67,7 +66,7 @@ def stopped(case):
 
 
 def kinds_of(name):
-    return _grounds.READS.get(name) or KINDS
+    return grounds.READS.get(name) or KINDS
 
 
 STAND_INS = [
@@ -82,7 +81,7 @@ GROUNDS = [
     *((name, change, "could not start") for name in OF_FAULTS for change in FALSE_STARTS),
     *((name, gap(kind), f"a gap in its view of {kind} objects") for name in OF_EVENTS for kind in kinds_of(name)),
     *((name, *stand_in) for name in OF_APPLICATION for stand_in in STAND_INS),
-    *((name, lambda case: with_meta(case, complete=False), "did not reach its end") for name in _grounds.AT_THE_END),
+    *((name, lambda case: with_meta(case, complete=False), "did not reach its end") for name in grounds.AT_THE_END),
     ("policies-follow", *STAND_INS[-1]),
 ]
 
@@ -132,11 +131,11 @@ def test_a_stand_in_violates_no_check_of_the_application(name):
 def with_own_client(name, *, fails="", **report):
     """Returns a run with a client of each type that the check reads, beside a healthy workload of the store."""
     operations = [write(1, 1, 2, workload="store")]
-    for type in _own_clients.READ_BY[name]:
+    for type in own_clients.READ_BY[name]:
         for kind, value, result in OPERATIONS_OF[type]:
             failed = {"outcome": "fail", "error": "NOAUTH"} if fails in (kind, "all") else {}
             operations.append(op(kind, value, 3, 4, result, workload=type, **failed))
-    own = {type: type for type in _own_clients.READ_BY[name]}
+    own = {type: type for type in own_clients.READ_BY[name]}
     return with_meta(run(operations=operations, finals={"clients": dict.fromkeys(own, report)}), own_clients=own)
 
 
@@ -147,7 +146,7 @@ def reading(case, value):
 
 
 @pytest.mark.parametrize("outcome", ["ok", "violated"])
-@pytest.mark.parametrize("name", _own_clients.READ_BY)
+@pytest.mark.parametrize("name", own_clients.READ_BY)
 def test_every_check_of_an_own_client_rests_on_the_application_and_the_client(name, outcome, monkeypatch):
     monkeypatch.setitem(CHECKS, name, replace(CHECKS[name], judge=lambda *_: Finding(name, outcome, "it is", 1)))
 
@@ -161,10 +160,10 @@ def test_every_check_of_an_own_client_rests_on_the_application_and_the_client(na
         (with_own_client(name, problem="line 3 of its output"), "line 3 of its output"),
     ]
     if outcome == "ok":
-        kinds = [kind for type in _own_clients.READ_BY[name] for kind, *_ in OPERATIONS_OF[type]]
-        failing = ["all"] if name in _own_clients.MEASURES else kinds
+        kinds = [kind for type in own_clients.READ_BY[name] for kind, *_ in OPERATIONS_OF[type]]
+        failing = ["all"] if name in own_clients.MEASURES else kinds
         cases += [(with_own_client(name, fails=kind), "x NOAUTH)") for kind in failing]
-    if outcome == "ok" and name not in _own_clients.MEASURES:
+    if outcome == "ok" and name not in own_clients.MEASURES:
         cases += [(reading(with_own_client(name), value), "returned a value that was written") for value in (None, 9)]
     for case, reason in cases:
         assert finding(case).outcome == "unknown", reason
@@ -176,11 +175,11 @@ def test_each_check_that_reads_registers_or_lists_is_known_to_rest_on_own_client
     of_locks_and_watches = {"lock-exclusive", "lease-not-early", "watch-order", "watch-complete", "failover"}
     of_locks_and_watches.add("watch-resumable")
     reading = {name for name, check in CHECKS.items() if "operations" in check.looks_at}
-    assert reading - of_locks_and_watches == set(_own_clients.READ_BY)
+    assert reading - of_locks_and_watches == set(own_clients.READ_BY)
 
 
 def test_each_check_of_events_names_its_kinds():
-    assert set(OF_EVENTS) == set(_grounds.READS)
+    assert set(OF_EVENTS) == set(grounds.READS)
 
 
 def test_a_gap_counts_only_where_a_check_rests_on_it(content):
@@ -222,7 +221,7 @@ def test_the_journal_shows_the_gap_of_a_run_that_has_marked_none():
 
 
 def test_changes_that_were_made_up_for_need_the_journal_for_their_times():
-    case = run(events=[seen(9, "ADDED", pod("p", 5))], gaps=[_Gap("Pod", 1, 9, "why", made_up=True)])
+    case = run(events=[seen(9, "ADDED", pod("p", 5))], gaps=[Gap("Pod", 1, 9, "why", made_up=True)])
     assert judge("bound-once", case).outcome == "unknown"
     assert judge("bound-once", replace(case, records=(written(2, 5),))).outcome == "holds"
 

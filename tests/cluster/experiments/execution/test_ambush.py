@@ -13,8 +13,7 @@ from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.execution.nemesis.ambush import elections
 from cluster._experiments.execution.nemesis.ambush.action import WAYS
 from cluster._experiments.execution.runner import simulate
-from cluster._experiments.scenario import files
-from cluster._experiments.scenario import inspection as _inspection
+from cluster._experiments.scenario import files, inspection
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._world.sim import SimWorld
 
@@ -36,7 +35,7 @@ def play(*entries, seed=0, **parts):
 
 def test_the_tables_agree():
     assert tuple(WAYS) == ACTIONS["ambush"].fields["way"].choices
-    assert tuple(checks.CHECKS) == _inspection.CHECKS
+    assert tuple(checks.CHECKS) == inspection.CHECKS
 
 
 @pytest.mark.parametrize("way", WAYS)

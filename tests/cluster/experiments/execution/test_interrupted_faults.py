@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster._experiments.execution import injector as _injector
+from cluster._experiments.execution import injector
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.timeline import Timeline
 from tests.cluster.experiments.execution.scenarios import step
@@ -30,9 +30,9 @@ class Supervisor:
 def interrupted(monkeypatch, *, answers):
     async def body():
         supervisor = Supervisor()
-        monkeypatch.setitem(_injector.ACTION_FUNCTIONS, "pause", supervisor.pause)
+        monkeypatch.setitem(injector.ACTION_FUNCTIONS, "pause", supervisor.pause)
         context = SimpleNamespace(environment=SimpleNamespace(name="proc"), world=SimpleNamespace(time=lambda: 0.0))
-        task = asyncio.create_task(_injector.act(ActionContext(context, None, None, step("pause"), None)))
+        task = asyncio.create_task(injector.act(ActionContext(context, None, None, step("pause"), None)))
         await supervisor.asked.wait()
         task.cancel()
         if answers:
@@ -49,7 +49,7 @@ def test_it_is_undone_when_the_answer_has_come(monkeypatch):
 
 
 def test_an_answer_that_never_comes_does_not_hold_up_the_end(monkeypatch):
-    monkeypatch.setattr(_injector, "_GRACE", 0.01)
+    monkeypatch.setattr(injector, "_GRACE", 0.01)
     assert interrupted(monkeypatch, answers=False) == (True, 1)
 
 

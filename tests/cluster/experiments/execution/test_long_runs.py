@@ -19,11 +19,11 @@ from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.history import record
 from cluster._experiments.history.record import _ENDED, Operation
-from cluster._experiments.history.run import _EVENTS, TimelineEvent
+from cluster._experiments.history.run import EVENT_SPOOLING, TimelineEvent
 from cluster._experiments.report import column_codec, messages, page_data
-from cluster._experiments.report.page import Limits, _report_in_pieces, render_report
+from cluster._experiments.report.page import Limits, render_report, report_in_pieces
 from cluster._experiments.scenario import files
-from cluster._world.journal import _JOURNAL
+from cluster._world.journal import JOURNAL_SPOOLING
 from cluster._world.sim import world
 from tests.allocations import peak_of
 
@@ -46,7 +46,7 @@ checks: [linearizable, one-leader-per-term, commit-never-back, leader-completene
 @contextmanager
 def small_limits():
     with pytest.MonkeyPatch.context() as patch:
-        for spooling, in_memory, block in ((_JOURNAL, 1000, 700), (_EVENTS, 10, 8), (_ENDED, 10, 8)):
+        for spooling, in_memory, block in ((JOURNAL_SPOOLING, 1000, 700), (EVENT_SPOOLING, 10, 8), (_ENDED, 10, 8)):
             patch.setattr(spooling, "in_memory", in_memory)
             patch.setattr(spooling, "block", block)
         patch.setattr(world, "_LONG_RUN", 8.0)
@@ -99,7 +99,7 @@ def test_messages_are_matched_in_parts_as_in_the_whole(both):
     assert any(m.fate for m in whole)
     assert any(m.sent + 2 < (m.arrived or 0) for m in whole)
     fresh = records.snapshot()
-    parts = [message for part in messages._match_in_parts(fresh, 97) for message in part]
+    parts = [message for part in messages.match_in_parts(fresh, 97) for message in part]
     assert not fresh._loaded
     assert sorted(parts, key=repr) == sorted(whole, key=repr)
 
@@ -139,7 +139,7 @@ def test_the_page_is_written_in_pieces(both, monkeypatch, tmp_path):
     monkeypatch.setattr(column_codec, "_PIECE", 300)
     run_directory.write_reports(run, verdict, tmp_path)
     assert (tmp_path / "report.html").read_text("utf-8") == whole
-    pieces = list(_report_in_pieces(run, verdict))
+    pieces = list(report_in_pieces(run, verdict))
     first = next(number for number, piece in enumerate(pieces) if piece.endswith('id="data">')) + 1
     assert [len(piece) for piece in pieces[first : first + 10]] == [400] * 10
 
@@ -175,7 +175,7 @@ def test_a_long_run_keeps_few_events_and_loads_its_operations_when_the_world_is_
     gc.collect()
     before = worlds()
     with small_limits(), pytest.MonkeyPatch.context() as patch:
-        patch.setattr(_EVENTS, "in_memory", 1 << 20)
+        patch.setattr(EVENT_SPOOLING, "in_memory", 1 << 20)
         patch.setattr(record, "_sharing_values", lambda done: alive.append(worlds()) or sharing_values(done))
         run = simulate(files.parse(SCENARIO, "long.yaml"), 0)
     assert len(run.events.recent) < 16 < len(run.events)

@@ -11,7 +11,7 @@ from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.context import RunContext, RunEnvironment, cluster_spec
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.run_log import RunLog
-from cluster._experiments.execution.workloads import own as _own
+from cluster._experiments.execution.workloads import own as own_workload
 from cluster._experiments.execution.workloads.client import WorkloadClient
 from cluster._experiments.execution.workloads.own_protocol import Answer, ProtocolError, parse_answer
 from cluster._experiments.scenario.reader import read
@@ -106,14 +106,14 @@ def availability(monkeypatch, *, start, outage, refuses=False):
 
     async def main():
         context = RunContext(world, scenario, cluster_spec(scenario, environment), environment, 0, log)
-        own = _own.OwnClients(context, scenario.workloads[0], Observer(context), lambda: None)
+        own = own_workload.OwnClients(context, scenario.workloads[0], Observer(context), lambda: None)
         client = WorkloadClient(context, own.workload, 0, "c", "", 0, None, Random(0), {})
         await own.start([client])
         with pytest.raises(TimeoutError):
             await asyncio.wait_for(own.run_client(client), 100)
 
-    monkeypatch.setattr(_own, "ClientProcess", Process)
-    monkeypatch.setattr(_own, "containers_of", no_containers)
+    monkeypatch.setattr(own_workload, "ClientProcess", Process)
+    monkeypatch.setattr(own_workload, "containers_of", no_containers)
     with SimWorld(0) as world:
         log = RunLog(world.time)
         world.run(main())

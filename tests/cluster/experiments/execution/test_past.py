@@ -7,8 +7,7 @@ import pytest
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
-from cluster._experiments.execution import final_state
-from cluster._experiments.execution import member_states as _member_states
+from cluster._experiments.execution import final_state, member_states
 from cluster._experiments.execution.workloads.registry import find_workload
 from cluster._experiments.history import formats
 from store.mvcc.values import KeyValue, RangeResult
@@ -94,7 +93,7 @@ class Members:
 
 
 def compared(monkeypatch, **puts):
-    monkeypatch.setattr(_member_states, "PAGE", 2)
+    monkeypatch.setattr(member_states, "PAGE", 2)
     monkeypatch.setattr(final_state, "CONVERGENCE_TIMEOUT", 0 if None in puts.values() else 600)
     refused = write(7, 1, 2, key="z", outcome="fail", error="Compacted")
     return run_check("converged", run(finals=asyncio.run(final_state.collect(Members(**puts))), operations=[refused]))
@@ -115,9 +114,9 @@ def test_a_write_between_two_answers_is_no_difference():
             self.puts = {name: puts + "k" for name, puts in self.puts.items()}
             return await super().range(*words, **more)
 
-    assert asyncio.run(_member_states.comparable_revisions(Busy(a="", b=""), "ab", 1)) == {"a": 3, "b": 3}
+    assert asyncio.run(member_states.comparable_revisions(Busy(a="", b=""), "ab", 1)) == {"a": 3, "b": 3}
 
 
 def test_only_the_values_of_workloads_are_recorded():
     secret = {b"/registry/secrets/s": KeyValue(b"/registry/secrets/s", b"hush", 2, 2, 1)}
-    assert "hush" not in repr(_member_states.differences({"a": secret, "b": {}}, b"/experiments/"))
+    assert "hush" not in repr(member_states.differences({"a": secret, "b": {}}, b"/experiments/"))

@@ -14,8 +14,7 @@ from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.requirements import check_requirements
 from cluster._entrances.cli.main import main
-from cluster._experiments.scenario import files, writer
-from cluster._experiments.scenario import own_client as _own_client
+from cluster._experiments.scenario import files, own_client, writer
 from cluster._experiments.scenario.images import required_images
 from cluster._world.proc.sandbox import support
 from tests.debian_images import Layer, docker_archive
@@ -83,7 +82,7 @@ def test_a_run_without_its_images_starts_nothing_and_prints_the_commands(capsys)
 
 
 def test_the_missing_library_of_a_client_is_named_with_the_missing_image(monkeypatch, capsys):
-    monkeypatch.setattr(_own_client, "find_spec", lambda name: None)
+    monkeypatch.setattr(own_client, "find_spec", lambda name: None)
     assert main(["run", "real/etcd-leader-cut-off"]) == 2
     first, pull, install = capsys.readouterr().err.splitlines()
     assert "and the extra etcd-client" in first

@@ -10,7 +10,7 @@ from cluster._experiments.execution.cap.clients import _Pace
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.execution.workloads.schedule import Schedule, settled
 from cluster._experiments.history import msgpack_format
-from cluster._experiments.history.record import Operation, _Turns, from_text, to_text
+from cluster._experiments.history.record import Operation, Turns, from_text, to_text
 from cluster._experiments.report.availability import availability_rows
 from cluster._experiments.report.cap.ledger import ledger
 from cluster._experiments.report.summary import summary
@@ -93,7 +93,7 @@ def test_clients_of_a_machine_that_is_off_are_off_and_come_back():
 def test_turns_expire_only_if_no_answer_at_all_came_in_time():
     schedule = Schedule(0.25, 10.0)
     assert [schedule.take(now) for now in (10.0, 11.3)] == [(10.0, 1, 0.25, 0), (10.25, 5, 0.25, 0)]
-    turns = _Turns(10.25, 5, 0.25)
+    turns = Turns(10.25, 5, 0.25)
     assert settled(turns, 9.0, 11.9, 1.0).expired == 3
     assert settled(turns, 11.3, 11.9, 1.0).expired == 0
 

@@ -13,11 +13,10 @@ from cluster._entrances.admin.runs import judge
 from cluster._entrances.cli.main import main
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
-from cluster._experiments.execution import container_logs as _container_logs
-from cluster._experiments.execution import run_directory
+from cluster._experiments.execution import container_logs, run_directory
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.history.record import Operation
-from cluster._experiments.history.run import LinkCount, _ContainerLog, _Gap
+from cluster._experiments.history.run import ContainerLog, Gap, LinkCount
 from cluster._experiments.report.explanation import explain, explanation_lines
 from cluster._experiments.report.junit import junit
 from cluster._experiments.report.page import render_report
@@ -131,10 +130,10 @@ def test_logs_and_titles_stay_text_in_every_output(tmp_path):
 
 def test_a_kept_log_is_its_end_and_has_a_limit(tmp_path):
     stamped = [b"1970-01-01T00:01:40.500000000Z %d " % number + b"\xff" * 2000 for number in range(1000)]
-    lines = _container_logs.last_lines(stamped, 90.0)
+    lines = container_logs.last_lines(stamped, 90.0)
     assert (lines[-1][0], lines[-1][1][:4]) == (10.5, "999 ")
-    run_directory.write(replace(broken()[1], logs=(_ContainerLog("a/b", "c", False, lines),)), None, tmp_path)
-    assert 0.9 < (tmp_path / "log/pods/a/b/c.log").stat().st_size / _container_logs.MAX_BYTES <= 1
+    run_directory.write(replace(broken()[1], logs=(ContainerLog("a/b", "c", False, lines),)), None, tmp_path)
+    assert 0.9 < (tmp_path / "log/pods/a/b/c.log").stat().st_size / container_logs.MAX_BYTES <= 1
 
 
 def test_a_service_with_a_wrong_label_is_named():
@@ -188,7 +187,7 @@ def test_an_outage_names_its_time_the_clients_the_fault_and_the_pod():
     api, db = f"default/{pods['api']}", f"default/{pods['db']}"
     lines = ((0.0, "started"), (fault.since + 0.5, "db: timed out"), (run.meta.seconds, "fine again"))
     links = (LinkCount(f"pod/{api}", f"tcp:pod/{db}", 7, 0),)
-    run = replace(run, logs=(_ContainerLog(api, "c", False, lines),), strikes=(replace(fault, links=links),))
+    run = replace(run, logs=(ContainerLog(api, "c", False, lines),), strikes=(replace(fault, links=links),))
     failed = [o.start for o in run.operations if o.error]
     text, count = said(run), len(failed)
     assert f"Outage of api from {failed[0]:.1f} s to {failed[-1]:.1f} s:" in text
@@ -209,7 +208,7 @@ def test_an_outage_shows_the_log_of_each_tier_and_a_repeated_line_once():
     pods = {e.object["metadata"]["labels"]["app"]: e.object["metadata"]["name"] for e in run.events if e.kind == "Pod"}
     texts = {"db": ["asked"], "api": ["the first sign", *["behind it"] * 50]}
     logs = [
-        _ContainerLog(f"default/{pods[app]}", "c", False, tuple((fault.since + 0.5, text) for text in texts[app]))
+        ContainerLog(f"default/{pods[app]}", "c", False, tuple((fault.since + 0.5, text) for text in texts[app]))
         for app in texts
     ]
     shown = [line.strip() for line in said(replace(run, logs=tuple(logs))).splitlines() if "|" in line]
@@ -247,7 +246,7 @@ def without_endpoints():
 
 @pytest.mark.parametrize(
     ("error", "gaps", "proven"),
-    [("refused", (), True), ("HTTP 500", (), False), ("refused", (_Gap("EndpointSlice", 0, 999, "why"),), False)],
+    [("refused", (), True), ("HTTP 500", (), False), ("refused", (Gap("EndpointSlice", 0, 999, "why"),), False)],
 )
 def test_only_a_proven_cause_is_called_one(error, gaps, proven):
     run = asked("db", error, without_endpoints(), with_endpoints_again())

@@ -11,8 +11,7 @@ from typing import Any
 from hypothesis import strategies as st
 
 from cluster._base.config import ADDONS
-from cluster._experiments.scenario import inspection as _inspection
-from cluster._experiments.scenario import limits as _limits
+from cluster._experiments.scenario import inspection, limits
 from cluster._experiments.scenario.actions import ACTIONS, FieldSpec
 from cluster._experiments.scenario.condition import parse as condition
 from cluster._experiments.scenario.condition_subjects import SUBJECTS
@@ -161,9 +160,9 @@ def steps(draw: st.DrawFn, nested: bool = True) -> Step:
 
 def _within_totals(timeline: list[Step]) -> bool:
     """Few enough new members and workers; the other totals cannot be reached here."""
-    counted = _limits._repetitions(timeline, 0.0, 1.0)
-    added = sum(times * (_limits._new_members(step) + _limits._new_workers(step)) for step, times in counted)
-    return added <= _limits.MAX_MEMBERS
+    counted = limits._repetitions(timeline, 0.0, 1.0)
+    added = sum(times * (limits._new_members(step) + limits._new_workers(step)) for step, times in counted)
+    return added <= limits.MAX_MEMBERS
 
 
 HTTP_OPTIONS = {
@@ -218,4 +217,4 @@ def scenarios(draw: st.DrawFn) -> Scenario:
         draw(SECONDS),
         (check,),
     )
-    return replace(drawn, worlds=("sim", "proc")) if any(_inspection.users(drawn)) else drawn
+    return replace(drawn, worlds=("sim", "proc")) if any(inspection.users(drawn)) else drawn

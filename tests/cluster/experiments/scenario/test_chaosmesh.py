@@ -396,7 +396,7 @@ def test_what_comes_with_it_is_checked_and_as_large_as_it_must_be() -> None:
 
 def test_what_is_carried_over_only_partly_is_noted() -> None:
     spec = {**PODS, "stressors": {"cpu": {"workers": 1, "options": ["--hdd 1"]}}, "remoteCluster": "b"}
-    remote, disk = files._conversion_notes(read(resource("StressChaos", spec)))
+    remote, disk = files.conversion_notes(read(resource("StressChaos", spec)))
     assert "remote cluster b" in remote
     assert "`--hdd 1` is left out" in disk
     assert "several clusters" in problems(f"{resource('StressChaos', spec)}---\n{resource('PodChaos', PODS)}")[0]

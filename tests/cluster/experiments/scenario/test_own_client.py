@@ -11,9 +11,9 @@ from cluster._base.errors import UsageError
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.context import SIM, cluster_spec
 from cluster._experiments.execution.runner import simulate
-from cluster._experiments.execution.workloads import own_process as _own_process
+from cluster._experiments.execution.workloads import own_process
 from cluster._experiments.execution.workloads.registry import find_workload
-from cluster._experiments.scenario import own_client as _own_client
+from cluster._experiments.scenario import own_client
 from cluster._experiments.scenario.generated.json_schema import schema
 from cluster._experiments.scenario.reader import read
 from cluster._experiments.scenario.ready_clients import READY_CLIENTS
@@ -91,7 +91,7 @@ def test_the_simulator_refuses_it():
 
 
 def test_a_missing_library_names_its_extra(monkeypatch):
-    monkeypatch.setattr(_own_client, "find_spec", lambda library: None)
+    monkeypatch.setattr(own_client, "find_spec", lambda library: None)
     own = scenario("{type: register, client: {use: etcd}}")
     with pytest.raises(UsageError, match=r"pip install 'capstan\[etcd-client\]'"):
         find_workload(own.workloads[0], own, "proc")
@@ -99,7 +99,7 @@ def test_a_missing_library_names_its_extra(monkeypatch):
 
 @pytest.mark.parametrize("use", READY_CLIENTS)
 def test_the_listed_variables_are_those_that_the_client_reads(use):
-    source = Path(_own_process.__file__).with_name("clients").joinpath(f"{use}_client.py").read_text()
+    source = Path(own_process.__file__).with_name("clients").joinpath(f"{use}_client.py").read_text()
     assert set(re.findall(r'environ\.get\("(\w+)"', source)) == set(READY_CLIENTS[use].variables)
 
 
@@ -107,5 +107,5 @@ def test_a_ready_client_does_not_inherit_its_variables(monkeypatch):
     monkeypatch.setenv("REDIS_URL", "redis://production")
     for client, inherited in (("{use: redis}", None), ("{command: [x]}", "redis://production")):
         own = scenario(f"{{type: register, client: {client}}}")
-        request = _own_process.on_machine(own.workloads[0].client, cluster_spec(own, SIM), "", {"REDIS_MASTER": "a"})
+        request = own_process.on_machine(own.workloads[0].client, cluster_spec(own, SIM), "", {"REDIS_MASTER": "a"})
         assert (request["env"].get("REDIS_URL"), request["env"]["REDIS_MASTER"]) == (inherited, "a")

@@ -7,14 +7,13 @@ from hypothesis import strategies as st
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.execution.pod_answers import judge
-from cluster._experiments.scenario import condition, target
-from cluster._experiments.scenario import pod_query as _pod_query
-from cluster._experiments.scenario.model import TargetTerm, _PodQuery
+from cluster._experiments.scenario import condition, pod_query, target
+from cluster._experiments.scenario.model import PodQuery, TargetTerm
 from cluster._experiments.scenario.reader import read
 from cluster._experiments.scenario.semantics import possible_worlds
 
 WHERE = 'where "redis-cli role" prints master'
-ROLE = _PodQuery("redis-cli role", "master")
+ROLE = PodQuery("redis-cli role", "master")
 AWKWARD = "a  | b, c+d except e on f where 'g' prints h of i"
 
 
@@ -31,7 +30,7 @@ def test_the_pod_is_a_single_one(words, labels):
 
 
 def test_quoted_text_is_not_split_or_tidied():
-    text, query = f'where "{AWKWARD}" in db prints "x,  y | z"', _PodQuery(AWKWARD, "x,  y | z", "db")
+    text, query = f'where "{AWKWARD}" in db prints "x,  y | z"', PodQuery(AWKWARD, "x,  y | z", "db")
     near, far = target.parse_groups(f"pods:a=b+c=d   {text},  worker-1 | rest")
     assert near.included == (TargetTerm("pods", "a=b+c=d", False, query), TargetTerm("name", "worker-1"))
     assert target.parse(near.text) == near
@@ -88,7 +87,7 @@ def test_mistakes_are_named(parse, text, problem):
     ],
 )
 def test_only_shell_syntax_needs_a_shell(command, words):
-    assert _pod_query.argv(_PodQuery(command, "x")) == words
+    assert pod_query.argv(PodQuery(command, "x")) == words
 
 
 @pytest.mark.parametrize(
@@ -108,15 +107,15 @@ def test_prints_means_a_whole_line_of_standard_output(out, errors, status, print
 def test_standard_error_cannot_be_hidden():
     for command in ("a 2>/dev/null | b", "a 2>&1 | b", "a 2> log; b", "a &>log; b", "sh -c 'a 2>&- | b'"):
         with pytest.raises(UsageError, match="redirects standard error"):
-            _pod_query.take(f'pods where "{command}" prints 0', "")
+            pod_query.take(f'pods where "{command}" prints 0', "")
     for command in ("a 2>&1", "sh -c 'a 2>&1'", "psql -c 'select 2>1, 2>=n, a2>b'"):
-        assert _pod_query.take(f'pods where "{command}" prints 0', "")[1].command == command
+        assert pod_query.take(f'pods where "{command}" prints 0', "")[1].command == command
 
 
 def test_a_star_is_the_only_wildcard():
     matches = {"*, true, *": True, "a[1]?, *": True, ", true,": False, "a[1]?, ?rue, 2": False, "a1*": False}
     for line, prints in matches.items():
-        assert judge({}, _PodQuery("c", line), "a[1]?, true, 2\n", "", 0).prints is prints, line
+        assert judge({}, PodQuery("c", line), "a[1]?, true, 2\n", "", 0).prints is prints, line
 
 
 @pytest.mark.parametrize(

@@ -58,7 +58,7 @@ def test_values_are_read_as_they_were_written(seconds: float, share: float, size
     assert units.parse_size(units.format_size(size)) == size
 
 
-@pytest.mark.parametrize("file", files._listed().values(), ids=lambda file: file.stem)
+@pytest.mark.parametrize("file", files.listed().values(), ids=lambda file: file.stem)
 def test_shipped_scenarios_are_written_and_read_again(file: Any) -> None:
     scenario = files.load(file)
     again = read(writer.dump(scenario), str(file), file.parent)

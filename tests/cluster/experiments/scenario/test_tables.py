@@ -85,12 +85,12 @@ def test_the_schema_is_a_schema() -> None:
     jsonschema.Draft7Validator.check_schema(schema(CHECKS))
 
 
-@pytest.mark.parametrize("file", files._listed().values(), ids=lambda file: file.stem)
+@pytest.mark.parametrize("file", files.listed().values(), ids=lambda file: file.stem)
 def test_shipped_scenarios_fit_the_schema(file: Path) -> None:
     assert errors(yaml.safe_load(file.read_text())) == []
 
 
-@pytest.mark.parametrize("file", files._listed().values(), ids=lambda file: file.stem)
+@pytest.mark.parametrize("file", files.listed().values(), ids=lambda file: file.stem)
 def test_shipped_scenarios_are_read_without_a_problem(file: Path) -> None:
     assert files.load(file, CHECKS).name == file.stem
 

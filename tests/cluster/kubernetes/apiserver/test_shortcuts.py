@@ -13,7 +13,7 @@ from cluster._kubernetes.apiserver.auth.attributes import ANONYMOUS
 from cluster._kubernetes.apiserver.call import Call
 from cluster._kubernetes.apiserver.deadlines import Deadlines
 from cluster._kubernetes.apiserver.registry import field_manager
-from cluster._kubernetes.apiserver.rest import simple_http as _simple_http
+from cluster._kubernetes.apiserver.rest import simple_http
 from cluster._kubernetes.apiserver.rest.http_messages import HttpRequest
 from cluster._kubernetes.apiserver.rest.request_info import parse_path
 from cluster._kubernetes.apiserver.rest.request_metrics import InstrumentedHandlers, RequestMetrics, labels_of
@@ -54,7 +54,7 @@ def test_remembered_owners_of_a_config_map_are_those_of_its_own_fields(seed):
         data = {key: rng.choice(("", "a", "b", None)) for key in rng.sample("abc", rng.randrange(3))}
         rest = rng.choice(({}, {"immutable": False}, {"binaryData": {"d": "YQ=="}}))
         given = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": data, **rest}
-        remembered, computed = (field_manager._with_creator(kind, given, given, c, manager) for c in (small, large))
+        remembered, computed = (field_manager.with_creator(kind, given, given, c, manager) for c in (small, large))
         assert remembered == computed
 
 
@@ -80,8 +80,8 @@ def test_a_schema_without_an_end_is_an_error_and_no_crash_of_compiled_code():
     "line", ["Authorization: Bearer secret", "Sec-WebSocket-Protocol: base64url.bearer.authorization.k8s.io.c2VjcmV0"]
 )
 def test_headers_with_a_token_are_read_but_not_remembered(line):
-    _simple_http._read_headers.cache_clear()
-    request, _ = _simple_http.read_request(f"GET /api HTTP/1.1\r\nHost: a\r\n{line}\r\n\r\n".encode(), ANONYMOUS, "")
+    simple_http._read_headers.cache_clear()
+    request, _ = simple_http.read_request(f"GET /api HTTP/1.1\r\nHost: a\r\n{line}\r\n\r\n".encode(), ANONYMOUS, "")
     name, value = line.split(": ")
     assert request.headers == {"host": "a", name.lower(): value}
-    assert _simple_http._read_headers.cache_info().currsize == 0
+    assert simple_http._read_headers.cache_info().currsize == 0

@@ -17,7 +17,7 @@ from cluster._experiments.history.run import Meta, ObjectEvent, Run
 from cluster._experiments.scenario import reader, writer
 from cluster._kubernetes.api.scheduling.configuration import problems_of, profiles_of
 from cluster._kubernetes.api.scheduling.profiles import DEFAULT, RATIO, Strategy
-from cluster._kubernetes.scheduler import allocation as _allocation
+from cluster._kubernetes.scheduler import allocation
 from cluster._kubernetes.scheduler.cycle import SchedulingCycle
 from cluster._kubernetes.scheduler.explain import Listed, explain, snapshot_of
 from cluster._kubernetes.scheduler.snapshot import PodInfo
@@ -92,7 +92,7 @@ def test_a_strategy_weighs_its_resources_and_leaves_out_those_that_do_not_apply(
     nodes[0]["status"]["allocatable"][GPU] = "4"
 
     def scores(strategy):
-        return _allocation.fit(PodInfo.of(wanted), list(snapshot(nodes).nodes.values()), strategy)
+        return allocation.fit(PodInfo.of(wanted), list(snapshot(nodes).nodes.values()), strategy)
 
     most = Strategy("MostAllocated", (("cpu", 3), ("memory", 1), (GPU, 4)))
     assert scores(most) == [31, 31]

@@ -3,8 +3,7 @@
 from collections import Counter
 from random import Random
 
-from cluster._kubernetes.scheduler import affinity, spreading, volumes
-from cluster._kubernetes.scheduler import domain_counts as _domain_counts
+from cluster._kubernetes.scheduler import affinity, domain_counts, spreading, volumes
 from cluster._kubernetes.scheduler.cycle import SchedulingCycle
 from cluster._kubernetes.scheduler.filters import EXISTING_ANTI_AFFINITY
 from cluster._kubernetes.scheduler.snapshot import PodInfo, Snapshot
@@ -77,7 +76,7 @@ def compare(new, snapshot):
 
 
 def test_the_counts_follow_every_change(seed, monkeypatch):
-    monkeypatch.setattr(_domain_counts, "MAX_QUERIES", 24)
+    monkeypatch.setattr(domain_counts, "MAX_QUERIES", 24)
     rng, spaces = Random(seed), [{"metadata": {"name": name, "labels": {}}} for name in "st"]
     snapshot, asking = Snapshot(Objects(Namespace=spaces)), [PodInfo.of(a_pod(rng, "new")) for _ in range(6)]
     for _ in range(300):

@@ -36,7 +36,7 @@ def test_store_status_shows_a_dash_for_what_etcd_does_not_report():
 
 
 def test_a_python_fault_names_the_hosts_that_it_cannot_reach(monkeypatch, capsys):
-    monkeypatch.setattr(action, "_programs", lambda spec: {"store-0": "etcd"})
+    monkeypatch.setattr(action, "upstream_programs", lambda spec: {"store-0": "etcd"})
     with capstan.Cluster.simulated(masters=1, workers=0) as cluster:
         with cluster.fault("disk", "master-0", way="slow") as fault:
             assert "store-0" not in fault.targets
@@ -58,7 +58,7 @@ def test_wiping_a_member_of_etcd_is_refused_before_a_run(verb, target):
 
 @pytest.mark.parametrize("verb", ["kill", "restart"])
 def test_wiping_a_member_of_etcd_is_refused_once_its_target_is_resolved(verb, monkeypatch):
-    monkeypatch.setattr(process, "_programs", lambda spec: {"store-0": "etcd"})
+    monkeypatch.setattr(process, "upstream_programs", lambda spec: {"store-0": "etcd"})
     with capstan.Cluster.simulated(masters=1, workers=0) as cluster:
         before = cluster.status().hosts
         with pytest.raises(UsageError, match="the disk of store-0 cannot be wiped"):

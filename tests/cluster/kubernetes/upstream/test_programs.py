@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from cluster._base.addresses import _host_at, _host_ip
+from cluster._base.addresses import host_at, host_ip
 from cluster._base.config import PROFILES, ClusterSpec, parse
 from cluster._entrances.admin.certificates import certificate_requests
 from cluster._kubernetes.api.coordination.holder import holder_of
@@ -14,7 +14,7 @@ from cluster._kubernetes.apiserver.auth.bootstrap_roles import bootstrap_objects
 from cluster._kubernetes.apiserver.auth.defaultroles import rule
 from cluster._kubernetes.apiserver.auth.escalation import uncovered_rules
 from cluster._kubernetes.apiserver.auth.rbac import parse_rule, rules_of
-from cluster._kubernetes.topology import ClusterPaths, _programs, placements
+from cluster._kubernetes.topology import ClusterPaths, placements, upstream_programs
 from cluster._kubernetes.upstream import programs
 from cluster._world.faults import Partition
 from cluster._world.journal_text import ERROR, INFO, WARNING
@@ -38,9 +38,9 @@ def flags(command):
 
 def test_which_hosts_run_a_program():
     spec = ClusterSpec(masters=2, replace={"scheduler": "upstream", "scheduler-0": "/x/mine:run"})
-    assert _programs(spec) == {"scheduler-1": "kube-scheduler"}
-    assert _programs(replace(spec, without=("scheduler",))) == {}
-    assert _programs(ClusterSpec(masters=1, engine="etcd")) == {"store-0": "etcd"}
+    assert upstream_programs(spec) == {"scheduler-1": "kube-scheduler"}
+    assert upstream_programs(replace(spec, without=("scheduler",))) == {}
+    assert upstream_programs(ClusterSpec(masters=1, engine="etcd")) == {"store-0": "etcd"}
 
 
 def test_nothing_listens_but_etcd_on_its_own_address_and_no_path_leaves_the_folder():
@@ -131,8 +131,8 @@ def test_the_holder_of_a_lease_is_named_like_its_host():
 
 def test_each_host_of_a_master_has_an_address_of_its_own():
     hosts = [each.name for each in placements(ClusterSpec(masters=9, workers=0))]
-    assert [_host_at(_host_ip(9, host)) for host in hosts] == hosts
-    assert [_host_at(ip) for ip in ("127.9.0.1", "127.9.13.10", "127.9.13.41", "10.9.13.1", "::1", "")] == [""] * 6
+    assert [host_at(host_ip(9, host)) for host in hosts] == hosts
+    assert [host_at(ip) for ip in ("127.9.0.1", "127.9.13.10", "127.9.13.41", "10.9.13.1", "::1", "")] == [""] * 6
 
 
 @pytest.mark.parametrize(
@@ -147,7 +147,7 @@ def test_each_host_of_a_master_has_an_address_of_its_own():
 def test_a_fault_of_one_host_reaches_only_its_connections(src, dst, cut):
     router = Router(Random(0))
     router.machines["127.9.0.1"] = End("127.9.0.1", "master-0")
-    source = End(_host_ip(9, "scheduler-0"), "master-0", host="scheduler-0")
+    source = End(host_ip(9, "scheduler-0"), "master-0", host="scheduler-0")
     route = router.route(source, ServiceAddress("127.9.0.1", 6443, "TCP"), 0.0)
     assert Flow(network(Partition(src=src, dst=dst)), route.hops, "TCP").is_cut(FORTH) == cut
 

@@ -7,7 +7,7 @@ import os
 import pytest
 import uvloop
 
-from cluster._world.proc.supervisor import command as _command
+from cluster._world.proc.supervisor import command
 
 
 @pytest.mark.parametrize("run", [asyncio.run, uvloop.run], ids=["asyncio", "uvloop"])
@@ -23,11 +23,11 @@ def test_each_pipe_is_closed_once(run, tmp_path, monkeypatch):
             super().close()
 
     async def start():
-        with pytest.raises(_command.CommandError):
-            await _command.Command.start(str(tmp_path / "absent"), {}, stdin=True)
+        with pytest.raises(command.CommandError):
+            await command.Command.start(str(tmp_path / "absent"), {}, stdin=True)
         await asyncio.sleep(0)
 
-    monkeypatch.setattr(_command, "FileIO", Overtaken)
+    monkeypatch.setattr(command, "FileIO", Overtaken)
     run(start())
     for fd in of_another_thread:
         os.close(fd)

@@ -10,7 +10,7 @@ from cluster._experiments.execution.evidence import describe_changes, proof_of
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.nemesis.ambush import elections, logs, members
 from cluster._experiments.execution.nemesis.ambush.scene import MissedError, Scene, Way
-from cluster._experiments.execution.nemesis.membership import _changing
+from cluster._experiments.execution.nemesis.membership import changing
 from cluster._experiments.execution.nemesis.store import inspector_of
 from cluster._experiments.history.run import InjectedFault, LinkCount
 
@@ -41,7 +41,7 @@ async def ambush(act: ActionContext) -> ActionResult:
     name, missed = f"ambush: {way}", ""
     act.mark_resolved(way)
     try:
-        with _changing(act) if way in OF_MEMBERS else nullcontext():
+        with changing(act) if way in OF_MEMBERS else nullcontext():
             await WAYS[way](scene)
     except MissedError as error:
         missed = str(error)

@@ -36,7 +36,7 @@ from cluster._kubernetes.apiserver.admission.cel_language.values import (
     type_of,
     unescaped,
 )
-from cluster._kubernetes.apiserver.admission.celfunctions import _FORMAT_CLAUSE, _OVERLOADS
+from cluster._kubernetes.apiserver.admission.celfunctions import FORMAT_CLAUSE, OVERLOADS
 
 Scope = Mapping[str, Type]
 _LITERALS: Mapping[str, Callable[[str], object]] = {
@@ -217,10 +217,10 @@ def _field(source: Type, node: Node) -> Type:
 
 
 def _result(node: Node, types: Sequence[Type], patching: bool) -> Type:
-    if node.value not in _OVERLOADS or (node.value.startswith("jsonpatch.") and not patching):
+    if node.value not in OVERLOADS or (node.value.startswith("jsonpatch.") and not patching):
         raise _undeclared(node.at, node.value)
     results = []
-    for overload in _OVERLOADS[node.value]:
+    for overload in OVERLOADS[node.value]:
         bound: dict[str, Type] = {}
         if overload.method == (node.form == "method") and len(overload.params) == len(types):
             if all(accepts(param, given, bound) for param, given in zip(overload.params, types, strict=True)):
@@ -232,7 +232,7 @@ def _result(node: Node, types: Sequence[Type], patching: bool) -> Type:
 
 def _clauses(node: Node, types: Sequence[Type]) -> None:
     """Checks a literal format string against its literal list."""
-    verbs = [verb for _, verb in re.findall(_FORMAT_CLAUSE, node.args[0].value) if verb != "%"]
+    verbs = [verb for _, verb in re.findall(FORMAT_CLAUSE, node.args[0].value) if verb != "%"]
     for verb, given in zip(verbs, types, strict=False):
         if verb not in _CLAUSES:
             raise CompileError(node.at, f'could not parse formatting clause: unrecognized formatting clause "{verb}"')

@@ -16,7 +16,7 @@ from cluster._kubernetes.apiserver.admission.cel_language.values import (
     unescaped,
     weight,
 )
-from cluster._kubernetes.apiserver.admission.celfunctions import _call
+from cluster._kubernetes.apiserver.admission.celfunctions import call_overload
 
 Scope = Mapping[str, Any]
 _CHARACTERS_PER_STEP = 100
@@ -81,10 +81,10 @@ class Evaluator:
         args += [self.value(arg, scope) for arg in node.args[1:]]
         if name in _QUICK or name == "@in" and isinstance(args[1], dict):
             self._spend(1)
-            return _call(name, node.form == "method", *args)
+            return call_overload(name, node.form == "method", *args)
         times = len(args[-1]) if name in _PAIRWISE and args and isinstance(args[-1], list) else 1
         self._spend(1 + times * sum(map(weight, args)) // _CHARACTERS_PER_STEP)
-        result = _call(name, node.form == "method", *args)
+        result = call_overload(name, node.form == "method", *args)
         if name == "findAll":  # the search for each match may read the whole text, though twenty times as fast
             self._spend(len(result) * len(args[0]) // (20 * _CHARACTERS_PER_STEP))
         return result if isinstance(result, int) else self._charged(result)
@@ -124,7 +124,7 @@ class Evaluator:
             if len(node.args) == 2 or self._holds(node.args[1], inner)
         ]
         if macro == "sortBy":
-            _call("sort", True, [rank for _, rank in results])  # fails where the ranks cannot be compared
+            call_overload("sort", True, [rank for _, rank in results])  # fails where the ranks cannot be compared
             return [item for item, _ in sorted(results, key=lambda result: result[1])]
         if macro == "transformMapEntry":
             entries = [entry for _, result in results for entry in _typed(result, dict).items()]

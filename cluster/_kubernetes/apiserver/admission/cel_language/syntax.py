@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from cluster._kubernetes.api.admissionregistration.validation import _RESERVED
+from cluster._kubernetes.api.admissionregistration.validation import RESERVED
 from cluster._kubernetes.apiserver.admission.cel_language.values import Uint
 
 MAX_DEPTH = 100
@@ -231,7 +231,7 @@ class _Parser:
         if not self._take(".") and sort != "word":
             raise self._mismatch("an expression")
         name, opening = self._word(), self._rest[-1].at
-        if name in _RESERVED:
+        if name in RESERVED:
             raise CompileError(at, f"reserved identifier: {name}")
         if not self._take("("):
             return Node("name", at, name)

@@ -98,7 +98,7 @@ def json_codec(kind: Kind) -> Codec:
     )
 
 
-def _list_item(kind: Kind, obj: Object) -> Object:
+def list_item(kind: Kind, obj: Object) -> Object:
     """Returns the object as a list has it. As in Kubernetes, only a custom resource names its kind there."""
     item = convert_to_version(kind, obj)
     return item if kind.custom else {name: value for name, value in item.items() if name not in ("apiVersion", "kind")}
@@ -151,7 +151,7 @@ def list_body(kind: Kind, form: MediaTypeOptions, page: ListPage, now: float, in
         return encode_document(form, {**head, "items": items})
     head = _list_head(kind, page)
     if form.media_type == YAML:
-        return encode_document(form, {**head, "items": [_list_item(kind, stored.obj) for stored in page.items]})
+        return encode_document(form, {**head, "items": [list_item(kind, stored.obj) for stored in page.items]})
     return b"".join(_encode_list_chunks(kind, head, page))
 
 
@@ -169,7 +169,7 @@ def _list_head(kind: Kind, page: ListPage) -> Object:
 
 
 def _encode_list_chunks(kind: Kind, head: Object, page: ListPage) -> Iterator[bytes]:
-    codec = Codec(f"json-item/{kind.api_version}", json_event, lambda obj: json_bytes(_list_item(kind, obj)))
+    codec = Codec(f"json-item/{kind.api_version}", json_event, lambda obj: json_bytes(list_item(kind, obj)))
     items = page.items
     before = json_bytes(head)[:-1] + b',"items":['
     for at in range(0, len(items), CHUNK_OBJECTS):

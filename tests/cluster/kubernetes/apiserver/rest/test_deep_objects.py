@@ -22,7 +22,7 @@ def deep(levels: int) -> dict:
 
 
 def test_the_bus_carries_what_files_and_https_allow() -> None:
-    assert KUBECTL.max_depth == bodies.MAX_DEPTH == patch.MAX_DEPTH == wire._MAX_OBJECT_DEPTH
+    assert KUBECTL.max_depth == bodies.MAX_DEPTH == patch.MAX_DEPTH == wire.MAX_OBJECT_DEPTH
     answer = [{"ok": {"items": [deep(bodies.MAX_DEPTH)]}}]
     assert wire.decode(wire.encode("k", "a", "b", 1, 1, 0, 0.0, 1, answer)).body == answer
 
