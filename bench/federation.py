@@ -48,7 +48,7 @@ def launch(*words: str) -> str:
 
 
 async def _pod_ready(member: capstan.AsyncCluster, revision: int) -> None:
-    client = await member._live.client()
+    client = await member._live.client()  # noqa: SLF001
     async with asyncio.timeout(120), client.watch("Pod", "default", labels=f"revision={revision}") as events:
         async for event in events:
             if (condition(event["object"], "Ready") or {}).get("status") == "True":
@@ -61,7 +61,7 @@ async def _use() -> tuple[float, list[float]]:
         members = [federation[name] for name in federation.members]
         for member in (member for member in members if member.spec.dns):
             await member.wait("deployment kube-system/kube-dns is rolled out")
-        root = (await federation.hub._session.world.call("ping"))["fork_server"]
+        root = (await federation.hub._session.world.call("ping"))["fork_server"]  # noqa: SLF001
         used, took = memory([root, *descendants(root)]), []
         await federation.hub.apply(POLICY)
         for revision in range(CHANGES + 1):

@@ -8,6 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from cluster._legacy.paths import STAYING
+
 ROOT = Path(__file__).resolve().parents[1]
 OURS = ("cluster", "store", "nodes", "capstan")
 LEAVES = (ast.Name, ast.Constant, ast.expr_context, ast.operator, ast.cmpop, ast.alias)
@@ -557,6 +559,27 @@ def cli_imports(module):
     ]
 
 
+def private_imports(module):
+    """Where the module takes another module's `_name`. Only what lies directly in a top package is exempt: a wing."""
+    return [
+        f"{module.where}:{line} uses {name}"
+        for name, line in module.imports
+        if within(name, (*OURS, "bench")) and any(re.match("_[^_]", part) for part in name.split(".")[2:])
+    ]
+
+
+def misplaced(paths):
+    """The files with an underscore below the top, and those that lie outside the wings without being promised."""
+    wrong = []
+    for path in paths:
+        top, first, *rest = path.removesuffix(".py").split("/")
+        name = ".".join([top, first, *rest]).removesuffix(".__init__")
+        is_outside = top in ("cluster", "nodes") and name != top and not within(name, WINGS) and name not in STAYING
+        if is_outside or any(re.match("_[^_]", part) for part in rest):
+            wrong.append(path)
+    return wrong
+
+
 def real_uses(module):
     """Where the module reaches the machine: its files, sockets, processes, clock or unseeded random numbers."""
     return [
@@ -596,6 +619,20 @@ def terminal_uses(module):
 def test_layers(modules):
     wrong = [fault for module in modules for fault in layer_faults(module)]
     assert not wrong, "\n".join(wrong)
+
+
+def test_no_module_imports_a_private_name(modules):
+    launcher = Module("launch.py", (ROOT / "launch.py").read_text())
+    wrong = [use for module in [*modules, *read("bench"), launcher] for use in private_imports(module)]
+    assert not wrong, "\n".join(wrong)
+    for line in ("from cluster._base.config import _parse", "def late():\n    from store.member import _x as x"):
+        assert private_imports(planted("store/codec.py", line))
+
+
+def test_code_lies_in_the_wings_and_is_plain_below_them(modules):
+    assert misplaced(module.where for module in modules + read("bench")) == []
+    wrong = ["cluster/new.py", "cluster/_new/x.py", "nodes/proxy/new.py", "cluster/_base/_new.py", "store/raft/_new.py"]
+    assert misplaced([*wrong, "cluster/_base/new.py"]) == wrong
 
 
 def test_only_the_launcher_imports_the_command_line(modules):

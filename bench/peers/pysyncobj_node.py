@@ -80,7 +80,7 @@ def main(setup: dict[str, Any]) -> None:
     for line in sys.stdin:
         order = json.loads(line)
         if order["do"] == "status":
-            leader = node._getLeader()
+            leader = node._getLeader()  # noqa: SLF001
             answer = {"ready": bool(node.isReady()), "leader": str(leader) if leader else ""}
         else:
             answer = Load(table, order["seconds"]).run(order["clients"], order["seconds"])

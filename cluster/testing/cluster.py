@@ -49,9 +49,9 @@ class Cluster(blocking.Cluster):
 
     async def _start(self, flags: dict[str, Any]) -> AsyncCluster:
         keeper = Keeper(self.folder, self.folder)
-        cluster = await AsyncCluster._start(self.folder, keeper, lambda where: plan_boot(where, flags))
+        cluster = await AsyncCluster._start(self.folder, keeper, lambda where: plan_boot(where, flags))  # noqa: SLF001
         try:
-            self.world, self.client = cluster._session.world, await cluster._context.client()
+            self.world, self.client = cluster._session.world, await cluster._context.client()  # noqa: SLF001
             self._baseline = Baseline(self.client)
             await self._baseline.take()
         except BaseException:
@@ -78,12 +78,12 @@ class Cluster(blocking.Cluster):
 
     async def _reset(self) -> None:
         cluster = self._async
-        struck = bool(cluster._faults)
+        struck = bool(cluster._faults)  # noqa: SLF001
         await cluster.heal()
-        cluster._faults.clear()
+        cluster._faults.clear()  # noqa: SLF001
         if struck:
             await self.client.with_timeout(TIMEOUT).list("Node")
-        nodes = (await cluster._context.shape()).hosts
+        nodes = (await cluster._context.shape()).hosts  # noqa: SLF001
         await self._baseline.restore(TIMEOUT, {name for name in nodes if name.startswith("worker-")})
         if struck:
-            await wait_nodes_ready(self.client, list(cluster._context.workers), TIMEOUT)
+            await wait_nodes_ready(self.client, list(cluster._context.workers), TIMEOUT)  # noqa: SLF001

@@ -24,7 +24,7 @@ class Fault:
 
     def __init__(self, cluster: Cluster, result: AsyncFault | ActionResult) -> None:
         self._cluster = cluster
-        self._fault = result if isinstance(result, AsyncFault) else AsyncFault(cluster._async, result)
+        self._fault = result if isinstance(result, AsyncFault) else AsyncFault(cluster._async, result)  # noqa: SLF001
         self.name, self.targets = self._fault.name, self._fault.targets
 
     def __repr__(self) -> str:
@@ -33,7 +33,7 @@ class Fault:
     @property
     def hits(self) -> int:
         """The number of messages, requests or processes that it has changed: without any it has shown nothing."""
-        return self._fault._last_hits if self._cluster._loop is None else self._cluster._call(self._fault.hits())
+        return self._fault._last_hits if self._cluster._loop is None else self._cluster._call(self._fault.hits())  # noqa: SLF001
 
     @property
     def out_of_reach(self) -> Mapping[str, str]:
@@ -42,8 +42,8 @@ class Fault:
         return self._fault.out_of_reach
 
     def heal(self) -> None:
-        if self._cluster._loop is not None:
-            self._cluster._call(self._fault.heal())
+        if self._cluster._loop is not None:  # noqa: SLF001
+            self._cluster._call(self._fault.heal())  # noqa: SLF001
 
     def __enter__(self) -> Self:
         return self
@@ -93,25 +93,25 @@ class Cluster:
         """Starts a cluster of processes with the options of `capstan up`, and waits until its nodes are Ready.
 
         With a name or a directory it lives in `DIRECTORY/.capstan/NAME` and keeps its data. Else it is temporary."""
-        return object.__new__(Cluster)._begin(ThreadLoop(), AsyncCluster.up(name, directory, **options))
+        return object.__new__(Cluster)._begin(ThreadLoop(), AsyncCluster.up(name, directory, **options))  # noqa: SLF001
 
     @classmethod
     def connect(cls, name: str = "dev", directory: PathLike = ".") -> Cluster:
         """Connects to the cluster that is up in `DIRECTORY/.capstan/NAME`, as `capstan up` starts one."""
-        return object.__new__(Cluster)._begin(ThreadLoop(), AsyncCluster.connect(name, directory))
+        return object.__new__(Cluster)._begin(ThreadLoop(), AsyncCluster.connect(name, directory))  # noqa: SLF001
 
     @classmethod
     def restore(
         cls, file: PathLike, name: str | None = None, directory: PathLike | None = None, *, keys: PathLike | None = None
     ) -> Cluster:
         """Starts the cluster that a backup was taken of. `keys` is its file `pki/encryption.yaml`, for Secrets."""
-        return object.__new__(Cluster)._begin(ThreadLoop(), AsyncCluster.restore(file, name, directory, keys=keys))
+        return object.__new__(Cluster)._begin(ThreadLoop(), AsyncCluster.restore(file, name, directory, keys=keys))  # noqa: SLF001
 
     @classmethod
     def simulated(cls, *, seed: int = 0, **options: Any) -> Cluster:
         """Starts a cluster on virtual time, which passes only during calls. The same seed repeats the same events."""
         loop = VirtualLoop(seed)
-        return object.__new__(Cluster)._begin(loop, AsyncCluster._simulated(loop.world, options))
+        return object.__new__(Cluster)._begin(loop, AsyncCluster._simulated(loop.world, options))  # noqa: SLF001
 
     def _begin(self, loop: ThreadLoop | VirtualLoop, start: Coroutine[Any, Any, AsyncCluster]) -> Self:
         try:

@@ -66,8 +66,8 @@ class AsyncFault:
 
     async def hits(self) -> int:
         """Counts the messages, requests or processes that it has changed: without any it has shown nothing."""
-        if not self._cluster._closed and not self._cluster._was_stopped():
-            links = await self._cluster._injector.links(self._result)
+        if not self._cluster._closed and not self._cluster._was_stopped():  # noqa: SLF001
+            links = await self._cluster._injector.links(self._result)  # noqa: SLF001
             self._last_hits = sum(link.hit for link in links)
             missed = out_of_reach((link.src, link.dst) for link in links)
             _warn_of(self._result, {name: why for name, why in missed.items() if name not in self._missed})
@@ -75,7 +75,7 @@ class AsyncFault:
         return self._last_hits
 
     async def heal(self) -> None:
-        if not self._cluster._closed and not self._cluster._was_stopped():
+        if not self._cluster._closed and not self._cluster._was_stopped():  # noqa: SLF001
             await undo(self._result)
 
     async def __aenter__(self) -> Self:
@@ -131,7 +131,7 @@ class AsyncCluster:
             if keeper is not None:
                 keeper.remove_now()
             raise
-        cluster._started_here, cluster._keeper = True, keeper
+        cluster._started_here, cluster._keeper = True, keeper  # noqa: SLF001
         return cluster
 
     @classmethod

@@ -72,7 +72,7 @@ def _opened(name: str) -> AbstractAsyncContextManager[AsyncCluster]:
 
 async def _names(live: AsyncCluster, words: Sequence[str]) -> list[str]:
     """Returns what the targets of a network fault mean now. Entries get these names, so nothing is drawn twice."""
-    return _as_targets(await live._injector.resolver.resolve([parse(_tidy(word)) for word in words], Random(), "ends"))
+    return _as_targets(await live._injector.resolver.resolve([parse(_tidy(word)) for word in words], Random(), "ends"))  # noqa: SLF001
 
 
 def _as_targets(names: Sequence[str]) -> list[str]:
@@ -100,9 +100,9 @@ class HostCommand:
         if containers and not of_pods:
             raise UsageError("it is for pods", place="--container", remedy="a target such as pod:web-0")
         async with _opened(cluster) as live:
-            hosts = await live._session.world.call("hosts")
-            found = [await self._resolve(live._injector.resolver, t, hosts) for t in targets if t not in of_pods]
-            failures, shape = list[str](), await live._context.shape()
+            hosts = await live._session.world.call("hosts")  # noqa: SLF001
+            found = [await self._resolve(live._injector.resolver, t, hosts) for t in targets if t not in of_pods]  # noqa: SLF001
+            failures, shape = list[str](), await live._context.shape()  # noqa: SLF001
             if of_pods:
                 await self._act_on_pods(live, of_pods, containers)
             many = [name for names, _ in found for name in names]
@@ -144,15 +144,15 @@ class HostCommand:
         await self._act(live, name, hosts, shape)
         try:
             if self.action in ("restart", "poweron"):
-                await wait_started(live._session, _hosts_of(name, hosts))
+                await wait_started(live._session, _hosts_of(name, hosts))  # noqa: SLF001
         except UsageError as error:
             return str(error)
         return ""
 
     async def _act_on_pods(self, live: AsyncCluster, targets: Sequence[Target], containers: Sequence[str]) -> None:
         fields = {"targets": [target.text for target in targets], **({"containers": containers} if containers else {})}
-        result = await live._inject({self.action: fields}, self.action)
-        links = rule_links(result, await live._session.world.fault_counts())
+        result = await live._inject({self.action: fields}, self.action)  # noqa: SLF001
+        links = rule_links(result, await live._session.world.fault_counts())  # noqa: SLF001
         hit = [link for link in links if link.hit]
         if not hit:
             await undo(result)
@@ -193,7 +193,7 @@ class HostCommand:
     async def _act(self, live: AsyncCluster, name: str, hosts: Mapping[str, Any], shape: ClusterShape) -> None:
         several = [name] if self.power else _hosts_of(name, hosts)
         steps = [read({self.action: one}, shape, self.action).timeline[0] for one in several]
-        await asyncio.gather(*(live._injector.act(step, Random()) for step in steps))
+        await asyncio.gather(*(live._injector.act(step, Random()) for step in steps))  # noqa: SLF001
 
 
 def _hosts_of(name: str, hosts: Mapping[str, Any]) -> list[str]:
@@ -279,12 +279,12 @@ async def _inject(
     """Installs a network fault and prints its rules. `flags` are those of `fault_options`."""
     seconds, kinds = flags["lasting"], {"kinds": ",".join(flags["kinds"])} if flags["kinds"] else {}
     began = time.monotonic()
-    result = await live._inject({action: {**fields, **kinds}, **({"for": seconds} if seconds else {})}, action)
+    result = await live._inject({action: {**fields, **kinds}, **({"for": seconds} if seconds else {})}, action)  # noqa: SLF001
     took, ends = time.monotonic() - began, f" for {seconds:g} s" if seconds else ""
     for rule_id, rule in result.installed.items():
         arrow = "|" if isinstance(rule, Partition) and rule.both else ""
         only = f" [{', '.join(rule.kinds)}]" if rule.kinds else ""
-        sides = {side: live._injector.resolver.shortened(getattr(rule, side)) for side in ("src", "dst")}
+        sides = {side: live._injector.resolver.shortened(getattr(rule, side)) for side in ("src", "dst")}  # noqa: SLF001
         links = _links({**to_data(rule), **sides}, arrow)
         print(f"{rule_id}: {what} {links}{only}{ends}, in force after {took * 1000:.0f} ms")
 
@@ -313,10 +313,10 @@ async def partition_command(groups: str, one_way: bool, cluster: str, **flags: A
     Each group is a target, as for `isolate`; `rest` is every machine that no other group names."""
     sides = [(side,) for side in parse_groups(_tidy(groups))]
     async with _opened(cluster) as live:
-        named = [_as_targets(side) for side in await live._injector.resolver.resolve_groups(sides, Random())]
+        named = [_as_targets(side) for side in await live._injector.resolver.resolve_groups(sides, Random())]  # noqa: SLF001
         for i in range(len(named) - 1 if one_way else 1):
             await _inject(live, "partition", "partition", {"between": named[i:], "oneWay": one_way}, flags)
-        await warn_of_unreached(live._session)
+        await warn_of_unreached(live._session)  # noqa: SLF001
 
 
 @click.command("isolate", help=f"Cut machines or hosts off from all others, until `heal`.\n{TARGETS}")
@@ -326,7 +326,7 @@ async def partition_command(groups: str, one_way: bool, cluster: str, **flags: A
 async def isolate_command(words: tuple[str, ...], cluster: str, **flags: Any) -> None:
     async with _opened(cluster) as live:
         await _inject(live, "isolation", "isolate", {"targets": await _names(live, words)}, flags)
-        await warn_of_unreached(live._session)
+        await warn_of_unreached(live._session)  # noqa: SLF001
 
 
 def _link_options(function: Callable[..., Any]) -> Callable[..., Any]:
@@ -344,7 +344,7 @@ async def _fault_links(action: str, what: str, args: Mapping[str, Any], flags: M
     async with _opened(flags["cluster"]) as live:
         ends = {name: await _names(live, [flags[f]]) for name, f in (("from", "src"), ("to", "dst")) if flags[f]}
         await _inject(live, what, action, {**args, **ends, "both": flags["both"]}, flags)
-        await warn_of_unreached(live._session)
+        await warn_of_unreached(live._session)  # noqa: SLF001
 
 
 @click.command("delay")

@@ -217,7 +217,7 @@ async def _announce_wait(federation: AsyncFederation, member: str, within: str) 
     from cluster._kubernetes.api.federation import names
 
     limit = waiting.seconds(within, "within")
-    found = (await registration.clusters(await federation.hub._live.client())).get(member)
+    found = (await registration.clusters(await federation.hub._live.client())).get(member)  # noqa: SLF001
     if found is not None and names.readiness(found) != "True":
         print(
             f"{member} is not Ready. Waiting up to {limit:g} s until the hub can remove its objects there; "

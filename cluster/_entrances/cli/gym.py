@@ -87,7 +87,7 @@ async def start_command(cluster: str, output: str, seed: int | None, calm: str, 
     await _boot(where)
     try:
         async with opened(cluster) as running:
-            session = running._session
+            session = running._session  # noqa: SLF001
             await _open_shop(running)
             due = session.world.time() + longest * Random(f"{seed}/moment").uniform(0.25, 1.0)
             state.save(where, Round(name, seed, (await session.world.status())["started"], due))
@@ -132,10 +132,10 @@ def _clear(where: Path) -> None:
 
 
 async def _open_shop(cluster: AsyncCluster) -> None:
-    session = cluster._session
+    session = cluster._session  # noqa: SLF001
     await boot.wait_ready(session, workers(session.spec), HEALTHY_LIMIT)
     await write_all((await session.client()).with_timeout(HEALTHY_LIMIT), shop.objects(), "gym")
-    if found := await examine(cluster._context, HEALTHY_LIMIT):
+    if found := await examine(cluster._context, HEALTHY_LIMIT):  # noqa: SLF001
         text = f"the cluster did not become healthy: {SYMPTOMS[found[0]]}"
         raise UsageError(text, remedy=f"see the logs in {session.folder / 'log'}", status=1)
 

@@ -135,7 +135,7 @@ async def _tour(tour: TourReport, keep: bool) -> int:
         try:
             placed = await _up(tour, plan, where)
             async with opened(NAME) as cluster:
-                session = cluster._session
+                session = cluster._session  # noqa: SLF001
                 await _deployment(tour, session)
                 await _cap(tour, session)
                 await _failover(tour, cluster)
@@ -339,7 +339,7 @@ async def _cap(tour: TourReport, session: Session) -> None:
 
 
 async def _failover(tour: TourReport, cluster: AsyncCluster) -> None:
-    session = cluster._session
+    session = cluster._session  # noqa: SLF001
     client = await session.client()
     pods = [p for p in await _pods(session) if not deleting(p)]
     node = pod_node(pods[0])
@@ -397,7 +397,7 @@ async def _failover(tour: TourReport, cluster: AsyncCluster) -> None:
 
 
 async def _daemonset(tour: TourReport, cluster: AsyncCluster) -> None:
-    session = cluster._session
+    session = cluster._session  # noqa: SLF001
     tour.title("5 A DaemonSet, and a worker that joins and leaves")
     client = await session.client()
     most: dict[str, int] = {}

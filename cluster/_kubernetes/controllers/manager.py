@@ -275,7 +275,7 @@ class Runner:
             read = self._cache.objects_read
             with working:
                 plan = self._reconcile(key)
-            size = self._cache.objects_read - read + (plan._counted if plan is not None else 0)
+            size = self._cache.objects_read - read + (plan._counted if plan is not None else 0)  # noqa: SLF001
             if self.controller.paced and (rest := rest_after(size)):
                 self._queue.hold(key, loop.time() + rest)
             if plan is not None and plan.actions:

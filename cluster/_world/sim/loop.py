@@ -325,7 +325,7 @@ class SimLoop(asyncio.AbstractEventLoop):
     def discard(self, tasks: list[SimTask]) -> None:
         """End tasks after the run, also those of killed owners: cancel them and run them to their end."""
         for task in tasks:
-            task._log_destroy_pending = False  # type: ignore[attr-defined]
+            task._log_destroy_pending = False  # type: ignore[attr-defined]  # noqa: SLF001
             if task.owner is not None:
                 task.owner.dead, task.owner.parked = False, None
             task.cancel()

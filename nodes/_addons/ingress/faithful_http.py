@@ -8,7 +8,7 @@ import aiohttp
 from aiohttp import http_writer, web
 from multidict import CIMultiDict
 
-_checked_serialization = http_writer._serialize_headers
+_checked_serialization = http_writer._serialize_headers  # noqa: SLF001
 
 
 class UnrepeatedResponse(aiohttp.ClientResponse):
@@ -38,7 +38,7 @@ class RelayedResponse(web.StreamResponse):
 
 def keep_undecodable_bytes() -> None:
     """Makes aiohttp write the bytes of a head that are not UTF-8. It reads them as surrogates, but then drops those."""
-    http_writer._serialize_headers = _serialized
+    http_writer._serialize_headers = _serialized  # noqa: SLF001
 
 
 def _serialized(status_line: str, headers: CIMultiDict[str]) -> bytes:

@@ -106,7 +106,7 @@ class Member:
             self._on_role_change(before)
         for message in ready.immediate:
             self._send(message)
-        if ready._writes:
+        if ready._writes:  # noqa: SLF001
             self._writes.append((self._number, ready, []))
             self._idle_at = max(self._idle_at, self.sim.now) + self.sync_seconds
             self.sim.later(self._idle_at - self.sim.now, self._synced, self._life)

@@ -137,7 +137,7 @@ class SnapshotMember(Member):
         for message in (*ready.immediate, *ready.messages):
             if type(message) is InstallSnapshot:
                 self._check_offer(message)
-        if ready._writes:
+        if ready._writes:  # noqa: SLF001
             self._unwritten.append(ready)
         super().take(node if whole is node.ready else replace(node, ready=whole))
         if self._owed and not self._unwritten:

@@ -46,18 +46,18 @@ class Federation:
 
         With a name or a directory the hub lives in `DIRECTORY/.capstan/NAME`, and all keep their data."""
         start = AsyncFederation.up(name, directory, members=members, **options)
-        return object.__new__(Federation)._begin(ThreadLoop(), start)
+        return object.__new__(Federation)._begin(ThreadLoop(), start)  # noqa: SLF001
 
     @classmethod
     def connect(cls, name: str = "dev", directory: PathLike = ".") -> Federation:
         """Connects to the federation whose hub is up in `DIRECTORY/.capstan/NAME`."""
-        return object.__new__(Federation)._begin(ThreadLoop(), AsyncFederation.connect(name, directory))
+        return object.__new__(Federation)._begin(ThreadLoop(), AsyncFederation.connect(name, directory))  # noqa: SLF001
 
     @classmethod
     def simulated(cls, *, members: Members, seed: int = 0, **options: Any) -> Federation:
         """Starts a federation on virtual time, which passes only during calls. The same seed repeats the same run."""
         loop = VirtualLoop(seed)
-        return object.__new__(Federation)._begin(loop, AsyncFederation._simulated(loop.world, members, options))
+        return object.__new__(Federation)._begin(loop, AsyncFederation._simulated(loop.world, members, options))  # noqa: SLF001
 
     def _begin(self, loop: ThreadLoop | VirtualLoop, start: Coroutine[Any, Any, AsyncFederation]) -> Self:
         try:
@@ -76,15 +76,15 @@ class Federation:
 
     def _end(self, work: Coroutine[Any, Any, None]) -> None:
         try:
-            Cluster._end(self.hub, work)
+            Cluster._end(self.hub, work)  # noqa: SLF001
         finally:
             for part in self._parts.values():
-                part._loop = None
+                part._loop = None  # noqa: SLF001
 
     def close(self) -> None:
         """Ends what began this object, as the end of its block does: stops the federation that `up` has started, or
         heals the faults that it has injected into one that it has connected to."""
-        if self.hub._loop is not None:
+        if self.hub._loop is not None:  # noqa: SLF001
             self._end(self._async.close())
 
     def down(self, *, wipe: bool = False) -> None:
@@ -100,7 +100,7 @@ class Federation:
 
     def __getitem__(self, name: str) -> Cluster:
         cluster = self._async[name]
-        return self._parts.setdefault(cluster, _Part(cluster, self.hub._loop))
+        return self._parts.setdefault(cluster, _Part(cluster, self.hub._loop))  # noqa: SLF001
 
     @property
     def members(self) -> tuple[str, ...]:
@@ -114,21 +114,21 @@ class Federation:
 
     def status(self) -> Mapping[str, MemberStatus]:
         """Returns for each member what the hub believes of it, and what is true."""
-        return self.hub._call(self._async.status())
+        return self.hub._call(self._async.status())  # noqa: SLF001
 
     def heal(self) -> None:
         """Heals the faults that were injected through this object, its hub and its members."""
-        self.hub._call(self._async.heal())
+        self.hub._call(self._async.heal())  # noqa: SLF001
 
     def join(self, name: str, **options: Any) -> Cluster:
         """Starts a new member, takes in the stopped cluster of that name, or registers again one that has left.
 
         The options are masters, workers, mode, labels, provider, region and zones."""
-        self.hub._call(self._async.join(name, **options))
+        self.hub._call(self._async.join(name, **options))  # noqa: SLF001
         return self[name]
 
     def leave(
         self, name: str, *, force: bool = False, stop: bool = False, wipe: bool = False, within: float | str = LIMIT
     ) -> None:
         """Deletes a member's Cluster as `capstan federation leave` does. The options are those of that command."""
-        self.hub._call(self._async.leave(name, force=force, stop=stop, wipe=wipe, within=within))
+        self.hub._call(self._async.leave(name, force=force, stop=stop, wipe=wipe, within=within))  # noqa: SLF001

@@ -64,7 +64,7 @@ class AsyncFederation:
             if keeper is not None:
                 keeper.remove_now()
             raise
-        federation.hub._started_here, federation.hub._keeper = True, keeper
+        federation.hub._started_here, federation.hub._keeper = True, keeper  # noqa: SLF001
         return federation
 
     @classmethod
@@ -129,7 +129,7 @@ class AsyncFederation:
     async def status(self) -> Mapping[str, MemberStatus]:
         """Returns for each member what the hub believes of it, and what is true."""
         await self._world.refresh()
-        world, members = self.hub._live.world, self._world.members
+        world, members = self.hub._live.world, self._world.members  # noqa: SLF001
         found, *nodes = await asyncio.gather(
             _listed(self.hub, registration.KIND), *(_listed(member, "Node") for member in members.values())
         )
@@ -187,7 +187,7 @@ class AsyncFederation:
             raise
 
     async def _join_again(self, name: str, before: FederationMembers, fields: Mapping[str, Any]) -> None:
-        await self[name]._live.shape()
+        await self[name]._live.shape()  # noqa: SLF001
         had, spec = before.members[name], self[name].spec
         member = _sized(name, replace(had, **fields), fields, spec.masters, spec.workers)
         try:
@@ -198,7 +198,7 @@ class AsyncFederation:
             raise
 
     async def _register(self, name: str, member: Member, *, undo: bool = True) -> None:
-        hub = await self.hub._live.client()
+        hub = await self.hub._live.client()  # noqa: SLF001
         try:
             await registration.register(hub, name, member, self[name].spec)
             await registration.wait_ready(hub, [name])
@@ -230,7 +230,7 @@ class AsyncFederation:
                 remedy = "--stop ends its processes, and --wipe deletes it"
                 raise UsageError(f"{name!r} has left already", place="federation leave", remedy=remedy, status=1)
             try:
-                await registration.unregister(await self.hub._live.client(), name, force=force, within=limit)
+                await registration.unregister(await self.hub._live.client(), name, force=force, within=limit)  # noqa: SLF001
             except TimeoutError:
                 text = f"the hub has not finished removing {name!r} within {limit:g} s, and goes on with it"
                 remedy = "see `federation status`" if force else "if the member is out of reach, heal it or add --force"
@@ -246,7 +246,7 @@ class AsyncFederation:
             await self._world.refresh()
             federation = self.hub.spec.federation
             assert federation is not None
-            yield federation, await registration.clusters(await self.hub._live.client())
+            yield federation, await registration.clusters(await self.hub._live.client())  # noqa: SLF001
 
 
 def _with(federation: FederationMembers, name: str, member: Member) -> FederationMembers:
@@ -264,5 +264,5 @@ async def _listed(cluster: AsyncCluster, kind: str) -> Sequence[Object] | None:
     """Returns None if the cluster does not answer."""
     with suppress(UsageError, StatusError, TimeoutError):
         async with asyncio.timeout(boot.STATUS_TIMEOUT):
-            return [*(await (await cluster._live.client()).list(kind))["items"]]
+            return [*(await (await cluster._live.client()).list(kind))["items"]]  # noqa: SLF001
     return None

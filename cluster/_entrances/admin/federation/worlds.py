@@ -47,7 +47,7 @@ class _World:
     async def set_mode(self, name: str, federation: FederationMembers) -> None:
         """Saves the federation, and starts or removes the agents of this member to fit it."""
         self.save(federation)
-        world, pull = self.hub._live.world, federation.members[name].pull
+        world, pull = self.hub._live.world, federation.members[name].pull  # noqa: SLF001
         agents, have = agent_hosts(self.hub.spec, self.members[name].spec), await world.host_statuses()
         if pull:
             await federation_runs.start(world, name, [host for host in agents if in_world(name, host.name) not in have])
@@ -59,7 +59,7 @@ class _World:
         if (member := self.members.pop(name, None)) is not None:
             with suppress(UsageError, StatusError, OSError):
                 await AsyncCluster.close(member)
-                await member._context.close()
+                await member._context.close()  # noqa: SLF001
 
 
 class Processes(_World):
@@ -71,7 +71,7 @@ class Processes(_World):
 
     @property
     def _context(self) -> LiveContext:
-        context = self.hub._live
+        context = self.hub._live  # noqa: SLF001
         assert isinstance(context, LiveContext)
         return context
 
@@ -109,8 +109,8 @@ class Simulation(_World):
     async def start(cls, world: SimWorld, request: Request) -> Self:
         federation = request.federation()
         spec = options.simulated_spec({"masters": 1, **request.hub_keywords(), "workers": 0})
-        self = cls(await _Part._simulated_as(world, replace(spec, federation=federation)))
-        hub = await self.hub._live.client()
+        self = cls(await _Part._simulated_as(world, replace(spec, federation=federation)))  # noqa: SLF001
+        hub = await self.hub._live.client()  # noqa: SLF001
         for name, member in federation.members.items():
             own, _ = await self.spec_for(name, member)
             await self.start_member(name, member, own)
@@ -122,30 +122,30 @@ class Simulation(_World):
         return nullcontext()
 
     async def refresh(self) -> None:
-        context = self.hub._live
+        context = self.hub._live  # noqa: SLF001
         assert isinstance(context, SimulatedContext)
-        context.standing_members = {name: member._context for name, member in self.members.items()}
+        context.standing_members = {name: member._context for name, member in self.members.items()}  # noqa: SLF001
 
     def save(self, federation: FederationMembers) -> None:
-        self.hub._live.spec = replace(self.hub.spec, federation=federation)
+        self.hub._live.spec = replace(self.hub.spec, federation=federation)  # noqa: SLF001
 
     async def spec_for(self, name: str, member: Member) -> tuple[ClusterSpec, bool]:
         subnet = max(cluster.spec.subnet for cluster in (self.hub, *self.members.values())) + 1
         return member_spec(self.hub.spec, member, subnet), True
 
     async def start_member(self, name: str, member: Member, spec: ClusterSpec) -> None:
-        whole = self.hub._live
+        whole = self.hub._live  # noqa: SLF001
         context = SimulatedContext(MemberWorld(whole.world, name), spec, whole.seed)
         self.members[name] = cluster = _Part(context)
         await self.refresh()
         hosts = federation_runs.hosts_of(whole.spec, member, spec, None)
         await federation_runs.start(whole.world, name, [context.for_this_run(host) for host in hosts])
-        await wait_nodes_ready(await cluster._prepare_client(), workers(spec), TIMEOUT)
+        await wait_nodes_ready(await cluster._prepare_client(), workers(spec), TIMEOUT)  # noqa: SLF001
 
     async def stop_member(self, name: str, *, wipe: bool) -> None:
         """Removes the member's hosts. A simulation has no folder in which their disks could stay."""
         await self._forget(name)
         await self.refresh()
-        world = self.hub._live.world
+        world = self.hub._live.world  # noqa: SLF001
         for host in [host for host in await world.host_statuses() if cluster_of(host) == name]:
             await world.remove(host)

@@ -138,4 +138,4 @@ async def replace_command(old: str, new: str, machine: str, limit: float, output
 
 
 async def _membership(cluster: AsyncCluster) -> Membership:
-    return await (await changes.admin_of(cluster._context, "list")).members()
+    return await (await changes.admin_of(cluster._context, "list")).members()  # noqa: SLF001

@@ -104,7 +104,7 @@ class GuestLoop(asyncio.AbstractEventLoop):
                 ready, self._ready, rounds = self._ready, [], rounds - 1
                 for handle in ready:
                     if not handle.cancelled():
-                        handle._run()
+                        handle._run()  # noqa: SLF001
         finally:
             events._set_running_loop(self._outer)
 
