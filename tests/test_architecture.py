@@ -303,6 +303,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *REACH,
     ),
     "nodes._proxy": ("nodes._network", "nodes.proxy", *REACH),
+    "nodes._proxy.component": ("nodes._proxy", "nodes.proxy", "cluster._legacy.adapters.proxy_forward", *REACH),
     "nodes._proxy.lab": ("nodes._proxy", "nodes.proxy", "cluster._course.labs.hosts", *REACH),
     "nodes._proxy.lab_balancer": ("nodes._proxy", "nodes.proxy", "cluster._course.labs.hosts", *REACH),
     "nodes._network.datapath": ("nodes._network", "nodes._proxy", "nodes.proxy", *REACH),
@@ -388,7 +389,6 @@ REAL_BY_NATURE = (
     "nodes/_addons/ingress/controller.py",
     "nodes/_addons/ingress/forward.py",
     "nodes/_runtime/",
-    "nodes/_proxy/forward.py",
     "nodes/_network/datapath/",
     "store/engines/etcd/channel.py",  # sockets of a real etcd's: for the proc world only
     "store/engines/etcd/transport.py",

@@ -1,4 +1,4 @@
-"""All that keeps the programs of earlier releases working. Only the `__init__.py` of each top package imports it.
+"""All that keeps the programs of earlier releases working. The `__init__.py` of each top package installs it.
 
 paths       where each package of an earlier release lies today
 finder      makes an old path name the module at the new place, and gives a module its old names

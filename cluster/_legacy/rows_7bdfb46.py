@@ -514,7 +514,7 @@ MOVED: dict[str, tuple[str, str]] = {
     "nodes.kubelet.usage": ("nodes.kubelet.stats", "Usage=StatsProvider Usage.__init__=@old_nodes"),
     "nodes.network.ports": ("nodes.network.ports", "here=local_port"),
     "nodes.proxy.balance": ("nodes.proxy.balance", "Balancer=EndpointBalancer Balancer.__init__:dice=rng"),
-    "nodes.proxy.forward": ("nodes.proxy.forward", "Link=ForwardedConnection Forwarder.links=connections Forwarder.dial:link=connection"),
+    "nodes.proxy.forward": ("cluster._legacy.adapters.proxy_forward", "Link=ForwardedConnection Forwarder.links=connections Forwarder.dial:link=connection"),
     "nodes.proxy.table": ("nodes.proxy.table", "Key=ServiceAddress Rule=ForwardingRule Table=ServiceTable"),
     "nodes.runtime.attachment": ("nodes.runtime.attachment", "LOOK=POLL_INTERVAL"),
     "nodes.runtime.folders": ("nodes.runtime.container_files", "Folders=ContainerFiles inside=path_inside Folders.program=read_program"),

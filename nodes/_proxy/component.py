@@ -163,7 +163,8 @@ class Proxy:
         """The table is complete: forward connections from now on, if configured."""
         if not self._config.forward:
             return
-        from nodes._proxy.forward import Forwarder  # not in the simulator, which has no sockets
+        # No cluster comes here, only a program that runs a proxy without a data path.
+        from cluster._legacy.adapters.proxy_forward import Forwarder
 
         machines = self._config.machines
         forwarder = Forwarder(self._host, self._balancer, lambda node: machines.get(node, node), self._config.node_ip)

@@ -63,10 +63,6 @@ class SharedWatch:
         """The ready addresses by Service."""
         return {service: ready for service in self.table.services() if (ready := self.table.ready(service))}
 
-    def is_within_reach(self, links: GuestLinks) -> bool:
-        """Returns whether there is an apiserver from which no partition separates the proxy."""
-        return any(links.reaches(server, ITEM) for server in self._config.apiservers)
-
     async def run(self) -> None:
         await _watch(_client(self._host, self._config), self.table)
 

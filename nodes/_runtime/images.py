@@ -28,7 +28,6 @@ COMMANDS: Mapping[str, str] = {command: BUILTINS[image] for command, image in SE
 
 CLIENTS = ("sh", "bash", "sleep", "redis-cli", "psql", "pg_isready", "mysql", "mariadb", "mysqladmin")
 """As first argument of the image of a database they run instead of the server."""
-DATABASES = ("redis", "valkey", "mysql", "mariadb", "postgres")
 
 SHELLS = tuple(name for name in CATALOGUE if name not in BUILTINS)
 """Images that run a shell if there is no command. Without input it ends at once."""

@@ -29,7 +29,12 @@ pytestmark = pytest.mark.proc
 NODE_IP = machine_ip(SUBNET, "worker-0")
 PODS = {"a": (f"127.{SUBNET}.16.9", "worker-0"), "b": (f"127.{SUBNET}.17.9", "worker-1")}
 """Pods of two workers. The proxy is worker-0's."""
-PRELOAD = ["store.member", "cluster._kubernetes.apiserver.component", "nodes._proxy.component", "nodes._proxy.forward"]
+PRELOAD = [
+    "store.member",
+    "cluster._kubernetes.apiserver.component",
+    "nodes._proxy.component",
+    "cluster._legacy.adapters.proxy_forward",
+]
 FAST = PROFILES["fast"]
 
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._experiments.history import edn, edn_lines
+from cluster._experiments.history import edn
 from cluster._experiments.history.edn import Keyword
 from cluster._experiments.history.pairing import TYPES, EventType, HistoryEvent, TimeGoesBack, pair_events
 from cluster._experiments.history.record import NEVER, Operation, freeze
@@ -99,13 +99,6 @@ def _format_log_value(value: Any) -> str:
 
 
 # ── EDN ──────────────────────────────────────────────────────────────────────────────────────────────────────
-
-
-def from_edn(text: str, place: str = "history.edn") -> tuple[Operation, ...]:
-    """The file has one map per event, or one vector of them. Whether values are [key value] (jepsen.independent) is
-    decided by all calls together. Times are in nanoseconds; if they are missing, an event's place in the file
-    counts."""
-    return from_elements(lambda: edn_lines.elements([text], place), place)
 
 
 @dataclass(slots=True)

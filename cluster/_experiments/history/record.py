@@ -510,11 +510,6 @@ def _no_steps(steps: Any, place: str) -> UsageError:
     return UsageError(f"not the micro-operations of a transaction: {freeze(steps)!r}", place=place, remedy=remedy)
 
 
-def operation_from_dict(data: Mapping[str, Any], place: str) -> Operation:
-    """The operation from plain data; UsageError names the invalid field."""
-    return OperationBuilder().from_dict(data, place)
-
-
 def check_value(operation: Operation, place: str) -> None:
     """UsageError if the value does not fit the kind of operation."""
     value = operation.value

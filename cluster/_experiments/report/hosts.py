@@ -48,15 +48,6 @@ class HostTimeline:
         """Whether it is a member of the store."""
         return bool(self.roles or self.logs) or self.component == "store"
 
-    def down_for(self, until: float) -> float:
-        """Seconds for which it was down or paused."""
-        total, since = 0.0, None
-        for time, state in [*self.life, (until, UP)]:
-            if since is not None:
-                total += max(0.0, time - since)
-            since = None if state == UP else time
-        return total
-
 
 def host_timelines(run: Run, *, _peers: Iterable[str] = ()) -> list[HostTimeline]:
     """All hosts of the run: store, apiservers, controller managers, schedulers, kubelets, proxies, then clients.

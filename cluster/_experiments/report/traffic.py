@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from cluster._experiments.history.record import Operation
 from cluster._experiments.report.messages import Message
 
-_SUFFIXES = (".many.reply", ".many", ".reply", ".items", ".item", ".ping")
+SUFFIXES = (".many.reply", ".many", ".reply", ".items", ".item", ".ping")
 
 
 @dataclass(slots=True)
@@ -61,14 +61,6 @@ class Traffic:
 def family(kind: str) -> str:
     """The first word of a kind: "raft" for raft.append-reply, "store" for store.txn.many."""
     return kind.partition(".")[0]
-
-
-def base_kind(kind: str) -> str:
-    """The kind of the request or stream that a message belongs to: "pod.watch" for pod.watch.items."""
-    for suffix in _SUFFIXES:
-        if kind.endswith(suffix):
-            return kind.removesuffix(suffix)
-    return kind
 
 
 def traffic(messages: Iterable[Message], operations: Iterable[Operation] = ()) -> Traffic:

@@ -29,7 +29,6 @@ COUNTED = (
 """A quota for `pods` is the same as one for `count/pods`, and so on."""
 _REQUIRED = ("cpu", "memory", "requests.cpu", "requests.memory", "limits.cpu", "limits.memory")
 _OF_CLASS = ".storageclass.storage.k8s.io/"
-_POD_SCOPES = ("Terminating", "NotTerminating", "BestEffort", "NotBestEffort", "PriorityClass")
 
 
 def object_usage(kind: Kind, obj: Object) -> Amounts:

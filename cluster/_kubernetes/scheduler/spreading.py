@@ -50,10 +50,6 @@ class Constraint:
             return False
         return not self.honor_taints or not views.untolerated_taint(node.hard_taints, views.tolerations(pod.obj))
 
-    def occupied(self, snapshot: Snapshot) -> dict[str, NodeInfo]:
-        """On other nodes `count` is 0."""
-        return {node.name: node for node, _ in snapshot.candidates(self.selector)}
-
     def count(self, pod: PodInfo, node: NodeInfo) -> int:
         """Matching pods on the node, without those that are being deleted."""
         return sum(

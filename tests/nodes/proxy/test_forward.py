@@ -12,10 +12,10 @@ from typing import Any
 import pytest
 import uvloop
 
+from cluster._legacy.adapters.proxy_forward import Forwarder
 from cluster._world.host import Host
 from cluster._world.interface import eventually
 from nodes._proxy.balance import EndpointBalancer
-from nodes._proxy.forward import Forwarder
 from nodes.proxy.table import Endpoint, ForwardingRule, ServiceAddress
 
 SERVICE, NODE = "127.78.240.1", "127.78.1.1"

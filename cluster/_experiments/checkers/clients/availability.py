@@ -27,7 +27,7 @@ from cluster._experiments.checkers.fault_windows import DURING_OPTION, counted_w
 from cluster._experiments.checkers.numbers import apart, counted, percent
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.checkers.own_clients import report_of
-from cluster._experiments.history.record import OUTCOMES, Operation
+from cluster._experiments.history.record import OUTCOMES
 from cluster._experiments.history.run import Run
 
 
@@ -44,12 +44,7 @@ class OperationCounts:
     unanswered: int
 
 
-def count_operations(run: Run, operations: Iterable[Operation]) -> list[OperationCounts]:
-    """One for each side, kind and mode. The side is that of the partition, or without one the client's site."""
-    return _count_requests(run, requests_of(operations))
-
-
-def _count_requests(run: Run, requests: Iterable[Request]) -> list[OperationCounts]:
+def count_requests(run: Run, requests: Iterable[Request]) -> list[OperationCounts]:
     groups: dict[tuple[str, str, str], list[str]] = {}
     for request in requests:
         o = request.operation
@@ -64,11 +59,6 @@ def _side(run: Run, request: Request) -> str:
     """Returns the side on which its client was when it was due."""
     o = request.operation
     return side_of(run, replace(o, start=request.due) if o.turns and run.strikes else o)
-
-
-def cut_off(run: Run) -> set[int]:
-    """The operations that the end of the run, or of their client's machine, interrupted."""
-    return interrupted(run)
 
 
 def _check_availability(run: Run, options: Options) -> Finding:
@@ -132,7 +122,7 @@ def _describe(run: Run, requests: Sequence[Request], left_out: int) -> list[str]
         for group, found in groups.items()
         if several or found[0].operation.is_http
     ]
-    sentences += map(_describe_counts, _count_requests(run, (r for r in requests if not r.operation.is_http)))
+    sentences += map(_describe_counts, count_requests(run, (r for r in requests if not r.operation.is_http)))
     if waited := len(requests) - len({r.number for r in requests}):
         sentences.append(f"{waited} of them fell due while their client waited, and count with its next operation")
     for name in dict.fromkeys(workload_of(found[0].operation) for found in groups.values()):

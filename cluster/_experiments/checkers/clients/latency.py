@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 
 from cluster._base.quantiles import percentile
 from cluster._experiments.checkers.checker import Check, Finding, nothing_to_check
@@ -13,38 +12,12 @@ from cluster._experiments.checkers.clients.requests import Request, interrupted,
 from cluster._experiments.checkers.fault_windows import counted_windows, in_any_window
 from cluster._experiments.checkers.numbers import apart
 from cluster._experiments.checkers.options import Option, Options
-from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run
 
 PERCENTS = (50.0, 95.0, 99.0, 100.0)
 
 
-@dataclass(frozen=True, slots=True)
-class Window:
-    """Requests that were due in a window of time. `percentiles`: those of PERCENTS, in seconds."""
-
-    since: float
-    until: float
-    count: int
-    percentiles: tuple[float, ...]
-
-
-def over_time(history: Sequence[Operation], width: float) -> list[Window]:
-    """Windows of `width` seconds from the first call on, without those that have no answered operation."""
-    answered = [r for r in requests_of(history) if r.outcome == "ok"]
-    if not answered:
-        return []
-    began = min(r.due for r in answered)
-    windows: dict[int, list[float]] = {}
-    for r in answered:
-        windows.setdefault(int((r.due - began) // width), []).append(r.latency)
-    return [
-        Window(began + at * width, began + (at + 1) * width, len(found), _percentiles(sorted(found)))
-        for at, found in sorted(windows.items())
-    ]
-
-
-def _percentiles(ordered: Sequence[float]) -> tuple[float, ...]:
+def percentiles_of(ordered: Sequence[float]) -> tuple[float, ...]:
     return tuple(percentile(ordered, p) for p in PERCENTS)
 
 
@@ -68,7 +41,7 @@ def _check_latency(run: Run, options: Options) -> Finding:
     took = [r.latency for r in reversed(answered)] + [math.inf] * len(lost)
     percent, most = options["percentile"], options["atMost"]
     value = percentile(took, percent)
-    measured = {**dict(zip(("p50", "p95", "p99", "max"), _percentiles(took), strict=True)), f"p{percent:g}": value}
+    measured = {**dict(zip(("p50", "p95", "p99", "max"), percentiles_of(took), strict=True)), f"p{percent:g}": value}
     figures = {name: seconds for name, seconds in measured.items() if seconds < math.inf}
     summary = f"p{percent:g} of {len(took)} operations "
     if value == math.inf:

@@ -6,7 +6,7 @@ and a counter rises (Kubernetes enhancement 2307).
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -142,13 +142,6 @@ class JobHistories:
 
 def _version(obj: Object) -> tuple[str, str]:
     return meta.key_of(obj), str(obj["metadata"].get("resourceVersion", ""))
-
-
-def find_miscounted_pods(events: Iterable[RawWatchEvent]) -> list[Violation]:
-    """Of Jobs and pods in the order in which they changed; all that have ended must be counted."""
-    histories = JobHistories()
-    found = [violation for event in events for violation in histories.apply(event)]
-    return [*found, *histories.uncounted()]
 
 
 def _check_counting(run: Run, options: Options) -> Finding:

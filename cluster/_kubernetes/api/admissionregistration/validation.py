@@ -18,7 +18,6 @@ from cluster._kubernetes.api.meta import Object, name_of
 Map = Mapping[str, Any]
 
 OPERATIONS = ("*", "CREATE", "UPDATE", "DELETE", "CONNECT")
-MAX_MATCH_CONDITIONS = 64
 _URL = "desired format: https://host[:port]/path"
 _IDENTIFIER = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 RESERVED = frozenset(

@@ -16,7 +16,6 @@ SOURCES: Mapping[str, str] = {
     "External": "external",
 }
 """By type of a metric: the field that describes it."""
-MAX_STABILIZATION_SECONDS, MAX_PERIOD_SECONDS = 3600, 1800
 
 
 def autoscaler(obj: Object, errors: Errors) -> None:

@@ -40,11 +40,6 @@ class CostBudget:
             raise BudgetExceeded
 
 
-def to_cel_value(plain: Any) -> Any:
-    """Returns a value of JSON as expressions take it, which is unchanged."""
-    return plain
-
-
 class CelProgram:
     """An expression that has been parsed."""
 

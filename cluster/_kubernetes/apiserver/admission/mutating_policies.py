@@ -12,7 +12,6 @@ from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import field_sets, patch, strict_fields
-from cluster._kubernetes.api.field_errors import Errors, FieldError
 from cluster._kubernetes.api.meta import name_of
 from cluster._kubernetes.api.schema import REGISTRY
 from cluster._kubernetes.apiserver.admission import policies
@@ -55,15 +54,6 @@ def mutate(bound: BoundPolicy, review: Review, sources: Sources) -> None:
                 with _failure_policy(bound, review):
                     result = compile_program(_expression(mutation)).evaluate(values, budget)
                     replace_object(review, _patched(review, mutation["patchType"], result))
-
-
-def syntax_errors(policy: Object) -> list[FieldError]:
-    """Returns the errors of the expressions of a policy that is valid otherwise."""
-    from cluster._kubernetes.apiserver.admission.expressions import CHECKS  # slow to import, and rarely needed
-
-    errors = Errors()
-    CHECKS[POLICY](policy, errors)
-    return errors.found
 
 
 def _expression(mutation: Object) -> str:

@@ -11,7 +11,7 @@ from cluster._base.errors import StatusError
 from cluster._kubernetes.api import jsonpath, validate
 from cluster._kubernetes.api.apiextensions.value_validation import NO_FIELD
 from cluster._kubernetes.api.custom_model import CustomResourceSchema, ScalePaths
-from cluster._kubernetes.api.field_errors import ROOT, UNKNOWN_FIELD, Errors, FieldError
+from cluster._kubernetes.api.field_errors import ROOT, UNKNOWN_FIELD, Errors
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.meta import Object, name_of
 from cluster._kubernetes.api.schema import REGISTRY
@@ -48,13 +48,6 @@ def default_and_validate(kind: Kind, model: CustomResourceSchema, obj: Object, o
 def _metadata(given: Object) -> Object:
     known = REGISTRY.struct("ObjectMeta").fields or {}
     return {name: value for name, value in given.items() if name in known and value is not None}
-
-
-def cel_rule_errors(definition: Object) -> list[FieldError]:
-    """CEL rules in the schemas of a definition that do not compile."""
-    errors = Errors()
-    cel_rules.check_definition(definition, errors)
-    return errors.found
 
 
 def terminating_error(kind: Kind) -> StatusError | None:

@@ -81,19 +81,6 @@ def claims_of(sa: Object, terms: TokenTerms, now: float) -> Object:
     }
 
 
-def legacy_claims(sa: Object, secret: Object) -> Object:
-    """The same in a Secret of type kubernetes.io/service-account-token: valid until Secret or account are deleted."""
-    meta = sa["metadata"]
-    return {
-        "iss": LEGACY_ISSUER,
-        LEGACY + "namespace": meta["namespace"],
-        LEGACY + "secret.name": secret["metadata"]["name"],
-        LEGACY + "service-account.name": meta["name"],
-        LEGACY + "service-account.uid": meta["uid"],
-        "sub": f"{ACCOUNT}{meta['namespace']}:{meta['name']}",
-    }
-
-
 def validate_claims(
     claims: Mapping[str, Any], issuer: str, audiences: Sequence[str], find: Find, now: float
 ) -> UserInfo:

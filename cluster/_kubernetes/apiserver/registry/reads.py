@@ -89,9 +89,6 @@ def initial_events_end(kind: Kind, revision: int) -> Object:
     return obj
 
 
-Newest = Callable[[Kind, str, Call], Awaitable[VersionedObject | None]]
-
-
 class ReadVerbs:
     def __init__(
         self, host: Host, storage: ObjectStorage, cache: WatchCache, broadcaster: WatchBroadcaster, cacher: Cacher

@@ -260,12 +260,6 @@ def with_replicas(kind: Kind, obj: Object, replicas: int) -> Object:
 
 
 EPHEMERAL_CONTAINERS = "ephemeralcontainers"
-EPHEMERAL_CONTAINERS_FIELD = "spec.ephemeralContainers"
-FORBIDDEN_FIELDS = (
-    *("ports", "livenessProbe", "readinessProbe", "startupProbe"),
-    *("lifecycle", "resources", "resizePolicy", "restartPolicy"),
-)
-"""Of ephemeral containers: the pod must not depend on them."""
 
 
 def replace_ephemeral_containers(kind: Kind, old: Object, given: Object) -> PreparedWrite:

@@ -41,8 +41,3 @@ class Reconciler:
 def to_member(*actions: Action) -> Action:
     """Returns an action of a link's plan that carries these out in the member. All other actions go to the hub."""
     return Elsewhere(actions)
-
-
-def to_hub(*actions: Action) -> Action:
-    """Returns an action that leads back to the hub, for the answer to an `Ask` that went to the member."""
-    return Elsewhere(actions)

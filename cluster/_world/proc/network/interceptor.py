@@ -18,7 +18,7 @@ import os
 import selectors
 import socket
 import struct
-from collections.abc import Callable, Generator, Mapping
+from collections.abc import Callable, Generator
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 from functools import partial
@@ -38,7 +38,7 @@ from cluster._world.proc.network.sockets import MAPPED as MAPPED
 from cluster._world.proc.network.sockets import MAX_DATAGRAM as MAX_DATAGRAM
 from cluster._world.proc.network.sockets import SocketAddress as SocketAddress
 from cluster._world.proc.network.sockets import in_family, own_address
-from cluster._world.proc.supervisor.control_protocol import Message, encode_frame
+from cluster._world.proc.supervisor.control_protocol import Message
 
 _T = TypeVar("_T")
 _Asking = Generator[Message, Message, _T]
@@ -61,26 +61,6 @@ class Origin:
     nameserver: str = ""
     unreached: str = ""
     contained: bool = False
-
-
-def join_network(env: Mapping[str, str]) -> None:
-    """In a new process of the container with this environment, before its program starts."""
-    if not env.get("CAPSTAN_NETWORK") or not env.get("CAPSTAN_POD_IP"):
-        return
-    with socket.socket(socket.AF_UNIX) as sock:
-        if sock.connect_ex(env["CAPSTAN_NETWORK"]):
-            return  # the cluster is going down
-        # `unavailable` would fork. Under uvloop a `preexec_fn` is a fork handler, so this function would run again.
-        listeners, unreached = [], seccomp.lacking()
-        if not unreached:
-            try:
-                listeners.append(seccomp.install())
-            except OSError as error:
-                unreached = seccomp.explain_refusal(error.errno or errno.EINVAL)
-        place = (env.get(f"CAPSTAN_{name}", "") for name in ("POD_IP", "MACHINE", "POD", "NAMESERVER"))
-        seccomp.hand_over(sock, encode_frame({"op": "intercept", "origin": [*place, unreached]}), listeners)
-        for listener in listeners:
-            os.close(listener)
 
 
 @dataclass(slots=True)

@@ -11,8 +11,9 @@ from cluster._experiments.checkers.linearizability.check import check_history
 from cluster._experiments.history import edn, msgpack_format
 from cluster._experiments.history.edn import Keyword
 from cluster._experiments.history.formats import WRITABLE, detect, dump, load
-from cluster._experiments.history.jepsen import from_edn, from_log, to_log
+from cluster._experiments.history.jepsen import from_log, to_log
 from cluster._experiments.history.record import NEVER, Operation, Recorder
+from cluster._legacy.adapters.unused_checks import from_edn
 from tests.examples import examples
 
 LOSSLESS = [format for format in WRITABLE if format != "log"]

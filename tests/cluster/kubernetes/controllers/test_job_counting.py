@@ -9,7 +9,6 @@ import pytest
 
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError
-from cluster._experiments.checkers.kubernetes.jobs import find_miscounted_pods
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.client.cache import Cache, Scope
 from cluster._kubernetes.controllers import job as job_controller
@@ -17,6 +16,7 @@ from cluster._kubernetes.controllers.controller import Context
 from cluster._kubernetes.controllers.job import CONTROLLER, finished
 from cluster._kubernetes.controllers.job_tracking import is_tracked
 from cluster._kubernetes.controllers.plan_executor import PlanExecutor, PlanFailed
+from cluster._legacy.adapters.unused_checks import find_miscounted_pods
 from cluster.controllers.plan import Plan
 from tests.cluster.kubernetes.controllers.fake_apiserver import FakeApiserver
 from tests.cluster.kubernetes.controllers.objects import NOW, make, template

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster._experiments.checkers.clients.latency import over_time
+from cluster._legacy.adapters.unused_checks import over_time
 from tests.cluster.experiments.checkers.runs import cut, read, run, run_check
 
 

@@ -15,9 +15,10 @@ from hypothesis import strategies as st
 
 from bench.check import registers
 from cluster._experiments.checkers.linearizability.check import Budget, check_history
-from cluster._experiments.checkers.linearizability.models import CasRegister, Model, Register, RevisionedKey
+from cluster._experiments.checkers.linearizability.models import CasRegister, Model, Register
 from cluster._experiments.history.jepsen import from_log
 from cluster._experiments.history.record import NEVER, Kind, Operation, Outcome
+from cluster._legacy.adapters.unused_checks import RevisionedKey
 from tests.examples import examples
 
 RECORDED = os.environ.get("CAPSTAN_ETCD_HISTORIES", "")

@@ -14,9 +14,9 @@ from cluster._kubernetes.apiserver.admission.cel import (
     CelError,
     CostBudget,
     compile_program,
-    to_cel_value,
 )
 from cluster._kubernetes.apiserver.admission.review import DELETE, UPDATE, Review
+from cluster._legacy.adapters.unused_kubernetes import to_cel_value
 from tests.cluster.kubernetes.apiserver.admission.stand import named, review_of, sources
 from tests.cluster.kubernetes.apiserver.cluster import config_map, deployment, pod
 

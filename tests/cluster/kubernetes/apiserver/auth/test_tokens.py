@@ -15,10 +15,10 @@ from cluster._kubernetes.apiserver.auth.tokens import (
     InvalidToken,
     TokenTerms,
     claims_of,
-    legacy_claims,
     validate_claims,
 )
 from cluster._kubernetes.pki.token_keys import TokenKeys, UnverifiableToken, new_signing_key
+from cluster._legacy.adapters.unused_kubernetes import legacy_claims
 from tests.cluster.kubernetes.apiserver.auth.sources import Objects
 
 Object = dict[str, Any]
