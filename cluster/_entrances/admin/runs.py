@@ -30,9 +30,9 @@ from cluster._experiments.execution.run_log import ProgressCallback, ignore_prog
 from cluster._experiments.execution.runner import Runner, simulate
 from cluster._experiments.history.run import Meta, Run
 from cluster._experiments.scenario import files
+from cluster._experiments.scenario.components import component_options, with_components
 from cluster._experiments.scenario.model import WORLDS, Scenario
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
-from cluster._experiments.scenario.upstream import component_options, with_components
 from cluster._kubernetes.topology import member_spec
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.platform import require_linux

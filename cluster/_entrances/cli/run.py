@@ -41,8 +41,9 @@ from cluster._experiments.report.printable import printable
 from cluster._experiments.report.summary import summary
 from cluster._experiments.report.verdict import to_data
 from cluster._experiments.scenario import files
+from cluster._experiments.scenario.components import component_options, with_components
 from cluster._experiments.scenario.model import Scenario
-from cluster._experiments.scenario.upstream import component_options, programs_of, with_components
+from cluster._experiments.scenario.upstream import programs_of
 from cluster._world.journal import Record
 from cluster._world.proc.platform import require_linux
 

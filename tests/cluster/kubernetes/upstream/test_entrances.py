@@ -13,8 +13,8 @@ from cluster._experiments.execution.evidence import proof_of
 from cluster._experiments.execution.nemesis.programs import Reach
 from cluster._experiments.history.run import LinkCount
 from cluster._experiments.scenario import files
+from cluster._experiments.scenario.components import with_components
 from cluster._experiments.scenario.semantics import possible_worlds
-from cluster._experiments.scenario.upstream import with_components
 from cluster._world.faults import Delay, DiskFault, Duplicate, KillAfter, Loss, Partition
 
 REACH = Reach({"store-0": "etcd"}, {"store-0": "master-0", "apiserver-0": "master-0", "kubelet-0": "worker-0"})
