@@ -22,7 +22,7 @@ from cluster._experiments.campaign import scenario_job
 from cluster._experiments.campaign.job import Task, TaskResult
 from cluster._experiments.campaign.pool import WorkerPool
 from cluster._experiments.campaign.worker import settle
-from cluster._experiments.execution.cluster_setup import connect_client, start_cluster_hosts, wait_nodes_ready
+from cluster._experiments.execution.cluster_hosts import connect_client, start_cluster_hosts, wait_nodes_ready
 from cluster._experiments.execution.register import Plan, run_register
 from cluster._kubernetes.topology import workers
 from cluster._world.sim import SimWorld

@@ -295,7 +295,7 @@ MOVED: dict[str, tuple[str, str]] = {
     "cluster.controllers.tainteviction": ("cluster.controllers.tainteviction", "SPARED=READY_GRACE_SHARE Words=ReadinessObservations Words.silent=node_unknown_since Words.ready=pod_ready_since Words.__init__:silent=node_unknown_since Words.__init__:ready=pod_ready_since"),
     "cluster.controllers.tokens": ("cluster.controllers.serviceaccount_tokens", "claims=token_claims"),
     "cluster.controllers.zones": ("cluster.controllers.zones", "Zones.tell=set_node Zones.forget=remove_node Zones.take=try_start_eviction Zones.settled=finish_eviction Zones.restart=reset_rates Zones.last=last_eviction Zones.__init__:last=last_eviction"),
-    "cluster.experiments.assembly": ("cluster.experiments.cluster_setup", "assemble=start_cluster_hosts nodes_ready=wait_nodes_ready seat=connect_client"),
+    "cluster.experiments.assembly": ("cluster._experiments.execution.cluster_hosts", "assemble=start_cluster_hosts nodes_ready=wait_nodes_ready seat=connect_client"),
     "cluster.experiments.book": ("cluster.experiments.run_log", "Book=RunLog Tell=ProgressCallback silent=ignore_progress Book.say=report_progress Book.enter=start_phase Book.moment=add_timeline_event Book.ended=operation_counts Book.ended_as=count_operation Book.strikes=faults Book.moments=timeline_events Book.strike=add_fault Book.amend=update_fault Book.over=end_fault Book.saw=add_object_event Book.watched=add_watch_event Book.strike:strike=fault Book.watched:seen=event"),
     "cluster.experiments.cap": ("cluster.experiments.cap.experiment cluster.experiments.capside cluster.report.capreport", "TRIES=ATTEMPTS"),
     "cluster.experiments.cap.clients": ("cluster.experiments.cap.clients", "CapSetup.__init__:patience=leader_timeout connect_sides:seats=machines"),

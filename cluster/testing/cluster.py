@@ -16,7 +16,7 @@ from cluster._entrances.admin.loops import ThreadLoop
 from cluster._entrances.admin.objects.access import Given
 from cluster._entrances.admin.session import folder
 from cluster._entrances.testing.baseline import Baseline
-from cluster._experiments.execution.cluster_setup import wait_nodes_ready
+from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._kubernetes.client.client import Client, Object
 from cluster._world.proc.world import ProcWorld
 

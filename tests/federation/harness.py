@@ -9,7 +9,7 @@ from cluster._base.cluster_names import cluster_of
 from cluster._base.config import ClusterSpec, FederationMembers, Member
 from cluster._base.errors import StatusError
 from cluster._experiments.execution import federation
-from cluster._experiments.execution.cluster_setup import connect_client, start_cluster_hosts
+from cluster._experiments.execution.cluster_hosts import connect_client, start_cluster_hosts
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import member_spec
 from cluster._world.faults import Partition

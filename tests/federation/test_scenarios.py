@@ -14,7 +14,7 @@ from cluster._experiments.campaign.pinned_timeline import pin_timeline
 from cluster._experiments.campaign.reductions import reduced_scenarios
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution import run_directory
-from cluster._experiments.execution.cluster_setup import start_cluster_hosts
+from cluster._experiments.execution.cluster_hosts import start_cluster_hosts
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.execution.standing import StandingContext

@@ -12,7 +12,7 @@ import pytest
 
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError
-from cluster._experiments.execution.cluster_setup import connect_client
+from cluster._experiments.execution.cluster_hosts import connect_client
 from cluster._experiments.execution.register import Outcome, Plan, RegisterRun
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import MODULES, apiservers, placements

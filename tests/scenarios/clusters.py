@@ -17,7 +17,7 @@ from cluster._base.errors import StatusError
 from cluster._experiments.checkers.kubernetes.daemonsets import find_duplicate_daemon_pods
 from cluster._experiments.checkers.kubernetes.scheduling import find_rebound_pods
 from cluster._experiments.checkers.raft import find_duplicate_leaders
-from cluster._experiments.execution.cluster_setup import connect_client, start_cluster_hosts, wait_nodes_ready
+from cluster._experiments.execution.cluster_hosts import connect_client, start_cluster_hosts, wait_nodes_ready
 from cluster._kubernetes.api.meta import condition, controller_of, deleting, key_of, name_of, revision_of, uid_of
 from cluster._kubernetes.api.views import pod_node, pod_ready, pod_terminal
 from cluster._kubernetes.client.client import Client

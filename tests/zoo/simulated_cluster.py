@@ -13,7 +13,7 @@ from typing import Any
 
 from cluster._base.config import PROFILES, ClusterSpec
 from cluster._base.errors import StatusError
-from cluster._experiments.execution.cluster_setup import connect_client, wait_nodes_ready
+from cluster._experiments.execution.cluster_hosts import connect_client, wait_nodes_ready
 from cluster._experiments.history.record import Recorder
 from cluster._experiments.history.run import Meta, Run
 from cluster._kubernetes.client.client import Client

@@ -34,7 +34,7 @@ from cluster._entrances.admin.session import (
     save_spec,
     suggest,
 )
-from cluster._experiments.execution.cluster_setup import wait_controllers, wait_nodes_ready
+from cluster._experiments.execution.cluster_hosts import wait_controllers, wait_nodes_ready
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._kubernetes.api.meta import name_of, parse_time
 from cluster._kubernetes.topology import (

@@ -22,7 +22,7 @@ from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.objects import access
 from cluster._entrances.admin.results import Result, Status
 from cluster._entrances.admin.session import Session, folder
-from cluster._experiments.execution.cluster_setup import wait_nodes_ready
+from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.injector import Entry, Injector, describe_missed, out_of_reach, undo
 from cluster._experiments.execution.nemesis.action import ActionResult

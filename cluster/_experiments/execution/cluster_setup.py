@@ -1,19 +1,20 @@
 """Sets up the cluster of a run: checks that it can run the scenario, boots it, waits until it is ready, creates the
 scenario's objects, and restores it after the run.
 
-`start_cluster_hosts`, `connect_client` and `wait_nodes_ready` do the same for a cluster without a scenario.
+The steps that need no scenario are in `cluster_hosts`.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
 from cluster._base.config import ClusterSpec, labs_in
 from cluster._base.errors import StatusError, UsageError
+from cluster._experiments.execution import federation
+from cluster._experiments.execution.cluster_hosts import READY_TIMEOUT, initial_placements
 from cluster._experiments.execution.context import API_TIMEOUT, RunContext, gather_all
 from cluster._experiments.execution.nemesis.objects import write_all
 from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
@@ -26,17 +27,11 @@ from cluster._experiments.scenario.federation import refusals
 from cluster._experiments.scenario.model import ClusterShape, Scenario, Step
 from cluster._experiments.scenario.semantics import NO_COMMANDS, POD_ADDONS, misfits, queries
 from cluster._experiments.scenario.upstream import check_wipe, programs_of
-from cluster._kubernetes.api.meta import condition, name_of
+from cluster._kubernetes.api.meta import name_of
 from cluster._kubernetes.api.scheduling.configuration import profiles_of
-from cluster._kubernetes.client.client import Client
-from cluster._kubernetes.topology import ClusterPaths, Placement, apiservers, placements, upstream_programs
-from cluster._world.interface import Spec, World
-from cluster._world.rpc import Rpc
 from store.client.client import prefix_end
 from store.engines import engine
 
-READY_TIMEOUT = 60.0
-"""Seconds until the store must have a leader and all nodes must be Ready."""
 CONTROL_ACTIONS = ("wait", "await", "heal", "parallel", "sequence", "say")
 """Actions that the timeline carries out itself."""
 WORKER_ACTIONS = ("join", "leave", "cordon", "drain")
@@ -154,28 +149,11 @@ def _check_step(step: Step, scenario: Scenario, world: str, joined: bool) -> Non
         _check_step(inner, scenario, world, joined)
 
 
-def initial_placements(context: RunContext) -> list[Placement]:
-    """The hosts to boot: their machines and components."""
-    found = []
-    for placement in placements(context.spec, context.environment.folders):
-        if placement.component == "store":
-            placement = Placement(placement.name, placement.machine, context.store_options(placement.spec))
-        elif not context.has_apiservers:
-            continue
-        elif placement.component == "apiserver":
-            config = {**placement.spec.config, "trace": True}
-            placement = Placement(placement.name, placement.machine, Spec(placement.spec.target, config))
-        found.append(context.for_this_run(placement))
-    return found
-
-
 async def boot(context: RunContext) -> None:
     """Start all hosts of the cluster at once."""
     await asyncio.gather(*(context.world.start(p.name, p.machine, p.spec) for p in initial_placements(context)))
     if context.spec.federation is not None:
-        from cluster._experiments.execution.federation import boot_members
-
-        await boot_members(context)
+        await federation.boot_members(context)
 
 
 async def delete_workload_data(context: RunContext) -> None:
@@ -209,8 +187,6 @@ async def wait_ready(context: RunContext, observer: Observer) -> None:
 
 
 async def _wait_members(context: RunContext, observer: Observer) -> None:
-    from cluster._experiments.execution import federation
-
     for name in context.member_names:
         try:
             await wait_ready(context.in_cluster(name), observer.in_cluster(name))
@@ -224,30 +200,6 @@ async def _wait_members(context: RunContext, observer: Observer) -> None:
             if loop.time() >= end:
                 raise TimeoutError(f"{cluster.cluster} does not serve {missing[0]} after {READY_TIMEOUT:g} s")
             await observer.wait_change(0.05)
-
-
-async def wait_controllers(client: Client, spec: ClusterSpec) -> None:
-    """Waits until kube-controller-manager, which takes seconds to start, has begun its work. Raises TimeoutError.
-
-    No pod can be created before the first ServiceAccount exists. And the taint that a new node has goes from one node
-    after the other, so that earlier pods would all be placed on the first."""
-    if "kube-controller-manager" not in upstream_programs(spec).values():
-        return
-    try:
-        async with asyncio.timeout(2 * READY_TIMEOUT):
-            while True:
-                with suppress(StatusError):
-                    await client.get("ServiceAccount", "default", "default")
-                    if not any(map(_is_still_tainted, (await client.list("Node"))["items"])):
-                        return
-                await asyncio.sleep(0.1)
-    except TimeoutError:
-        raise TimeoutError(f"kube-controller-manager has not begun its work within {2 * READY_TIMEOUT:g} s") from None
-
-
-def _is_still_tainted(node: Mapping[str, Any]) -> bool:
-    keys = [taint["key"] for taint in (node.get("spec") or {}).get("taints") or ()]
-    return "node.kubernetes.io/not-ready" in keys and (condition(node, "Ready") or {}).get("status") == "True"
 
 
 async def start_addons(context: RunContext, observer: Observer) -> None:
@@ -313,36 +265,3 @@ async def restore_cluster(context: RunContext) -> None:
                 await world.restart(name)
         except (UsageError, StatusError, OSError) as error:
             context.log.problem = context.log.problem or f"{name} could not be restored: {error}"
-
-
-async def start_cluster_hosts(world: World, spec: ClusterSpec, folders: ClusterPaths | None = None) -> None:
-    """Start every host of the cluster."""
-    for placement in placements(spec, folders):
-        await world.start(placement.name, placement.machine, placement.spec)
-
-
-async def connect_client(world: World, spec: ClusterSpec, name: str = "observer", machine: str = "client") -> Client:
-    """An API client that joins the bus as host `name` on `machine`."""
-    rpc = Rpc(await world.join(name, machine), keepalive=spec.timing.watch_keepalive)
-    return Client(rpc, apiservers(spec), timeout=5.0, user="admin")
-
-
-async def wait_nodes_ready(client: Client, names: Sequence[str], within: float = 60.0) -> None:
-    """Wait until all of these nodes are Ready. TimeoutError names the first ten that are not."""
-    missing = dict.fromkeys(names)
-    loop = asyncio.get_running_loop()
-    end = loop.time() + within
-    while missing:
-        if loop.time() >= end:
-            more = f" and {len(missing) - 10} more" if len(missing) > 10 else ""
-            raise TimeoutError(f"not Ready within {within:g} s: {', '.join(list(missing)[:10])}{more}")
-        try:
-            async with asyncio.timeout(max(0.05, end - loop.time())), client.watch("Node") as events:
-                async for event in events:
-                    ready = condition(event["object"], "Ready") if event["type"] != "BOOKMARK" else None
-                    if ready and ready["status"] == "True":
-                        missing.pop(name_of(event["object"]), None)
-                        if not missing:
-                            return
-        except (StatusError, TimeoutError):
-            await asyncio.sleep(0.02)

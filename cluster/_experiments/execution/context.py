@@ -9,14 +9,15 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from cluster._base.cluster_names import HUB, seen_from
+from cluster._base.cluster_names import HUB, in_world, seen_from
 from cluster._base.config import PROFILES, ClusterSpec, Etcd, default_pack
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.holds import Holds
-from cluster._experiments.execution.run_log import RunLog
+from cluster._experiments.execution.run_log import MemberLog, RunLog
 from cluster._experiments.scenario.model import ClusterShape, MemberShape, Scenario
 from cluster._kubernetes.api.meta import revision_of
 from cluster._kubernetes.client.client import Client
@@ -27,6 +28,7 @@ from cluster._kubernetes.topology import (
     apiservers,
     configured,
     etcd_of,
+    member_spec,
     members,
     store_machines,
     workers,
@@ -168,10 +170,8 @@ class RunContext:
         if cluster not in self.member_names:
             remedy = f"one of {', '.join((HUB, *self.member_names))}" if self.spec.federation else "leave it out"
             raise UsageError(f"there is no member {cluster!r}", remedy=remedy)
-        from cluster._experiments.execution.member_context import MemberContext, environment_of
-
         known = self.member_contexts.get(cluster)
-        if known is None or known.environment.spec != environment_of(self, cluster).spec:
+        if known is None or known.environment.spec != _environment_of(self, cluster).spec:
             known = self.member_contexts[cluster] = MemberContext(self, cluster)
         return known
 
@@ -220,7 +220,7 @@ class RunContext:
         if self.spec.engine != "raft":
             return base
         if self.inspector is not None:
-            base = Spec("cluster._experiments.execution.inspection.member:run", base.config)
+            base = Spec("cluster._experiments.execution.inspection.component:run", base.config)
         return configured(base, **{"trace": TRACE_INTERVAL, **self.scenario.shape.options})
 
     def __post_init__(self) -> None:
@@ -322,6 +322,53 @@ class RunContext:
         for name in list(self._connections):
             del self._connections[name]
             await self.world.leave(name)
+
+
+class MemberContext(RunContext):
+    """A run observes and changes one member of its federation through this context, which has the member's own names.
+
+    The hub's context holds its connections, and knows which machines are off."""
+
+    def __init__(self, hub: RunContext, name: str) -> None:
+        from cluster._experiments.scenario.federation import member_shape  # it loads YAML, which few commands need
+
+        assert hub.spec.federation is not None
+        members, self._of_hub = hub.spec.federation.members, hub
+        environment = _environment_of(hub, name)
+        spec = environment.spec or member_spec(hub.spec, members[name], environment.subnet)
+        scenario = replace(hub.scenario, shape=member_shape(hub.scenario.shape, name))
+        world = MemberWorld(hub.world, name)
+        super().__init__(world, scenario, spec, environment, hub.seed, MemberLog(hub.log), hub.deadline)
+        self.holds = hub.holds.renamed(partial(in_world, name))
+        self.switched_off = {seen_from(name, machine) for machine in hub.switched_off}
+
+    @property
+    def hub(self) -> RunContext:
+        return self._of_hub
+
+    def switch(self, machines: Iterable[str], *, on: bool) -> None:
+        self.hub.switch([in_world(self.cluster, machine) for machine in machines], on=on)
+
+    def may_get_requests(self) -> bool:
+        return self.hub.may_get_requests()
+
+    def store_options(self, base: Spec) -> Spec:
+        """A member's store is traced in a run, as the hub's is."""
+        return super().store_options(base) if self.environment.spec is None else base
+
+    async def connect(self, name: Address, machine: str) -> Rpc:
+        return await self.hub.connect(in_world(self.cluster, name), in_world(self.cluster, machine))
+
+
+def _environment_of(hub: RunContext, name: str) -> RunEnvironment:
+    """Returns where a member runs. Unless the hub's environment says so, its subnet follows that of the hub."""
+    assert hub.spec.federation is not None
+    whole, members = hub.environment, hub.spec.federation.members
+    if given := whole.members.get(name):
+        return replace(whole, spec=given.spec, folders=given.folders, subnet=given.subnet, members={})
+    subnet = (hub.spec.subnet + list(members).index(name)) % 254 + 1
+    spec = whole.spec and member_spec(hub.spec, members[name], subnet)
+    return replace(whole, spec=spec, folders=None, subnet=subnet, members={})
 
 
 async def gather_all(*coroutines: Any) -> None:

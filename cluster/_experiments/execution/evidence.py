@@ -17,6 +17,7 @@ from cluster._experiments.checkers.fault_windows import merge_windows
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.execution.context import OBSERVER
 from cluster._experiments.execution.nemesis.action import ActionResult
+from cluster._experiments.execution.run_log import with_broken_disks
 from cluster._experiments.history.run import InjectedFault, LinkCount, Proof, TimelineEvent
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._world.container_rules import OUT_OF_REACH
@@ -147,12 +148,6 @@ def unexpected_ends(faults: Sequence[InjectedFault], records: Iterable[Record]) 
         for r in records
         if r[4] == "exit" and r[2] not in with_disk_faults
     ]
-
-
-def with_broken_disks(faults: Iterable[InjectedFault]) -> set[str]:
-    """Returns the hosts that have a reason to stop. A slow disk is none."""
-    broken = (f for f in faults if f.action in ("disk", "loseUnsynced", "loseDisk") and f.args.get("way") != "slow")
-    return {name for fault in broken for name in fault.targets}
 
 
 def rule_links(result: ActionResult, evidence: Mapping[str, Sequence[Count]]) -> list[LinkCount]:

@@ -9,7 +9,7 @@ from contextlib import suppress
 from cluster._base.addresses import BALANCER, machine_ip
 from cluster._base.config import ClusterSpec, Member
 from cluster._base.errors import StatusError
-from cluster._experiments.execution.cluster_setup import READY_TIMEOUT, initial_placements, wait_nodes_ready
+from cluster._experiments.execution.cluster_hosts import READY_TIMEOUT, initial_placements, wait_nodes_ready
 from cluster._experiments.execution.context import RunContext, gather_all
 from cluster._kubernetes.addons.install import install
 from cluster._kubernetes.api.federation import names

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from cluster._base.addresses import machine_ip
 from cluster._base.errors import StatusError, UsageError
+from cluster._experiments.execution.cluster_hosts import initial_placements
 from cluster._experiments.execution.context import OBSERVER, RunContext
 from cluster._kubernetes.topology import masters, members, store_machines, store_spec, worker_hosts
 
@@ -114,10 +115,6 @@ async def _rescue_apiservers(context: RunContext) -> None:
 
     An apiserver learns of new members from those that it knows, about once a second while it has requests. So if
     all that it knew leave within a moment, or while it is idle, there is none left to ask."""
-    from cluster._experiments.execution.cluster_setup import (
-        initial_placements,  # it imports the actions, and they this module
-    )
-
     hosts = await context.world.host_statuses()
     for placed in initial_placements(context):
         if placed.component == "apiserver" and placed.name in hosts and hosts[placed.name].state == "running":

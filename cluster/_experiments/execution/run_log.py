@@ -3,7 +3,7 @@ seconds since the run began."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -111,3 +111,26 @@ class RunLog:
 
     def add_watch_event(self, event: StoreWatchEvent) -> None:
         self.watches.append(event)
+
+
+_OWN_PARTS = ("_whole", "events", "gaps", "watches", "finals")
+
+
+class MemberLog(RunLog):
+    """Keeps what was observed in one member. Faults, phases, operations and problems are those of the whole run."""
+
+    def __init__(self, whole: RunLog) -> None:
+        self._whole = whole
+        self.events, self.gaps, self.watches, self.finals = Spool(EVENT_SPOOLING), [], [], {}
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._whole, name)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        object.__setattr__(self if name in _OWN_PARTS else self._whole, name, value)
+
+
+def with_broken_disks(faults: Iterable[InjectedFault]) -> set[str]:
+    """Returns the hosts that have a reason to stop. A slow disk is none."""
+    broken = (f for f in faults if f.action in ("disk", "loseUnsynced", "loseDisk") and f.args.get("way") != "slow")
+    return {name for fault in broken for name in fault.targets}

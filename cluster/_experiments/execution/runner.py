@@ -15,7 +15,7 @@ from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.spool import Spool
-from cluster._experiments.execution import cluster_setup, container_logs, final_state
+from cluster._experiments.execution import cluster_hosts, cluster_setup, container_logs, final_state
 from cluster._experiments.execution.context import SIM, RunContext, RunEnvironment, cluster_spec
 from cluster._experiments.execution.evidence import confirm_faults, data_path_outages, unexpected_ends
 from cluster._experiments.execution.observer import Observer
@@ -103,7 +103,7 @@ class Runner:
         if self.context.environment.spec is not None:
             await cluster_setup.delete_workload_data(self.context)
         elif self.context.spec.replace and self.context.has_apiservers:
-            await cluster_setup.wait_controllers(await self.context.client(), self.context.spec)
+            await cluster_hosts.wait_controllers(await self.context.client(), self.context.spec)
         await cluster_setup.start_addons(self.context, self._observer)
         await cluster_setup.apply_objects(self.context)
 

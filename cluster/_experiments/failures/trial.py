@@ -6,7 +6,7 @@ import asyncio
 from contextlib import suppress
 
 from cluster._base.config import PROFILES, ClusterSpec
-from cluster._experiments.execution.cluster_setup import start_cluster_hosts, wait_nodes_ready
+from cluster._experiments.execution.cluster_hosts import start_cluster_hosts, wait_nodes_ready
 from cluster._experiments.execution.context import CLIENTS, RunContext
 from cluster._experiments.execution.injector import Injector, undo
 from cluster._experiments.execution.nemesis.objects import write_all

@@ -17,7 +17,7 @@ from cluster._entrances.admin.federation.request import Request
 from cluster._entrances.admin.handle import TIMEOUT, AsyncCluster, PathLike
 from cluster._entrances.admin.session import load_members
 from cluster._experiments.execution import federation as federation_runs
-from cluster._experiments.execution.cluster_setup import wait_nodes_ready
+from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._kubernetes.topology import agent_hosts, member_spec, workers
 from cluster._world.member_world import MemberWorld
 

@@ -11,21 +11,18 @@ from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable, Sequence
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from cluster._experiments.checkers.inspection import ANSWERS, FINALS, RECOVERY, SAFETY
-from cluster._experiments.execution.evidence import with_broken_disks
-from cluster._experiments.execution.run_log import RunLog
+from cluster._experiments.execution.inspection.calls import Call, HeldLease
+from cluster._experiments.execution.inspection.member import InspectedMember
+from cluster._experiments.execution.run_log import RunLog, with_broken_disks
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.semantics import walk_steps
 from cluster._world.sim import SimWorld
 from store.mvcc.rows import EventRow, KeyRow
 from store.raft.messages import CONFIGURATION, Entry
 from store.raft.node import Ready, Role
-
-if TYPE_CHECKING:
-    from cluster._experiments.execution.inspection.answers import Call, HeldLease
-    from cluster._experiments.execution.inspection.member import InspectedMember
 
 CURRENT: ContextVar[Inspector] = ContextVar("inspector")
 """The inspector of the run. A member inherits it from the task that boots it."""

@@ -1,33 +1,19 @@
-"""A member of the store that reports each of its steps to the run's inspector, and takes orders from faults."""
+"""Opens a member of the store, so that the inspector can read its state and faults can give it orders."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextvars import copy_context
 from functools import partial
 from typing import Any
 
-import store.member
-from cluster._experiments.checkers.inspection import SAFETY
-from cluster._experiments.execution.inspection.inspector import CURRENT
-from cluster._world.host import Host
-from store.member import Config, Member
+from store.member import Member
 from store.raft import confchange
-from store.raft.messages import Configuration, Entry, SnapshotMeta
-from store.raft.node import ChangeRefusedError, NotLeaderError, Ready
-
-__all__ = ["Config", "InspectedMember", "run"]
+from store.raft.messages import Configuration
+from store.raft.node import ChangeRefusedError, NotLeaderError
 
 Change = Callable[[Configuration], Configuration]
-
-
-async def run(host: Host, config: Config) -> None:
-    try:
-        await store.member.run(host, config, InspectedMember)
-    except Exception as error:
-        CURRENT.get().on_end(host.name, host.boot, error)
-        raise
 
 
 class InspectedMember(Member):
@@ -37,27 +23,6 @@ class InspectedMember(Member):
         """The last candidate for which the inspector has seen it vote."""
         self._of_host = copy_context()
         """Calls from outside run in this context, so that they have this host's clock and end with this boot."""
-        self._inspector = CURRENT.get()
-        self._inspector.members[self.host.name] = self
-
-    def _process_ready(self, ready: Ready) -> None:
-        self._inspector.on_ready(self, ready)
-        super()._process_ready(ready)
-
-    def _on_broken_duty(self, duty: str, sentence: str) -> None:
-        self._inspector.broken(SAFETY, duty, f"{self.host.name} {sentence}")
-        super()._on_broken_duty(duty, sentence)
-
-    def _apply(self, committed: Sequence[Entry]) -> None:
-        index, revision = self.applied, self.machine.space.revision
-        super()._apply(committed)
-        self._inspector.on_applied(self, index, revision, committed)
-
-    def _installed(self, meta: SnapshotMeta) -> None:
-        super()._installed(meta)
-        self._inspector.counts["snapshots installed"] += 1
-
-    # ── for faults ───────────────────────────────────────────────────────────────────────────────────────────
 
     @property
     def configuration(self) -> Configuration:

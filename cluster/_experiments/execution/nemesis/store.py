@@ -22,7 +22,7 @@ FLIPPED_SYNCS = 0.3
 """The share of syncs in which a failing disk flips a bit."""
 
 
-def inspector_of(act: ActionContext) -> Inspector:
+def _inspector_of(act: ActionContext) -> Inspector:
     if act.context.inspector is None:
         raise act.usage_error(f"{act.step.action} is for simulated runs only", "put it into a scenario's timeline")
     return act.context.inspector
@@ -31,7 +31,7 @@ def inspector_of(act: ActionContext) -> Inspector:
 async def ambush(act: ActionContext) -> ActionResult:
     from cluster._experiments.execution.nemesis.ambush import action  # it imports the whole store
 
-    return await action.ambush(act)
+    return await action.ambush(act, _inspector_of(act))
 
 
 async def alarm(act: ActionContext) -> ActionResult:
@@ -57,7 +57,7 @@ async def alarm(act: ActionContext) -> ActionResult:
 
 async def lose_disk(act: ActionContext) -> ActionResult:
     """Replaces a member's disk. It takes one at a time, and of three or more voters, so a majority keeps its data."""
-    inspector, targets, flips = inspector_of(act), await act.targets("hosts"), act.arg("way") == "flip"
+    inspector, targets, flips = _inspector_of(act), await act.targets("hosts"), act.arg("way") == "flip"
     check_members(act, targets)
     if len(targets) != 1:
         raise act.usage_error(f"only one disk can be lost at a time, not those of {join_names(targets)}", "name one")

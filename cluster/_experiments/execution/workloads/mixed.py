@@ -13,7 +13,8 @@ from typing import Any, TypeVar
 
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.inspection import ANSWERS, WATCHES
-from cluster._experiments.execution.inspection.answers import Call, HeldLease, Watched, wrong_events
+from cluster._experiments.execution.inspection.answers import Watched, wrong_events
+from cluster._experiments.execution.inspection.calls import Call, HeldLease
 from cluster._experiments.execution.workloads.client import OperationResult, WorkloadClient
 from cluster._experiments.execution.workloads.register import store_key
 from store.client.client import Compare, Delete, DeleteResult, Put, Range, RangeResult, TxnResult, prefix_end

@@ -14,7 +14,7 @@ from cluster._entrances.gym.catalogue import GRADES, catalogue
 from cluster._entrances.gym.health import examine
 from cluster._entrances.gym.round import Answer, Round
 from cluster._entrances.gym.strike import draw_places, strike
-from cluster._experiments.execution.cluster_setup import start_cluster_hosts, wait_nodes_ready
+from cluster._experiments.execution.cluster_hosts import start_cluster_hosts, wait_nodes_ready
 from cluster._experiments.execution.injector import Injector
 from cluster._experiments.execution.nemesis.objects import write_all
 from cluster._experiments.execution.standing import StandingContext

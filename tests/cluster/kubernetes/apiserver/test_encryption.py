@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 
 from cluster._base.config import PROFILES, ClusterSpec
-from cluster._experiments.execution.cluster_setup import connect_client, start_cluster_hosts
+from cluster._experiments.execution.cluster_hosts import connect_client, start_cluster_hosts
 from cluster._kubernetes.apiserver import component
 from cluster._kubernetes.apiserver.storage.encryption import EncryptionConfig
 from cluster._kubernetes.client.client import Client

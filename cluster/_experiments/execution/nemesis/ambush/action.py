@@ -7,11 +7,11 @@ from collections.abc import Mapping
 from contextlib import nullcontext
 
 from cluster._experiments.execution.evidence import describe_changes, proof_of
+from cluster._experiments.execution.inspection.inspector import Inspector
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.nemesis.ambush import elections, logs, members
 from cluster._experiments.execution.nemesis.ambush.scene import MissedError, Scene, Way
 from cluster._experiments.execution.nemesis.membership import changing
-from cluster._experiments.execution.nemesis.store import inspector_of
 from cluster._experiments.history.run import InjectedFault, LinkCount
 
 OF_MEMBERS: Mapping[str, Way] = {
@@ -36,8 +36,8 @@ WAYS: Mapping[str, Way] = {
 }
 
 
-async def ambush(act: ActionContext) -> ActionResult:
-    way, scene = act.arg("way"), Scene(act, inspector_of(act))
+async def ambush(act: ActionContext, inspector: Inspector) -> ActionResult:
+    way, scene = act.arg("way"), Scene(act, inspector)
     name, missed = f"ambush: {way}", ""
     act.mark_resolved(way)
     try:

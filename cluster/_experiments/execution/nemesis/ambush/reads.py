@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from cluster._base.errors import StatusError
-from cluster._experiments.execution.inspection.answers import Call
+from cluster._experiments.execution.inspection.calls import Call
 from cluster._experiments.execution.nemesis.ambush.scene import KEY, Scene
 
 MODES = ("lease", "linearizable")

@@ -17,7 +17,7 @@ import pytest
 
 from cluster._base.config import PROFILES, ClusterSpec
 from cluster._base.errors import REASONS
-from cluster._experiments.execution.cluster_setup import connect_client, start_cluster_hosts, wait_nodes_ready
+from cluster._experiments.execution.cluster_hosts import connect_client, start_cluster_hosts, wait_nodes_ready
 from cluster._kubernetes.api.conversion import served_versions
 from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.apiserver import component
