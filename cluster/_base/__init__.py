@@ -5,6 +5,7 @@ config, addresses               what a cluster consists of, and its plan of addr
 cluster_names, name_ranges      the names of a federation's hosts, and ranges of names such as `worker-0..9`
 units, quantiles, backoff       durations and sizes as people write them; percentiles; pauses between retries
 documents                       reads and writes YAML and JSON, with the place of each value
+protobuf                        writes the wire format of Protocol Buffers
 durable, framing, spool         files that survive a crash; records with checksums; sequences too long for memory
 state_folder, formats           makes and guards `.capstan`; checks the version of what is stored
 compiled                        builds and finds the compiled cores

@@ -9,6 +9,7 @@ from h2 import events
 from h2.connection import H2Connection
 from h2.exceptions import H2Error
 
+from cluster._base.protobuf import message_field
 from nodes._kubelet.runtime import ProbeResult
 
 STATUSES = {1: "SERVING", 2: "NOT_SERVING", 3: "SERVICE_UNKNOWN"}
@@ -45,12 +46,7 @@ async def check_health(
 
 def _request(service: str) -> bytes:
     """HealthCheckRequest, whose field 1 is the name."""
-    name = service.encode()
-    message, size = bytearray(b"\x0a"), len(name)
-    while size > 0x7F:
-        message.append(size & 0x7F | 0x80)
-        size >>= 7
-    message += bytes([size]) + name
+    message = message_field(1, service.encode())
     return struct.pack(">BI", 0, len(message)) + message
 
 

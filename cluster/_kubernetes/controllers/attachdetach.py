@@ -27,8 +27,9 @@ from cluster._kubernetes.api.core.volume_views import (
     volumes_in_use,
 )
 from cluster._kubernetes.controllers import indexes
-from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
 from cluster._kubernetes.controllers.persistentvolume import guarded_patch
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Patch, Plan, PlanBuilder, Recount, Verify
 
 ATTACHMENT, CLAIM, VOLUME = "VolumeAttachment", "PersistentVolumeClaim", "PersistentVolume"

@@ -11,7 +11,7 @@ from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.kinds import kind_key
 from cluster._kubernetes.api.selectors import Selector, from_label_selector, from_labels
 from cluster._kubernetes.controllers import indexes
-from cluster._kubernetes.controllers.controller import View
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import Action, Object, Patch, Verify
 
 

@@ -9,9 +9,9 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._kubernetes.api import meta
-from cluster._kubernetes.controllers.controller import View
 from cluster._kubernetes.controllers.controller_ref import claim_objects
 from cluster._kubernetes.controllers.templates import same_template
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import Action, Create, Delete, Object, Patch
 
 HASH = "controller-revision-hash"

@@ -14,8 +14,9 @@ from typing import Any
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.batch import cron
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.job import finished
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Action, Create, Delete, Emit, Object, Plan, PlanBuilder, Update, Verify
 
 SCHEDULED = "batch.kubernetes.io/cronjob-scheduled-timestamp"

@@ -14,7 +14,8 @@ from ipaddress import ip_address
 from typing import TYPE_CHECKING
 
 from cluster._kubernetes.api import meta
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Object, Plan, Update
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ from typing import Any
 from cluster._base import backoff
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers import controller_revisions
-from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed, workload_keys
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed, workload_keys
 from cluster._kubernetes.controllers.controller_ref import claim_among
 from cluster._kubernetes.controllers.daemonset_census import Census
 from cluster._kubernetes.controllers.daemonset_pods import (
@@ -20,6 +20,7 @@ from cluster._kubernetes.controllers.daemonset_pods import (
     survivor_order,
     target_node,
 )
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Plan, PlanBuilder, Update
 
 BURST = 250

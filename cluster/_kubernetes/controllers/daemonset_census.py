@@ -7,10 +7,10 @@ from bisect import bisect_left, insort
 from collections import Counter
 
 from cluster._kubernetes.api import meta, views
-from cluster._kubernetes.controllers.controller import View
 from cluster._kubernetes.controllers.controller_ref import selector_of
 from cluster._kubernetes.controllers.controller_revisions import HASH
 from cluster._kubernetes.controllers.daemonset_pods import node_eligibility, target_node
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import Object
 
 

@@ -8,9 +8,10 @@ from typing import Any
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers import deployment_status as status
 from cluster._kubernetes.controllers import rollout
-from cluster._kubernetes.controllers.controller import Context, Controller, View, workload_keys
+from cluster._kubernetes.controllers.controller import Context, Controller, workload_keys
 from cluster._kubernetes.controllers.controller_ref import claim_objects
 from cluster._kubernetes.controllers.rollout import replicas_of
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Patch, Plan, PlanBuilder, Update
 
 

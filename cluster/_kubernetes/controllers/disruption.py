@@ -9,7 +9,8 @@ from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.policy import disruption
 from cluster._kubernetes.api.selectors import from_label_selector
 from cluster._kubernetes.controllers import indexes
-from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Emit, Object, Patch, Plan, PlanBuilder, Update
 
 SCALED = ("ReplicaSet", "ReplicationController", "StatefulSet")

@@ -9,7 +9,8 @@ from typing import Any
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.selectors import from_labels
 from cluster._kubernetes.controllers import indexes
-from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Delete, Object, Plan, Update
 
 MAX_ADDRESSES = 1000

@@ -9,7 +9,7 @@ from typing import Any
 
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers import indexes
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.endpoints import (
     HEADLESS,
     has_selector,
@@ -21,6 +21,7 @@ from cluster._kubernetes.controllers.endpoints import (
     target_ref,
 )
 from cluster._kubernetes.controllers.endpointslice_hints import add_hints, capacities, capacity, is_automatic
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Delete, Object, Plan, PlanBuilder, Update
 
 MAX_ENDPOINTS = 100

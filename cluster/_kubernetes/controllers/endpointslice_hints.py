@@ -9,7 +9,7 @@ from fractions import Fraction
 from typing import Any
 
 from cluster._kubernetes.api import meta, views
-from cluster._kubernetes.controllers.controller import View
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import Object
 
 TOPOLOGY_MODE = "service.kubernetes.io/topology-mode"

@@ -7,9 +7,10 @@ from collections.abc import Iterator
 from typing import Any
 
 from cluster._kubernetes.api import meta
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.endpoints import MAX_ADDRESSES
 from cluster._kubernetes.controllers.endpointslice import MANAGED_BY, SERVICE_NAME
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Delete, Object, Plan, PlanBuilder, Update
 
 MANAGER = "endpointslicemirroring-controller.k8s.io"

@@ -14,8 +14,9 @@ from typing import Any, Literal
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.kinds import KINDS, kind_key
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.controller_ref import remove_owners
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Delete, Object, Patch, Plan, PlanBuilder, Verify
 
 FOREGROUND, ORPHAN = "foregroundDeletion", "orphan"

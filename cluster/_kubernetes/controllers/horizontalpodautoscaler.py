@@ -21,7 +21,8 @@ from cluster._kubernetes.controllers import indexes
 from cluster._kubernetes.controllers.autoscaling_behavior import Bounds, History, decide, record_change
 from cluster._kubernetes.controllers.autoscaling_metrics import FAILURES, Result, evaluate, failure, request
 from cluster._kubernetes.controllers.autoscaling_replicas import Look, MetricError, Tolerances
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Action, Ask, Emit, Object, Plan, Update
 
 KIND = "HorizontalPodAutoscaler"

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Sequence
-from typing import TYPE_CHECKING
 
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.core.volume_views import claims_of
 from cluster._kubernetes.api.selectors import Selector
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import Object
-
-if TYPE_CHECKING:
-    from cluster._kubernetes.controllers.controller import View
 
 
 def on_node(view: View, kind: str, node: str) -> list[Object]:

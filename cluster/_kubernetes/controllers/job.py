@@ -14,7 +14,7 @@ from typing import Any
 
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.views import is_pod_active
-from cluster._kubernetes.controllers.controller import Context, Controller, Failure, View, workload_keys
+from cluster._kubernetes.controllers.controller import Context, Controller, Failure, workload_keys
 from cluster._kubernetes.controllers.controller_ref import claim_objects
 from cluster._kubernetes.controllers.index_set import IndexSet
 from cluster._kubernetes.controllers.job_backoff import JobMemory, finished_at, index_wait, observe, replacement_wait
@@ -52,6 +52,7 @@ from cluster._kubernetes.controllers.job_tracking import (
     release,
 )
 from cluster._kubernetes.controllers.replicaset import deletion_order, new_pod
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import (
     DONE,
     Action,

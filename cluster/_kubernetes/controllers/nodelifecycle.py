@@ -13,7 +13,8 @@ from heapq import heappop, heappush
 from typing import Any
 
 from cluster._kubernetes.api import meta, views
-from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
+from cluster._kubernetes.controllers.view import View
 from cluster._kubernetes.controllers.zones import Zones
 from cluster.controllers.plan import Action, Emit, Object, Patch, Plan, PlanBuilder, Update, Verify
 

@@ -29,7 +29,8 @@ from cluster._kubernetes.api.core.volume_views import (
     waits_for_consumer,
 )
 from cluster._kubernetes.controllers import indexes
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Emit, Object, Patch, Plan, PlanBuilder, Verify
 
 CLAIM, VOLUME, CLASS = "PersistentVolumeClaim", "PersistentVolume", "StorageClass"

@@ -8,7 +8,8 @@ from collections.abc import Iterator
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.core.volume_views import ClaimUse, claims_of
 from cluster._kubernetes.controllers import indexes
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Emit, Object, Plan, PlanBuilder
 
 CLAIM = "PersistentVolumeClaim"

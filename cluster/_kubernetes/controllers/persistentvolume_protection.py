@@ -10,8 +10,9 @@ from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.core.strategy import PV_PROTECTION, PVC_PROTECTION
 from cluster._kubernetes.api.core.volume_views import claims_of
 from cluster._kubernetes.controllers import indexes
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.persistentvolume import guarded_patch
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Object, Patch, Plan, Recount
 
 CLAIM, VOLUME = "PersistentVolumeClaim", "PersistentVolume"

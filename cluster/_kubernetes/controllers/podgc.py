@@ -8,7 +8,8 @@ from dataclasses import dataclass, field
 
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers import indexes
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Delete, Object, Patch, Plan, PlanBuilder, Verify
 
 THRESHOLD = 12500

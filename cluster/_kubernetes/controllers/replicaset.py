@@ -7,8 +7,9 @@ from collections import Counter
 from typing import Any
 
 from cluster._kubernetes.api import meta, views
-from cluster._kubernetes.controllers.controller import Context, Controller, Failure, View, workload_keys
+from cluster._kubernetes.controllers.controller import Context, Controller, Failure, workload_keys
 from cluster._kubernetes.controllers.controller_ref import claim_objects
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Plan, PlanBuilder, Update
 
 BURST = 500

@@ -13,7 +13,8 @@ from functools import partial
 from cluster._kubernetes.api import meta, quota_usage
 from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.views import pod_terminal
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Object, Plan, Recount
 
 KIND = "ResourceQuota"

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 from functools import partial
 
 from cluster._kubernetes.api import meta
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Object, Plan, Update
 
 NAME = "kube-root-ca.crt"

@@ -8,7 +8,8 @@ from functools import partial
 from typing import Any
 
 from cluster._kubernetes.api import meta
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Delete, Object, Plan, Update, Verify
 
 TYPE = "kubernetes.io/service-account-token"

@@ -13,10 +13,11 @@ from typing import Any
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers import controller_revisions
 from cluster._kubernetes.controllers import statefulset_identity as identity
-from cluster._kubernetes.controllers.controller import Context, Controller, View, workload_keys
+from cluster._kubernetes.controllers.controller import Context, Controller, workload_keys
 from cluster._kubernetes.controllers.controller_ref import claim_objects
 from cluster._kubernetes.controllers.controller_revisions import HASH
 from cluster._kubernetes.controllers.replicaset import BURST, CREATE_BURST, desired_replicas
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Action, Create, Delete, Emit, Object, Plan, PlanBuilder, Update, Verify
 
 _ALWAYS = ("replicas", "availableReplicas", "collisionCount")

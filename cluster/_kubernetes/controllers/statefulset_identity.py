@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from cluster._kubernetes.api import meta
-from cluster._kubernetes.controllers.controller import View
 from cluster._kubernetes.controllers.controller_revisions import HASH
 from cluster._kubernetes.controllers.replicaset import new_pod
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import Object, Patch
 
 POD_NAME = "statefulset.kubernetes.io/pod-name"

@@ -12,7 +12,8 @@ from dataclasses import dataclass, field
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.policy import disruption
 from cluster._kubernetes.controllers import indexes
-from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Delete, Emit, Object, Patch, Plan, PlanBuilder
 
 READY_GRACE_SHARE = 0.5

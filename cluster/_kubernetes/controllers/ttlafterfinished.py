@@ -8,8 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.job import finished
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Delete, Object, Plan, Verify
 
 

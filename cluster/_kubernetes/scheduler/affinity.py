@@ -11,7 +11,8 @@ from typing import Any
 
 from cluster._kubernetes.scheduler.domain_counts import Query, TermCounts
 from cluster._kubernetes.scheduler.filters import EXISTING_ANTI_AFFINITY, FITS, POD_ANTI_AFFINITY, SPREAD, Reasons
-from cluster._kubernetes.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
+from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 from cluster._kubernetes.scheduler.spreading import SPREAD_LABEL, Spread, required_spreads
 from cluster._kubernetes.scheduler.terms import Term
 

@@ -11,7 +11,7 @@ from functools import partial
 from operator import attrgetter
 
 from cluster._kubernetes.api.scheduling.profiles import LEAST, MOST, RATIO, Strategy
-from cluster._kubernetes.scheduler.snapshot import NodeInfo, PodInfo
+from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
 
 MAX = 100
 _SCORED = attrgetter("scored_cpu", "scored_memory", "cpu", "memory")

@@ -9,7 +9,7 @@ from cluster._base.config import Timing
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.client.client import Client
-from cluster._kubernetes.scheduler.snapshot import PodInfo
+from cluster._kubernetes.scheduler.infos import PodInfo
 
 Object = dict[str, Any]
 

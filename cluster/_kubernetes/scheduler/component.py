@@ -24,12 +24,13 @@ from cluster._kubernetes.client.informer import Informer, InformerSet
 from cluster._kubernetes.client.workload import TimeSlice
 from cluster._kubernetes.scheduler.binding import Binder
 from cluster._kubernetes.scheduler.cycle import SchedulingCycle, kinds_needed
+from cluster._kubernetes.scheduler.infos import PodInfo
 from cluster._kubernetes.scheduler.pod_writes import PodWrites
 from cluster._kubernetes.scheduler.preemption import Candidate
 from cluster._kubernetes.scheduler.queue import SchedulingQueue
 from cluster._kubernetes.scheduler.reservations import VolumePlan
 from cluster._kubernetes.scheduler.scores import STRATEGIES, as_profile
-from cluster._kubernetes.scheduler.snapshot import PodInfo, Snapshot, is_resized
+from cluster._kubernetes.scheduler.snapshot import Snapshot, is_resized
 from cluster._kubernetes.scheduler.volume_binding import VolumeBinder
 from cluster._world.host import Host
 from cluster._world.rpc import Rpc

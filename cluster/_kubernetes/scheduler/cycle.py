@@ -9,10 +9,11 @@ from random import Random
 from cluster._kubernetes.api.scheduling.profiles import Profile
 from cluster._kubernetes.scheduler import scores, volumes
 from cluster._kubernetes.scheduler.filters import Reasons, StaticVerdicts
+from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
 from cluster._kubernetes.scheduler.pod_filters import PodFilters
 from cluster._kubernetes.scheduler.preemption import NOT_HELPFUL, Preemption, fit_error, preempt
 from cluster._kubernetes.scheduler.reservations import VolumePlan
-from cluster._kubernetes.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 
 MIN_FEASIBLE_NODES = 100
 """From so many nodes on, a share of those that fit is enough (Kubernetes: percentageOfNodesToScore)."""

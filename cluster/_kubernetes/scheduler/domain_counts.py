@@ -7,20 +7,18 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 from cluster._kubernetes.api.selectors import Selector
+from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
 from cluster._kubernetes.scheduler.terms import Term
-
-if TYPE_CHECKING:
-    from cluster._kubernetes.scheduler.snapshot import NodeInfo, PodInfo
 
 MAX_QUERIES = 1024
 """The number of queries whose counts are kept. One that was dropped costs a look at the pods that it selects."""
 
 K = TypeVar("K", bound=Hashable)
 Label = tuple[str, str]
-NodeTest = Callable[["NodeInfo"], bool]
+NodeTest = Callable[[NodeInfo], bool]
 
 
 def tally(counts: dict[Any, int], key: Any, more: int) -> None:

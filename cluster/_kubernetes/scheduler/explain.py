@@ -15,9 +15,10 @@ from cluster._kubernetes.api.scheduling.profiles import Profile
 from cluster._kubernetes.api.views import Object
 from cluster._kubernetes.scheduler import scores
 from cluster._kubernetes.scheduler.cycle import SchedulingCycle
+from cluster._kubernetes.scheduler.infos import PodInfo
 from cluster._kubernetes.scheduler.pod_filters import PodFilters
 from cluster._kubernetes.scheduler.remedies import Refused
-from cluster._kubernetes.scheduler.snapshot import PodInfo, Snapshot
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,8 @@ from collections.abc import Callable
 
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.scheduling.profiles import DEFAULT, Profile
-from cluster._kubernetes.scheduler.snapshot import UNSCHEDULABLE, NodeInfo, PodInfo
+from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
+from cluster._kubernetes.scheduler.snapshot import UNSCHEDULABLE
 
 Reasons = tuple[str, ...]
 Filter = Callable[[PodInfo, NodeInfo], Reasons]

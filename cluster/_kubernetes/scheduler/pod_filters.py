@@ -7,8 +7,9 @@ from collections.abc import Callable, Iterator, Mapping
 from cluster._kubernetes.api.scheduling.profiles import DEFAULT, Profile
 from cluster._kubernetes.scheduler import affinity, filters, volumes
 from cluster._kubernetes.scheduler.filters import FITS, Reasons
+from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
 from cluster._kubernetes.scheduler.reservations import VolumePlan
-from cluster._kubernetes.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 
 Check = Callable[[NodeInfo], Reasons]
 

@@ -10,8 +10,8 @@ from cluster._kubernetes.api.policy import disruption
 from cluster._kubernetes.api.views import Object
 from cluster._kubernetes.client.cache import Cache
 from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.scheduler.infos import PodInfo
 from cluster._kubernetes.scheduler.preemption import BY_SCHEDULER
-from cluster._kubernetes.scheduler.snapshot import PodInfo
 from cluster._world.host import Host
 
 

@@ -14,7 +14,8 @@ from cluster._kubernetes.api.policy import disruption
 from cluster._kubernetes.api.selectors import from_label_selector
 from cluster._kubernetes.api.views import Object
 from cluster._kubernetes.scheduler.filters import Reasons, removing_pods_may_help
-from cluster._kubernetes.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
+from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 
 NO_VICTIMS = "No preemption victims found for incoming pod"
 NOT_HELPFUL = "Preemption is not helpful for scheduling"

@@ -7,8 +7,9 @@ from collections.abc import Callable, Iterable, Mapping
 from cluster._kubernetes.api import meta, quantity, views
 from cluster._kubernetes.api.core.volume_views import SELECTED_NODE, reachable_from
 from cluster._kubernetes.scheduler import affinity, filters, volumes
+from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
 from cluster._kubernetes.scheduler.pod_filters import PodFilters, coming_first
-from cluster._kubernetes.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 from cluster._kubernetes.scheduler.terms import Term
 
 SHOWN = 3

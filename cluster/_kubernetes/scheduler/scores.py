@@ -13,7 +13,8 @@ from cluster._kubernetes.api import views
 from cluster._kubernetes.api.scheduling.profiles import DEFAULT, DEFAULT_WEIGHTS, LEAST, MOST, Profile, Strategy
 from cluster._kubernetes.scheduler import allocation
 from cluster._kubernetes.scheduler.affinity import preferred_affinity
-from cluster._kubernetes.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
+from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 from cluster._kubernetes.scheduler.spreading import default_spread, preferred_spread
 
 MAX = allocation.MAX

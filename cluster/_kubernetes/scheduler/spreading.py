@@ -14,7 +14,8 @@ from cluster._kubernetes.api.selectors import Selector
 from cluster._kubernetes.api.views import Object
 from cluster._kubernetes.scheduler.domain_counts import Query, WithEmptyDomains
 from cluster._kubernetes.scheduler.filters import FITS, SPREAD, Reasons
-from cluster._kubernetes.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
+from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 from cluster._kubernetes.scheduler.terms import with_label_keys
 
 SPREAD_LABEL: Reasons = ("node(s) didn't match pod topology spread constraints (missing required label)",)

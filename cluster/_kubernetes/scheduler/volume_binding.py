@@ -12,8 +12,9 @@ from cluster._kubernetes.api.core.volume_views import BOUND_BY_CONTROLLER, SELEC
 from cluster._kubernetes.api.views import Object
 from cluster._kubernetes.client.cache import Cache
 from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.scheduler.infos import PodInfo
 from cluster._kubernetes.scheduler.reservations import VolumePlan
-from cluster._kubernetes.scheduler.snapshot import PodInfo, Snapshot
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 
 TIMED_OUT = "context deadline exceeded"
 

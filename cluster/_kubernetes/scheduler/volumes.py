@@ -24,8 +24,9 @@ from cluster._kubernetes.api.core.volume_views import (
 )
 from cluster._kubernetes.api.views import Object
 from cluster._kubernetes.scheduler.filters import FITS, VOLUME_IN_USE, Reasons
+from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
 from cluster._kubernetes.scheduler.reservations import VolumePlan
-from cluster._kubernetes.scheduler.snapshot import NodeInfo, ObjectReader, PodInfo, Snapshot
+from cluster._kubernetes.scheduler.snapshot import ObjectReader, Snapshot
 
 CLAIM, VOLUME, CLASS = KINDS = ("PersistentVolumeClaim", "PersistentVolume", "StorageClass")
 UNBOUND = "pod has unbound immediate PersistentVolumeClaims"

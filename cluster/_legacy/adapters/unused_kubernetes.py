@@ -14,7 +14,8 @@ from cluster._kubernetes.apiserver.auth.attributes import ACCOUNT
 from cluster._kubernetes.apiserver.auth.tokens import LEGACY, LEGACY_ISSUER
 from cluster._kubernetes.apiserver.call import Call
 from cluster._kubernetes.apiserver.storage.watch_cache import VersionedObject
-from cluster._kubernetes.scheduler.snapshot import NodeInfo, Snapshot
+from cluster._kubernetes.scheduler.infos import NodeInfo
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 
 MAX_MATCH_CONDITIONS = 64
 

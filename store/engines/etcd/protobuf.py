@@ -6,26 +6,13 @@ Messages are defined in `messages`. Callers have to ignore field numbers that th
 from __future__ import annotations
 
 from cluster._base.errors import StatusError
+from cluster._base.protobuf import message_field as message_field
+from cluster._base.protobuf import varint as varint
 
 VARINT, FIXED64, LENGTH, FIXED32 = 0, 1, 2, 5
 _U64 = 1 << 64
-_SMALL = tuple(bytes((number,)) for number in range(0x80))
 
 Value = int | bytes
-
-
-def varint(number: int) -> bytes:
-    """Encode a varint; negative numbers as 64-bit two's complement (int64)."""
-    if 0 <= number < 0x80:
-        return _SMALL[number]
-    if number < 0:
-        number += _U64
-    out = bytearray()
-    while number > 0x7F:
-        out.append(number & 0x7F | 0x80)
-        number >>= 7
-    out.append(number)
-    return bytes(out)
 
 
 def number_field(field: int, value: int) -> bytes:
@@ -36,11 +23,6 @@ def number_field(field: int, value: int) -> bytes:
 def bytes_field(field: int, value: bytes) -> bytes:
     """A bytes or string field. Omitted if empty (proto3)."""
     return varint(field << 3 | LENGTH) + varint(len(value)) + value if value else b""
-
-
-def message_field(field: int, body: bytes) -> bytes:
-    """An embedded message, or a member of a `oneof`. Not omitted if empty."""
-    return varint(field << 3 | LENGTH) + varint(len(body)) + body
 
 
 def chosen_field(field: int, value: Value) -> bytes:

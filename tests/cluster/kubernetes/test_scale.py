@@ -16,7 +16,8 @@ from cluster._kubernetes.apiserver.storage.watch_cache import Selection, StoreEv
 from cluster._kubernetes.client.election import Candidate
 from cluster._kubernetes.client.workload import TimeSlice, lease_stretch
 from cluster._kubernetes.scheduler.cycle import SchedulingCycle
-from cluster._kubernetes.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
+from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 from cluster._world.faults import Partition
 from tests.cluster.kubernetes.scheduler.objects import node, pod
 

@@ -24,8 +24,9 @@ from cluster._kubernetes.controllers import (
     rollout,
     tainteviction,
 )
-from cluster._kubernetes.controllers.controller import Context, View
+from cluster._kubernetes.controllers.controller import Context
 from cluster._kubernetes.controllers.plan_executor import PlanExecutor
+from cluster._kubernetes.controllers.view import View
 from cluster._kubernetes.controllers.zones import Zones
 from cluster.controllers.plan import Delete, Plan, Purge, Verify
 from tests.store.raft.bugs import Patch

@@ -6,8 +6,9 @@ from typing import Any
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.controllers import replicaset, statefulset
-from cluster._kubernetes.controllers.controller import Context, View
+from cluster._kubernetes.controllers.controller import Context
 from cluster._kubernetes.controllers.controller_ref import ClaimResult
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import Delete, PlanBuilder
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register

@@ -14,9 +14,10 @@ from cluster._course.labs.shells import Object
 from cluster._course.labs.shells import controller as shells
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers import daemonset as ours
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.controller_revisions import HASH
 from cluster._kubernetes.controllers.daemonset_pods import node_eligibility, target_node, with_standard_tolerations
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import Action, Create, Delete, Emit, Plan, PlanBuilder, Update
 
 PERIOD = 1.0

@@ -16,8 +16,9 @@ from cluster._course.labs.shells import Object
 from cluster._course.labs.shells import controller as shells
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers import nodelifecycle, tainteviction
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.nodelifecycle import LEASE_NAMESPACE, UNREACHABLE
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import Action, Create, Delete, Emit, Plan, PlanBuilder, Update
 
 PERIOD = 5.0

@@ -19,8 +19,8 @@ from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.scheduling.profiles import Profile
 from cluster._kubernetes.scheduler import component
 from cluster._kubernetes.scheduler.cycle import ScheduleResult, SchedulingCycle
+from cluster._kubernetes.scheduler.infos import PodInfo
 from cluster._kubernetes.scheduler.preemption import fit_error
-from cluster._kubernetes.scheduler.snapshot import PodInfo
 from cluster._world.host import Host
 
 EXCLUDED = {"key": "capstan.dev/excluded-for-this-pod", "effect": "NoSchedule"}

@@ -18,7 +18,7 @@ from cluster._kubernetes.api.scheduling.profiles import DEFAULT, scheduler_name
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.scheduler.cycle import kinds_needed
 from cluster._kubernetes.scheduler.explain import Explanation, Listed, NodeExplanation, ahead, explain, snapshot_of
-from cluster._kubernetes.scheduler.snapshot import PodInfo
+from cluster._kubernetes.scheduler.infos import PodInfo
 
 Object = dict[str, Any]
 

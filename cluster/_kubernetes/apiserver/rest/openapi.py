@@ -14,6 +14,7 @@ from functools import cache
 from typing import Any
 
 from cluster._base.errors import StatusError
+from cluster._base.protobuf import message_field
 from cluster._kubernetes.api.conversion import served_versions
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.schema import REGISTRY, Enum, ListOf, MapOf, Struct, Type
@@ -216,8 +217,8 @@ def openapi_v2_document() -> bytes:
     patched = [kind for kind in served_versions() if "patch" in kind.verbs]
     return (
         _encode_text(1, "2.0")
-        + _encode_field(2, info)
-        + _encode_field(8, b"".join(_encode_field(2, _encode_path_item(kind)) for kind in patched))
+        + message_field(2, info)
+        + message_field(8, b"".join(message_field(2, _encode_path_item(kind)) for kind in patched))
     )
 
 
@@ -226,37 +227,22 @@ def _encode_path_item(kind: Kind) -> bytes:
     prefix = f"/apis/{kind.group}/{kind.version}" if kind.group else f"/api/{kind.version}"
     within = "/namespaces/{namespace}" if kind.namespaced else ""
     gvk = json.dumps({"group": kind.group, "kind": kind.kind, "version": kind.version})
-    extension = _encode_text(1, "x-kubernetes-group-version-kind") + _encode_field(2, _encode_text(2, gvk))
+    extension = _encode_text(1, "x-kubernetes-group-version-kind") + message_field(2, _encode_text(2, gvk))
     operation = b"".join(
-        _encode_field(8, _encode_query_parameter(name)) for name in ("dryRun", "fieldManager")
-    ) + _encode_field(13, extension)
-    return _encode_text(1, f"{prefix}{within}/{kind.plural}/{{name}}") + _encode_field(2, _encode_field(8, operation))
+        message_field(8, _encode_query_parameter(name)) for name in ("dryRun", "fieldManager")
+    ) + message_field(13, extension)
+    return _encode_text(1, f"{prefix}{within}/{kind.plural}/{{name}}") + message_field(2, message_field(8, operation))
 
 
 def _encode_query_parameter(name: str) -> bytes:
     """ParametersItem {1 Parameter {2 NonBodyParameter {3 QueryParameterSubSchema {2 in, 4 name, 6 type}}}}."""
-    return _encode_field(
+    return message_field(
         1,
-        _encode_field(
-            2, _encode_field(3, _encode_text(2, "query") + _encode_text(4, name) + _encode_text(6, "string"))
+        message_field(
+            2, message_field(3, _encode_text(2, "query") + _encode_text(4, name) + _encode_text(6, "string"))
         ),
     )
 
 
 def _encode_text(number: int, text: str) -> bytes:
-    return _encode_field(number, text.encode())
-
-
-def _encode_field(number: int, value: bytes) -> bytes:
-    return _encode_varint(number << 3 | 2) + _encode_varint(len(value)) + value
-
-
-def _encode_varint(value: int) -> bytes:
-    return bytes(_varint_bytes(value))
-
-
-def _varint_bytes(value: int) -> Iterable[int]:
-    while value > 127:
-        yield value & 127 | 128
-        value >>= 7
-    yield value
+    return message_field(number, text.encode())

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers.cloud.calls import Calls
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Delete, Emit, Object, Plan, Update
 
 UNINITIALIZED = "node.cloudprovider.kubernetes.io/uninitialized"

@@ -7,7 +7,8 @@ from functools import partial
 
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers.cloud.calls import Calls
-from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Emit, Object, Plan, Update
 
 FINALIZER = "service.kubernetes.io/load-balancer-cleanup"

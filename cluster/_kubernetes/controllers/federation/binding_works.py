@@ -8,11 +8,12 @@ from dataclasses import dataclass, field
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.kinds import kind_key
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.federation import claims, copy_health, manifests, template_status, works
 from cluster._kubernetes.controllers.federation.overrides import OverrideFailed
 from cluster._kubernetes.controllers.federation.reconciler import Reconciler
 from cluster._kubernetes.controllers.federation.selection import BINDINGS, binding_kind, binding_name
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Action, Emit, Object, Plan, Update, Verify
 
 _NOT_YET = "the member has not applied the Work yet"

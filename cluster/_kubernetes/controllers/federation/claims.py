@@ -8,9 +8,9 @@ from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.kinds import kind_key
 from cluster._kubernetes.api.meta import Object
-from cluster._kubernetes.controllers.controller import View
 from cluster._kubernetes.controllers.federation.namespaces import SKIP, goes_everywhere
 from cluster._kubernetes.controllers.federation.selection import is_propagated, is_reserved, selector_priority
+from cluster._kubernetes.controllers.view import View
 
 POLICIES = (names.PROPAGATION_POLICY, names.CLUSTER_PROPAGATION_POLICY)
 OVERRIDES = (names.OVERRIDE_POLICY, names.CLUSTER_OVERRIDE_POLICY)

@@ -16,8 +16,9 @@ from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.client.client import Client
-from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
 from cluster._kubernetes.controllers.federation.reconciler import Reconciler
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Ask, Emit, Object, Plan, Update, Verify
 
 _NEVER = "ClusterStatusNeverUpdated", "no agent has reported; is a member of this name running, and in the mode pull?"

@@ -10,11 +10,12 @@ from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.federation import service_import
 from cluster._kubernetes.controllers.federation.clusterset import remove
 from cluster._kubernetes.controllers.federation.reconciler import Reconciler
 from cluster._kubernetes.controllers.federation.works import with_condition
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import Action, Create, Emit, Object, Patch, Plan, Update
 
 FINALIZER = "karmada.io/cluster-controller"

@@ -13,9 +13,10 @@ from cluster._kubernetes.api import meta, quantity, views
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.version import RELEASE
-from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
 from cluster._kubernetes.controllers.federation.probe import READY, UNHEALTHY, UNREACHABLE, probe
 from cluster._kubernetes.controllers.federation.reconciler import Reconciler, in_member, to_member
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Action, Ask, Emit, Object, Plan, Update
 
 _MESSAGES = {

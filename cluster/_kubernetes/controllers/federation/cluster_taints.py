@@ -8,10 +8,11 @@ from functools import partial
 from cluster._base.config import FederationSettings
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.federation import names
-from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
 from cluster._kubernetes.controllers.federation.reconciler import Reconciler
 from cluster._kubernetes.controllers.federation.scheduling import describe_taint
 from cluster._kubernetes.controllers.federation.selection import cluster_matches
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Action, Create, Emit, Object, Patch, Plan
 
 DEFAULT_POLICY: Object = {

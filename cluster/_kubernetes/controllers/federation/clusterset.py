@@ -13,7 +13,7 @@ from dataclasses import dataclass
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
-from cluster._kubernetes.controllers.controller import View
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import Action, Create, Delete, Object, Update
 
 SERVICE = "federation.capstan.io/service"

@@ -14,10 +14,11 @@ from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.kinds import KINDS, kind_key
 from cluster._kubernetes.api.patch import merge
-from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
 from cluster._kubernetes.controllers.federation import claims, template_needs
 from cluster._kubernetes.controllers.federation.reconciler import Reconciler
 from cluster._kubernetes.controllers.federation.selection import BINDINGS, binding_kind, binding_name, is_propagated
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Action, Create, Delete, Emit, Object, Patch, Plan, Update
 
 DEPENDENCIES = "resourcebinding.karmada.io/dependencies"

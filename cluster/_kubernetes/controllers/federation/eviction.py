@@ -18,11 +18,12 @@ from typing import Literal
 from cluster._base.config import FederationSettings
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.federation import names
-from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
 from cluster._kubernetes.controllers.federation.cluster_lease import renewed_by
 from cluster._kubernetes.controllers.federation.reconciler import Reconciler
 from cluster._kubernetes.controllers.federation.scheduling import describe_taint, tolerated_for
 from cluster._kubernetes.controllers.federation.selection import BINDINGS, binding_kind
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Emit, Object, Plan, PlanBuilder, Update
 
 _OF_CLUSTER = ("status.conditions", "spec.taints", "metadata.deletionTimestamp")

@@ -15,9 +15,10 @@ from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.kinds import KINDS, kind_key
 from cluster._kubernetes.api.wire.empty_values import same
-from cluster._kubernetes.controllers.controller import Context, Controller, Failure, View
+from cluster._kubernetes.controllers.controller import Context, Controller, Failure
 from cluster._kubernetes.controllers.federation import clusterset, copy_health, retention, works
 from cluster._kubernetes.controllers.federation.reconciler import Reconciler, in_member, to_member
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Action, Create, Delete, Emit, Object, Plan, Update, Verify
 
 _Place = tuple[str, str, str]

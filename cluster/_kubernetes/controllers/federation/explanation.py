@@ -9,11 +9,11 @@ from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.kinds import kind_key
 from cluster._kubernetes.api.meta import Object
-from cluster._kubernetes.controllers.controller import View
 from cluster._kubernetes.controllers.federation import claims, namespaces, policy_warnings, scheduler, scheduling, works
 from cluster._kubernetes.controllers.federation.copy_health import is_finished_job
 from cluster._kubernetes.controllers.federation.scheduling import Decision, describe_taint
 from cluster._kubernetes.controllers.federation.selection import binding_kind, binding_name
+from cluster._kubernetes.controllers.view import View
 
 _FINISHED = "Finished"
 

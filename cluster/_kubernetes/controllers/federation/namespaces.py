@@ -6,11 +6,12 @@ from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.federation import works
 from cluster._kubernetes.controllers.federation.overrides import OverrideFailed
 from cluster._kubernetes.controllers.federation.reconciler import Reconciler
 from cluster._kubernetes.controllers.federation.selection import is_reserved
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Emit, Object, Plan, Verify
 
 SKIP = "namespace.karmada.io/skip-auto-propagation"

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
-from cluster._kubernetes.controllers.controller import View
 from cluster._kubernetes.controllers.federation import overriders
 from cluster._kubernetes.controllers.federation.selection import cluster_matches, selector_priority
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import Object
 
 _RECORDS = {

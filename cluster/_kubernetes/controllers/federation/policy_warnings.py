@@ -12,10 +12,11 @@ from dataclasses import dataclass
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.kinds import KINDS, kind_key
-from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
 from cluster._kubernetes.controllers.federation import claims, overrides, scheduler, scheduling
 from cluster._kubernetes.controllers.federation.reconciler import Reconciler
 from cluster._kubernetes.controllers.federation.selection import is_propagated, selector_priority
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Emit, Object, Plan
 
 GRACE = 2.0

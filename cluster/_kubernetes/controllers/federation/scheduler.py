@@ -12,11 +12,12 @@ from functools import partial
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
-from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
 from cluster._kubernetes.controllers.federation import scheduling
 from cluster._kubernetes.controllers.federation.reconciler import Reconciler
 from cluster._kubernetes.controllers.federation.scheduling import NO_FIT, SUCCESS, Decision
 from cluster._kubernetes.controllers.federation.selection import BINDINGS, binding_kind
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Action, Emit, Object, Plan, Update
 
 NAME = "default-scheduler"

@@ -7,9 +7,10 @@ from functools import partial
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
-from cluster._kubernetes.controllers.controller import Context, Controller, View, fields_changed
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
 from cluster._kubernetes.controllers.federation import clusterset
 from cluster._kubernetes.controllers.federation.reconciler import Reconciler, in_member, to_member
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import Action, Object, Plan, Update
 
 _EXPORTS, _SERVICES, _SLICES = map(in_member, (names.SERVICE_EXPORT, "Service", "EndpointSlice"))

@@ -12,10 +12,11 @@ from functools import partial
 from cluster._base.cluster_names import in_world, seen_from
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
-from cluster._kubernetes.controllers.controller import Context, Controller, View
+from cluster._kubernetes.controllers.controller import Context, Controller
 from cluster._kubernetes.controllers.federation import clusterset
 from cluster._kubernetes.controllers.federation.clusterset import Export
 from cluster._kubernetes.controllers.federation.reconciler import Reconciler, in_member, to_member
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Action, Create, Object, Patch, Plan, Update
 
 FINALIZER = "federation.capstan.io/service-imports"

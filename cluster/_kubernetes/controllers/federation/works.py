@@ -8,8 +8,9 @@ from collections.abc import Iterator, Mapping
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.kinds import kind_key
-from cluster._kubernetes.controllers.controller import View, fields_changed
+from cluster._kubernetes.controllers.controller import fields_changed
 from cluster._kubernetes.controllers.federation import manifests, overrides
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import Action, Create, Delete, Object, Update
 
 FINALIZER = "karmada.io/execution-controller"

@@ -8,8 +8,9 @@ import pytest
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.controllers import replicaset, replicationcontroller
-from cluster._kubernetes.controllers.controller import Context, Controller, Failure, View
+from cluster._kubernetes.controllers.controller import Context, Controller, Failure
 from cluster._kubernetes.controllers.replicaset import deletion_order
+from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Patch, Plan, Update, Verify
 from tests.cluster.kubernetes.controllers.objects import NOW, ctx, make, of, owned, pod, stamp, view, workload
 

@@ -3,7 +3,8 @@
 from typing import Any
 
 from cluster._kubernetes.scheduler.affinity import preferred_affinity
-from cluster._kubernetes.scheduler.snapshot import PodInfo, Snapshot
+from cluster._kubernetes.scheduler.infos import PodInfo
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 from tests.cluster.kubernetes.scheduler.objects import Object, pod
 from tests.cluster.kubernetes.scheduler.test_cycle import ZONES, snapshot
 from tests.cluster.kubernetes.scheduler.test_preemption import decide

@@ -20,7 +20,7 @@ from cluster._kubernetes.api.scheduling.profiles import DEFAULT, RATIO, Strategy
 from cluster._kubernetes.scheduler import allocation
 from cluster._kubernetes.scheduler.cycle import SchedulingCycle
 from cluster._kubernetes.scheduler.explain import Listed, explain, snapshot_of
-from cluster._kubernetes.scheduler.snapshot import PodInfo
+from cluster._kubernetes.scheduler.infos import PodInfo
 from cluster._kubernetes.topology import placements
 from tests.cluster.kubernetes.scheduler import generated
 from tests.cluster.kubernetes.scheduler.generated import GPU, configuration

@@ -13,7 +13,8 @@ from hypothesis import strategies as st
 from cluster._kubernetes.api import quantity
 from cluster._kubernetes.scheduler import scores
 from cluster._kubernetes.scheduler.cycle import SchedulingCycle, feasible_nodes_to_find
-from cluster._kubernetes.scheduler.snapshot import PodInfo, Snapshot
+from cluster._kubernetes.scheduler.infos import PodInfo
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 from tests.cluster.kubernetes.scheduler.objects import Object, node, pod
 from tests.examples import examples
 

@@ -6,7 +6,8 @@ from random import Random
 from cluster._kubernetes.scheduler import affinity, domain_counts, spreading, volumes
 from cluster._kubernetes.scheduler.cycle import SchedulingCycle
 from cluster._kubernetes.scheduler.filters import EXISTING_ANTI_AFFINITY
-from cluster._kubernetes.scheduler.snapshot import PodInfo, Snapshot
+from cluster._kubernetes.scheduler.infos import PodInfo
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 from cluster._kubernetes.scheduler.terms import PREFERRED, REQUIRED
 from tests.cluster.kubernetes.scheduler import generated
 from tests.cluster.kubernetes.scheduler.objects import Objects, node, pod

@@ -10,7 +10,8 @@ import pytest
 from cluster._kubernetes.api.core.volume_views import SELECTED_NODE
 from cluster._kubernetes.scheduler.cycle import SchedulingCycle
 from cluster._kubernetes.scheduler.explain import Explanation, Listed, ahead, explain, snapshot_of
-from cluster._kubernetes.scheduler.snapshot import PodInfo, Snapshot
+from cluster._kubernetes.scheduler.infos import PodInfo
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 from tests.cluster.kubernetes.controllers.volumes import claim, volume
 from tests.cluster.kubernetes.scheduler.objects import Object, node, pod
 from tests.cluster.kubernetes.scheduler.test_cycle import ZONES, company, required, snapshot, spread, taint

@@ -4,7 +4,8 @@ from random import Random
 from typing import Any
 
 from cluster._kubernetes.scheduler.cycle import ScheduleResult, SchedulingCycle
-from cluster._kubernetes.scheduler.snapshot import PodInfo, Snapshot
+from cluster._kubernetes.scheduler.infos import PodInfo
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 from tests.cluster.kubernetes.scheduler.objects import Object, Objects, node, pod
 from tests.cluster.kubernetes.scheduler.test_cycle import ZONES, company, snapshot, spread, taint
 

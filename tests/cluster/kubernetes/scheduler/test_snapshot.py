@@ -7,7 +7,8 @@ from typing import Any
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cluster._kubernetes.scheduler.snapshot import NodeInfo, PodInfo, Snapshot
+from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 from tests.cluster.kubernetes.scheduler.objects import Object, node, pod
 from tests.examples import examples
 

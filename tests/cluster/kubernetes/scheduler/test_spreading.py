@@ -2,7 +2,8 @@
 
 from typing import Any
 
-from cluster._kubernetes.scheduler.snapshot import PodInfo, Snapshot
+from cluster._kubernetes.scheduler.infos import PodInfo
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 from cluster._kubernetes.scheduler.spreading import default_spread, preferred_spread
 from tests.cluster.kubernetes.scheduler.objects import Object, node, pod
 from tests.cluster.kubernetes.scheduler.test_cycle import ZONES, snapshot, spread, taint, why

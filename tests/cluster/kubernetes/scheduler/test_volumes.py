@@ -5,7 +5,8 @@ from typing import Any
 import pytest
 
 from cluster._kubernetes.api.core.volume_views import BIND_COMPLETED, SELECTED_NODE
-from cluster._kubernetes.scheduler.snapshot import PodInfo, Snapshot
+from cluster._kubernetes.scheduler.infos import PodInfo
+from cluster._kubernetes.scheduler.snapshot import Snapshot
 from tests.cluster.kubernetes.controllers.volumes import claim, volume
 from tests.cluster.kubernetes.scheduler.objects import Object, node, pod
 from tests.cluster.kubernetes.scheduler.test_cycle import snapshot
