@@ -9,6 +9,7 @@ import inspect
 import io
 import json
 import os
+import re
 import subprocess
 import sys
 import tarfile
@@ -18,6 +19,7 @@ from random import Random
 import click
 import pytest
 
+from cluster._legacy.paths import STAYING
 from tests import surface
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -37,7 +39,7 @@ def sources(release, paths=PACKAGES, suffixes=(".py",)):
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
 @pytest.mark.parametrize("release", RELEASES)
 def test_every_module_name_member_and_argument_of_an_earlier_release(release):
-    missing = surface.missing(sources(release))
+    missing = surface.missing(sources(release, (*PACKAGES, "capstan") if release == "6f8253fc" else PACKAGES))
     if missing:
         pytest.fail(
             f"{len(missing)} of {release} are missing (see cluster/_legacy/names.py):\n" + "\n".join(missing), False
@@ -53,6 +55,72 @@ def test_every_command_and_option_of_an_earlier_release(release):
     missing = surface.missing_commands(earlier, surface.commands(cli))
     if missing:
         pytest.fail(f"{len(missing)} of {release} are missing:\n" + "\n".join(missing), False)
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("cluster.errors", "cluster._base.errors"),
+        ("cluster.rpc", "cluster._world.rpc"),
+        ("cluster.world", "cluster._world"),
+        ("cluster.api.core.kinds", "cluster._kubernetes.api.core.kinds"),
+        ("cluster.controllers.manager", "cluster._kubernetes.controllers.manager"),
+        ("cluster.experiments.runner", "cluster._experiments.execution.runner"),
+        ("cluster._admin.results", "cluster._entrances.admin.results"),
+        ("nodes.dns.records", "nodes._addons.dns.records"),
+    ],
+)
+def test_an_old_path_names_the_module_in_its_wing_without_a_warning(old, new):
+    module = importlib.import_module(old)
+    assert module is importlib.import_module(new)
+    assert module.__name__ == module.__spec__.name == new
+
+
+def test_an_old_path_works_in_every_form_of_import():
+    code = """
+import importlib.util, warnings
+import cluster.rpc, nodes
+from cluster.controllers import manager, plan
+print(cluster.errors.__name__, nodes.kubelet.__name__, manager.__name__, plan.__name__)
+print([importlib.util.find_spec(name) for name in ("cluster.never", "cluster.api.never", "cluster.labs.never")])
+warnings.simplefilter("ignore")
+from cluster.api import births
+print(births is importlib.import_module("cluster.api.births"))
+"""
+    names = "cluster._base.errors nodes._kubelet cluster._kubernetes.controllers.manager cluster.controllers.plan"
+    assert python(code, "plain").splitlines() == [names, "[None, None, None]", "True"]
+
+
+def test_an_old_path_can_be_run_as_a_program():
+    def run(module):
+        command = [sys.executable, "-m", module, "--list"]
+        return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, env=os.environ | {"CAPSTAN_CORES": ""})
+
+    old, new = run("cluster.compiled.build"), run("cluster._base.compiled.build")
+    assert (old.returncode, old.stderr, old.stdout) == (0, "", new.stdout)
+
+
+def test_what_the_labs_and_the_manual_import_is_a_file_at_its_old_path():
+    """Editors and type checkers do not see the finder's aliases."""
+    files = [*ROOT.glob("labs/**/*.py"), *ROOT.glob("docs/*.md"), ROOT / "README.md"]
+    text = "".join(file.read_text() for file in files)
+    named = set(re.findall(r"^\s*(?:from|import) ((?:cluster|nodes)\.[\w.]+)", text, re.MULTILINE))
+    assert {"cluster.labs.raft", "nodes.proxy.table"} <= named <= STAYING
+    for name in STAYING:
+        path = ROOT / name.replace(".", "/")
+        assert Path(importlib.import_module(name).__file__) in (path.with_suffix(".py"), path / "__init__.py")
+
+
+def test_a_class_has_its_old_members_whatever_was_imported_first():
+    code = """
+import warnings
+warnings.simplefilter("ignore")
+from cluster.experiments.cap import CapReport
+from store.service import Service
+print(*(hasattr(CapReport, name) for name in ("during", "short_of_consistent")))
+print(callable(Service.watch), callable(Service.publish))
+"""
+    assert python(code, "plain") == "True True\nTrue True"
 
 
 def test_a_program_for_old_paths_is_warned(monkeypatch):

@@ -77,11 +77,16 @@ class Service(KVService):
 
     def __init__(self, rpc: Rpc, config: Config, member: today.Member) -> None:
         super().__init__(config, member)
-        watches = WatchService(member.machine)
-        self.watch = watches.watch
-        self.publish = member._publish = watches.publish
+        self._watches = WatchService(member.machine)
+        member._publish = self._watches.publish
         self.register(rpc)
-        watches.register(rpc)
+        self._watches.register(rpc)
+
+    async def watch(self, *args: Any, **kwargs: Any) -> Any:
+        return await self._watches.watch(*args, **kwargs)
+
+    def publish(self, *args: Any, **kwargs: Any) -> None:
+        self._watches.publish(*args, **kwargs)
 
 
 class Admin(AdminService):
