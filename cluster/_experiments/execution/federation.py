@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 
-from cluster._base.addresses import BALANCER, machine_ip
+from cluster._base.addresses import API_PORT, BALANCER, machine_ip
 from cluster._base.config import ClusterSpec, Member
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.cluster_hosts import READY_TIMEOUT, initial_placements, wait_nodes_ready
@@ -15,7 +15,7 @@ from cluster._kubernetes.addons.install import install
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.meta import name_of
 from cluster._kubernetes.client.client import Client, Object
-from cluster._kubernetes.topology import API_PORT, ClusterPaths, Placement, agent_hosts, placements, workers
+from cluster._kubernetes.topology import ClusterPaths, Placement, agent_hosts, placements, workers
 from cluster._world.interface import World
 from cluster._world.member_world import MemberWorld
 
