@@ -1,4 +1,4 @@
-"""ProcWorld: what a scenario, a test or a command may do to a running cluster of processes."""
+"""What a scenario, a test or a command may do to a running cluster of processes, or to one member of a federation."""
 
 from __future__ import annotations
 
@@ -10,12 +10,14 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal
 
+from cluster._base.cluster_names import cluster_of
 from cluster._base.errors import UsageError
 from cluster._world.container_rules import any_rule_from_data
 from cluster._world.faults import Rule, to_data
 from cluster._world.host import Address, Host
 from cluster._world.interface import HostStatus, Spec
 from cluster._world.journal import Record, latest_peer
+from cluster._world.member_world import MemberWorld
 from cluster._world.proc.host import HostHandle, build_host
 from cluster._world.proc.journal import GATHER, read_all, read_one
 from cluster._world.proc.layout import Layout
@@ -54,8 +56,6 @@ class ProcWorld:
         """UsageError if no cluster is up in `directory`."""
         world = cls(directory)
         if world.layout.member:
-            from cluster._world.proc.member_world import MemberProcWorld
-
             world = MemberProcWorld(world.layout)
         try:
             await asyncio.wait_for(world.call("ping"), PING_TIMEOUT)
@@ -254,3 +254,62 @@ class ProcWorld:
         the last."""
         answer = await self.call("wait-events", after=after, timeout=timeout)
         return answer["events"], answer["last"]
+
+
+class MemberProcWorld(MemberWorld, ProcWorld):
+    """The `ProcWorld` of a member of a federation. It adds the supervisor's other operations to what `MemberWorld`
+    renames.
+
+    Its status has only the member's hosts and the rules that name the member, and `heal` ends only those rules."""
+
+    whole: ProcWorld
+
+    def __init__(self, layout: Layout) -> None:
+        MemberWorld.__init__(self, ProcWorld(layout.world.root), layout.member)
+        self.layout = layout
+
+    async def close(self) -> None:
+        await self.whole.close()
+
+    def has_lost_supervisor(self) -> bool:
+        return self.whole.has_lost_supervisor()
+
+    async def heal(self, rule_id: str | None = None) -> None:
+        for each in [rule_id] if rule_id else [rule["id"] for rule in await self.call("rules")]:
+            await self.whole.heal(each)
+
+    async def call(self, op: str, **fields: Any) -> Any:
+        fields |= {key: self._outward(fields[key]) for key in ("name", "machine") if key in fields}
+        answer = await self.whole.call(op, **fields)
+        match op:
+            case "hosts":
+                return {self._inward(name): self._renamed(host) for name, host in answer.items()}
+            case "rules":
+                return self._own_rules(answer)
+            case "status":
+                own = {key: self._own(answer[key]) for key in ("hosts", "seats", "machines", "skews")}
+                return {**answer, **own, "rules": self._own_rules(answer["rules"]), "directory": str(self.layout.root)}
+            case "wait-events":
+                events = [{**self._renamed(each), "data": self._renamed(each["data"])} for each in answer["events"]]
+                return {**answer, "events": events}
+        return answer
+
+    def _own(self, by_name: Mapping[str, Any]) -> dict[str, Any]:
+        own = ((name, value) for name, value in by_name.items() if cluster_of(name) == self.cluster)
+        return {self._inward(name): self._renamed(value) if isinstance(value, dict) else value for name, value in own}
+
+    def _renamed(self, data: Mapping[str, Any]) -> dict[str, Any]:
+        return {**data, **{key: self._inward(data[key]) for key in ("name", "host", "machine") if key in data}}
+
+    def _own_rules(self, rules: list[dict[str, Any]]) -> list[dict[str, Any]]:
+        return [
+            {**rule, **{side: [self._inward(end) for end in rule[side]] for side in ("src", "dst")}}
+            for rule in rules
+            if self.cluster in map(cluster_of, _named_ends(rule))
+        ]
+
+
+def _named_ends(rule: Mapping[str, Any]) -> list[str]:
+    """Returns a rule's ends without a side that stands for all others, unless both sides do."""
+    sides = [side for side in ("src", "dst") if side not in rule.get("outside", ())] or ["src", "dst"]
+    return [end for side in sides for end in rule[side]]

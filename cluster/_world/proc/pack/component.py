@@ -9,17 +9,14 @@ Each order is answered by `done`, in their order.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine
 from dataclasses import dataclass
-from typing import Any
 
 from cluster._world.host import Address, Envelope, Host
 from cluster._world.proc.child import failure_reason
-from cluster._world.proc.host import ProcLinks
+from cluster._world.proc.pack.commons import Commons
 from cluster._world.proc.pack.guest import Guest
 from cluster._world.proc.supervisor.control_protocol import Message
 from cluster._world.proc.text_log import logger
-from cluster._world.proc.transport.bus import ZmqBus
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,21 +29,13 @@ async def run(host: Host, config: Config) -> None:
         await Pack(host, group).obey()
 
 
-class Pack:
+class Pack(Commons):
+    """Starts and ends the guests, and hands each its messages."""
+
     def __init__(self, host: Host, group: asyncio.TaskGroup) -> None:
-        assert isinstance(host.bus, ZmqBus)
-        assert isinstance(host.links, ProcLinks)
-        self.host = host
-        self.bus = host.bus
-        self.network = host.links.network
-        self.loop = asyncio.get_running_loop()
+        super().__init__(host, group)
         self.guests: dict[Address, Guest] = {}
-        self.volatile: dict[Address, dict[str, bytes]] = {}
-        self.shared: dict[str, Any] = {}
-        """What the components of its guests keep once for all of them."""
-        self._group = group
         self._peers = dict(self.network.peers)
-        self._reports: list[tuple[Address, Message]] = []
         self._directives: asyncio.Queue[Message] = asyncio.Queue()
         """They may be read in the middle of a guest's turn."""
         self.bus.forward = self._forward
@@ -54,10 +43,6 @@ class Pack:
         self.network.on_directive = self._directives.put_nowait
         self.network.on_peers(self._peer_changed)
         self.network.on_rules(self._rules_changed)
-
-    def spawn(self, work: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        """Work for all guests, which outlasts each. If it fails, the pack ends."""
-        self.loop.call_soon(lambda: self._group.create_task(work()))
 
     async def obey(self) -> None:
         while True:
@@ -77,7 +62,7 @@ class Pack:
                 except Exception as error:  # an import may raise anything
                     logger.exception("cannot start %s", name)
                     self.report(name, {"op": "failed", "error": failure_reason(error)})
-                    self.report(name, {"op": "exited", "code": 1, "signal": 0})
+                    self.exited(name, 1, 0)
             case "poweroff", None:
                 self.volatile.pop(name, None)
             case "kill", Guest() as guest:
@@ -96,14 +81,9 @@ class Pack:
             else:
                 guest.loop.set_rate(directive["rate"])
 
-    def report(self, name: Address, message: Message) -> None:
-        if not self._reports:
-            self.loop.call_soon(self._send_reports)
-        self._reports.append((name, message))
-
-    def _send_reports(self) -> None:
-        reports, self._reports = self._reports, []
-        self.network.send({"op": "guests", "reports": reports})
+    def exited(self, name: Address, code: int, signal: int) -> None:
+        self.guests.pop(name, None)
+        super().exited(name, code, signal)
 
     def _forward(self, envelope: Envelope) -> None:
         guest = self.guests.get(envelope.dst)

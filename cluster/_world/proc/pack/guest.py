@@ -8,7 +8,7 @@ import signal
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from random import Random
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from cluster._world.api_faults import ApiFaultInjector
 from cluster._world.disk_faults import DiskFaultInjector
@@ -20,12 +20,10 @@ from cluster._world.proc.child import BEGUN, failure_reason
 from cluster._world.proc.journal import Journal
 from cluster._world.proc.pack import REGISTERED
 from cluster._world.proc.pack.bus import GuestBus
+from cluster._world.proc.pack.commons import Commons
 from cluster._world.proc.pack.disk import GuestDisk
 from cluster._world.proc.pack.loop import GuestLoop
 from cluster._world.proc.transport.bus import BusOptions
-
-if TYPE_CHECKING:
-    from cluster._world.proc.pack.component import Pack
 
 FILE_BYTES = 128_000
 """Of a guest's log, and of its journal in a cluster that lives long: there are thousands of them."""
@@ -49,7 +47,7 @@ class GuestClock:
 class GuestLinks:
     """`pack`: for components that share work with their neighbours."""
 
-    def __init__(self, pack: Pack, name: Address, machine: str) -> None:
+    def __init__(self, pack: Commons, name: Address, machine: str) -> None:
         self.pack = pack
         self.callbacks: list[Callable[[], None]] = []
         self._name = name
@@ -87,7 +85,7 @@ class GuestLinks:
 class Guest:
     """`settings`: those of `Supervisor.host_settings`, with target and config."""
 
-    def __init__(self, pack: Pack, settings: Mapping[str, Any]) -> None:
+    def __init__(self, pack: Commons, settings: Mapping[str, Any]) -> None:
         name, machine, boot, seed = (settings[key] for key in ("name", "machine", "boot", "seed"))
         component = resolve(Spec(settings["target"], settings["config"]))
         network, where = pack.network, settings["journal"]
@@ -162,5 +160,4 @@ class Guest:
         for part in (self.bus, self._disk, self._journal, self._log_file):
             part.close()
         self.loop.kill()
-        del self._pack.guests[self.host.name]
-        self._pack.report(self.host.name, {"op": "exited", "code": code, "signal": number})
+        self._pack.exited(self.host.name, code, number)

@@ -8,7 +8,6 @@ later without a signal. `getsockopt(EVENTS)` and a failed `recv` process command
 
 from __future__ import annotations
 
-import asyncio
 import os
 import signal
 from collections import deque
@@ -23,10 +22,11 @@ import zmq
 from cluster._base.errors import UsageError
 from cluster._world.faults import Corrupt, Link
 from cluster._world.host import Address, Envelope, Receiver
-from cluster._world.journal import DELIVER, DROP, SEND
+from cluster._world.journal import DELIVER, SEND
 from cluster._world.proc.journal import Journal
 from cluster._world.proc.transport.curve_auth import OVERHEAD, CurveAuth, SocketAuth
 from cluster._world.proc.transport.curve_keys import KeyPair
+from cluster._world.proc.transport.local_end import LocalEnd
 from cluster._world.proc.transport.network_state import NetworkState, PeerAddress
 from cluster._world.proc.transport.peer_socket import NOBLOCK, QUEUE, SHARED_QUEUE, Outlet, PeerSocket, SharedWay
 from cluster._world.wire import MAX_FRAME, WireError, decode, encode
@@ -55,7 +55,7 @@ class BusOptions:
     batch: bool = False
 
 
-class ZmqBus:
+class ZmqBus(LocalEnd):
     """`cluster._world.host.Bus`. UsageError if the address cannot be bound."""
 
     def __init__(
@@ -67,25 +67,17 @@ class ZmqBus:
         carrier: ZmqBus | None = None,
     ) -> None:
         """`carrier`: the bus whose sockets this one uses, in a pack."""
+        super().__init__(auth, options.name, options.boot, options.keys, network, journal)
         self.forward: Receiver | None = None
         """Gets the messages for other hosts, in a pack."""
         self._carrier = carrier
         self._machine = network.peers[options.name].machine
-        self.context = auth.context
-        self.loop = asyncio.get_running_loop()
-        self.keys = options.keys
-        self.ip = network.peers[options.name].ip
         self.counts: dict[str, int] = {}
         """Frames that were dropped, by reason."""
-        self.auth = auth
         self._socket_auth: SocketAuth | None = None
-        self._name = options.name
-        self._boot = options.boot
         self._batch = options.batch
         self._ids = options.boot << 32
         self._rng = Random(f"{options.seed}/network/{options.name}/{options.boot}")
-        self.network = network
-        self._journal = journal
         self.peer_sockets: dict[Address, Outlet] = {}
         self._links_in: dict[Address, Link] = {}
         self._receiver: Receiver | None = None
@@ -245,12 +237,6 @@ class ZmqBus:
             del self.peer_sockets[name]
             peer_socket.close()
 
-    def lost(self, kind: str, peer: Address, id: int, why: str) -> None:
-        """Record that a message was dropped. `why`: the id of a rule, or a reason."""
-        if self._journal.messages:
-            network = self.network
-            self._journal.add((network.time(), network.lamport, self._name, self._boot, DROP, kind, peer, id, why))
-
     # ── receiving ────────────────────────────────────────────────────────────────────────────────────────────
 
     def listen(self, receiver: Receiver) -> None:
@@ -350,11 +336,6 @@ class ZmqBus:
         count = self.counts[reason] = self.counts.get(reason, 0) + 1
         if count == 1:
             self.note("bad-frame", {"reason": reason, "detail": detail[:200]})
-
-    def note(self, event: str, data: dict[str, Any]) -> None:
-        network = self.network
-        network.lamport += 1
-        self._journal.note((network.time(), network.lamport, self._name, self._boot), event, data)
 
     def close(self) -> None:
         """Close all sockets. Nothing is sent or delivered any more."""

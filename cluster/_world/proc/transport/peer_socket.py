@@ -6,16 +6,14 @@ import asyncio
 import socket
 from collections import deque
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import zmq
 
 from cluster._world.faults import Link
 from cluster._world.proc.network.ports import is_taken
+from cluster._world.proc.transport.local_end import LocalEnd
 from cluster._world.proc.transport.network_state import PeerAddress
-
-if TYPE_CHECKING:
-    from cluster._world.proc.transport.bus import ZmqBus
 
 QUEUE = 1000
 """Most messages that a socket holds (high-water mark), or that wait for a connection or for `listen`."""
@@ -36,7 +34,7 @@ QueuedFrame = tuple[bytes, str, int, "Outlet"]
 class PeerSocket:
     __slots__ = ("bus", "_fd", "_loop", "_push", "_queue", "_shut", "_sock", "_timer", "_waiting", "link", "peer")
 
-    def __init__(self, bus: ZmqBus, peer: PeerAddress, link: Link, queue: int = QUEUE) -> None:
+    def __init__(self, bus: LocalEnd, peer: PeerAddress, link: Link, queue: int = QUEUE) -> None:
         self._queue = queue
         self.peer = peer
         self.link = link
@@ -127,7 +125,7 @@ class SharedWay:
 
     __slots__ = ("bus", "_socket", "link", "peer")
 
-    def __init__(self, bus: ZmqBus, peer: PeerAddress, link: Link, socket: PeerSocket) -> None:
+    def __init__(self, bus: LocalEnd, peer: PeerAddress, link: Link, socket: PeerSocket) -> None:
         self.peer = peer
         self.link = link
         self.bus = bus
