@@ -129,6 +129,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._base.quantiles": (),
     "cluster._containers.images": (
+        "cluster._base.formats",
         "cluster._base.state_folder",
         "cluster._base.config",
         "cluster._base.durable",
@@ -374,6 +375,8 @@ REAL_BY_NATURE = (
     "cluster/_containers/images/stack.py",
     "cluster/_containers/images/trees.py",
     "cluster/_containers/images/build.py",
+    "cluster/_containers/images/builder.py",
+    "cluster/_containers/images/dockerfile.py",
     "cluster/_containers/images/registry.py",
     "cluster/_course/labs/handins/tree.py",
     "cluster/_course/labs/handout.py",
@@ -447,6 +450,23 @@ SHELLS_BY_FOLDER = {
 }
 SHELLS = [f"{folder}/{name}.py" for folder, names in SHELLS_BY_FOLDER.items() for name in names.split()]
 """Every module is pure unless it is listed here or in REAL_BY_NATURE. A shell does what a pure core returns."""
+PROGRAMS = (
+    "cluster/_base/compiled/build.py",
+    "cluster/_base/compiled/wheel.py",
+    "cluster/_course/labs/process/guards.py",
+    "cluster/_experiments/campaign/worker.py",
+    "cluster/_experiments/execution/workloads/clients/",
+    "cluster/_world/proc/sandbox/launch.py",
+    "cluster/_world/proc/supervisor/fork_server.py",
+    "cluster/_world/proc/transport/network_state.py",  # ends a host's process whose supervisor is gone
+    "nodes/_addons/dns/",
+    "nodes/_addons/ingress/",
+    "nodes/_runtime/programs/",
+)
+"""These run as processes of their own or in pods, so their output and their exit status are their own too."""
+PARSES_OPTIONS, PRINTS_NOTICES = "cluster/_entrances/admin/options.py", "cluster/_entrances/admin/notices.py"
+"""The fixture takes the words of `up`, and the Python API warns on standard error."""
+TERMINAL = ("click", "sys.exit", "sys.stdout", "sys.stderr", "sys.__stdout__", "sys.__stderr__")
 REAL_PROCESSES = ("proc", "kubectl", "clients", "differential")
 """Folders of tests that start real processes."""
 DRAWERS = ("utils", "common", "helpers", "types", "misc")
@@ -611,11 +631,19 @@ def stale(exceptions, uses, modules):
 
 
 def terminal_uses(module):
-    return [f"{module.where}:{line} uses {name}" for name, line in module.imports if within(name, ("click",))] + [
-        f"{module.where}:{node.lineno} prints"
-        for node in ast.walk(ast.parse(module.text))
-        if type(node) is ast.Name and node.id == "print"
+    """Where the module prints, parses options or exits. A flush, as before a fork, writes nothing of its own."""
+    flushed = {(name.removesuffix(".flush"), line) for name, line in module.uses if name.endswith(".flush")}
+    found = [
+        (line, f"uses {name}")
+        for name, line in module.uses
+        if within(name, TERMINAL) and (name.removesuffix(".flush"), line) not in flushed
     ]
+    for node in walk(ast.parse(module.text)) if re.search(r"\b(print|SystemExit)\b", module.text) else ():
+        if any(type(child) is ast.Name and child.id == "print" for child in ast.iter_child_nodes(node)):
+            found.append((getattr(node, "lineno", 0), "prints"))
+        elif type(node) is ast.Raise and node.exc and ast.unparse(node.exc).startswith("SystemExit"):
+            found.append((node.lineno, "exits"))
+    return [f"{module.where}:{line} {what}" for line, what in found]
 
 
 def test_layers(modules):
@@ -685,17 +713,25 @@ def test_a_planted_import_of_a_higher_layer_is_found(where, line):
 
 
 def test_the_library_leaves_the_terminal_to_the_command_line(modules):
-    library = [module for module in modules if within(module.name, ("cluster._entrances.admin", "capstan"))]
+    exceptions = (*PROGRAMS, PARSES_OPTIONS, PRINTS_NOTICES)
+    library = [module for module in modules if not module.where.startswith(("cluster/_entrances/cli/", *exceptions))]
     wrong = [use for module in library for use in terminal_uses(module)]
-    # The fixture parses the options of `up` too, and notices go to stderr unless the caller takes them.
-    wrong = [
-        use
-        for use in wrong
-        if not re.match(r"cluster/_entrances/admin/(options.py:\d+ uses|notices.py:\d+ prints)", use)
-    ]
     assert not wrong, "\n".join(wrong)
-    for line in ("import click", "from click import echo", "print('done')"):
-        assert terminal_uses(planted("cluster/_base/units.py", line))
+    assert stale(exceptions, terminal_uses, modules) == []
+    (options,) = (module for module in modules if module.where == PARSES_OPTIONS)
+    assert [use for use in terminal_uses(options) if " uses click" not in use or "echo" in use] == []
+    for line in (
+        "import click",
+        "from click import echo",
+        "print('done')",
+        "say = print",
+        "import sys; sys.exit(1)",
+        "import sys; sys.stderr.write('done')",
+        "from sys import stdout",
+        "raise SystemExit(2)",
+    ):
+        assert terminal_uses(planted("cluster/_base/units.py", line)), line
+    assert not terminal_uses(planted("cluster/_base/units.py", "import sys; sys.stdout.flush()"))
 
 
 def test_every_module_is_pure_unless_it_is_listed(modules):

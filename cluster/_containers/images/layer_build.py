@@ -16,9 +16,10 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 from cluster._base.errors import UsageError
-from cluster._containers.images.build import START_LABEL, Builder, json_words
+from cluster._containers.images.builder import START_LABEL, Builder
 from cluster._containers.images.catalogue import PATH
 from cluster._containers.images.damage import require_whole
+from cluster._containers.images.dockerfile import json_words
 from cluster._containers.images.layer import MAX_LAYER_BYTES, LayerWriter, inside, write_entry
 from cluster._containers.images.oci import MAX_LAYERS, this_platform
 from cluster._containers.images.reference import Reference

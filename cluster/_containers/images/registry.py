@@ -9,7 +9,7 @@ A real image has no `files`. Its `image.json` names folders of the user's regist
     layers/NAME/...     digests/DIGEST -> ../ids/ID     holders/NODE -> the registry of a node
 
 A node's `ids/ID` is then a link to the user's, and that image is not pruned until the node's folder is gone. `digests`
-has those of manifests; the tag of an image that was pulled points there. `_layer_store` describes the layers.
+has those of manifests; the tag of an image that was pulled points there. `layer_store.py` describes the layers.
 
 Everything is synced before it gets its name. The file VERSION has the format; a registry without it is of format 1.
 """
@@ -31,6 +31,7 @@ from pathlib import Path
 from cluster._base.config import parse
 from cluster._base.durable import make_folder, replace_file, sync_folder
 from cluster._base.errors import UsageError
+from cluster._base.formats import check_format, version_in
 from cluster._base.state_folder import IMAGES, make_private_folder, refuse_foreign
 from cluster._containers.images.layer_store import LayerStore
 from cluster._containers.images.leftovers import abandoned_stagings, working_in
@@ -219,15 +220,10 @@ class Registry:
         refuse_foreign(self.root)
         file = self.root / "VERSION"
         try:
-            found = file.read_text(errors="replace").strip()
+            found = file.read_text(errors="replace")
         except (FileNotFoundError, NotADirectoryError):
             return
-        if not found.isdecimal():
-            raise UsageError("this is no version number", place=str(file), remedy="remove the file", status=1)
-        if int(found) > _FORMAT:
-            text = f"the images are stored in format {found}, and this Capstan reads format {_FORMAT}"
-            remedy = "upgrade Capstan, or delete that folder and load the images again"
-            raise UsageError(text, place=str(self.root), remedy=remedy, status=1)
+        check_format("the image store", version_in(found), _FORMAT, str(file))
 
     @contextmanager
     def staging_folder(self) -> Iterator[Path]:

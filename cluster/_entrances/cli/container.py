@@ -13,7 +13,7 @@ from typing import Any
 import click
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._containers.images.build import parse_port
+from cluster._containers.images.builder import parse_port
 from cluster._containers.images.catalogue import CATALOGUE
 from cluster._containers.images.reference import Reference
 from cluster._entrances.admin.objects.pods import kubelet_of

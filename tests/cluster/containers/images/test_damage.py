@@ -179,7 +179,7 @@ def test_a_newer_format_is_refused_and_left_alone(words, capsys):
     (root / "VERSION").write_text("2\n")
     before = sorted(root.rglob("*"))
     assert main(words.split()) == 1
-    assert "in format 2, and this Capstan reads format 1; upgrade Capstan" in capsys.readouterr().err
+    assert "the image store has format 2, and this Capstan reads formats up to 1" in capsys.readouterr().err
     assert sorted(root.rglob("*")) == before
 
 
