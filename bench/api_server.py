@@ -6,11 +6,12 @@ import asyncio
 from pathlib import Path
 from typing import Any
 
+from cluster._base.addresses import API_PORT
 from cluster._base.config import ClusterSpec
 from cluster._entrances.admin.boot import folders, proc_config
 from cluster._entrances.admin.certificates import ADMIN, PKI, make_identities
 from cluster._entrances.admin.subnets import free_subnet
-from cluster._kubernetes.topology import API_PORT, placements
+from cluster._kubernetes.topology import placements
 from cluster._world.proc.launch import down, launch
 from cluster._world.proc.world import ProcWorld
 

@@ -22,11 +22,10 @@ from bench.api_load import ServerAddress
 from bench.boot import NAME, launch
 from bench.processes import cpu
 from bench.rows import Row, against, missing
-from cluster._base.addresses import BALANCER, machine_ip
+from cluster._base.addresses import API_PORT, BALANCER, machine_ip
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import session
 from cluster._entrances.admin.certificates import ADMIN, PKI
-from cluster._kubernetes.topology import API_PORT
 
 CONNECTIONS, CONFIG_MAPS, PODS, GETS, LISTS = 32, 4000, 3000, 10_000, 5
 UP = ("--masters", "1", "--workers", "1", "--profile", "kubernetes", "--runtime", "simulated")

@@ -13,9 +13,8 @@ from typing import Any
 
 import pytest
 
-from cluster._base.addresses import machine_ip
+from cluster._base.addresses import API_PORT, machine_ip
 from cluster._kubernetes.pki.certificate_store import CertificateStore
-from cluster._kubernetes.topology import API_PORT
 from tests.kubectl.kubectl import Kubectl
 from tests.proc.harness import PATIENCE, Shell, running
 from tests.subnets import SUBNET

@@ -16,12 +16,11 @@ from typing import Any
 
 import pytest
 
-from cluster._base.addresses import BALANCER, machine_ip
+from cluster._base.addresses import API_PORT, BALANCER, machine_ip
 from cluster._kubernetes.apiserver.rest.http_messages import HttpRequest
 from cluster._kubernetes.apiserver.rest.serialization.protobuf import MEDIA
 from cluster._kubernetes.pki.ca import Subject, issue_certificate
 from cluster._kubernetes.pki.token_keys import TokenKeys, new_signing_key
-from cluster._kubernetes.topology import API_PORT
 from tests.cluster.kubernetes.apiserver.rest.request_generator import Maker
 from tests.cluster.kubernetes.apiserver.rest.serialization.aliases import bomb
 from tests.cluster.kubernetes.apiserver.rest.valid_objects import SOUND

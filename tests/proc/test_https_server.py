@@ -19,10 +19,9 @@ from typing import Any
 import aiohttp
 import pytest
 
-from cluster._base.addresses import machine_ip
+from cluster._base.addresses import API_PORT, machine_ip
 from cluster._kubernetes.pki.ca import CertificateKeyPair, Subject, create_ca, issue_certificate
 from cluster._kubernetes.pki.certificate_store import CertificateStore
-from cluster._kubernetes.topology import API_PORT
 from tests.kubectl.kubectl import Kubectl
 from tests.kubectl.row import row
 from tests.proc.harness import PATIENCE, Shell, running, until

@@ -7,7 +7,7 @@ from ipaddress import IPv4Network
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cluster._base.addresses import BALANCER, host_ip, machine_ip, service_cidr
+from cluster._base.addresses import API_PORT, BALANCER, host_ip, machine_ip, service_cidr
 from cluster._base.cluster_names import HUB
 from cluster._base.config import ClusterSpec
 from cluster._base.durable import replace_file
@@ -15,7 +15,7 @@ from cluster._base.errors import UsageError
 from cluster._entrances.admin.session import load_members, load_spec
 from cluster._kubernetes.pki import encryption_at_rest
 from cluster._kubernetes.pki.certificate_store import ENCRYPTION_FILE, CertificateStore
-from cluster._kubernetes.topology import API_PORT, masters, members, workers
+from cluster._kubernetes.topology import masters, members, workers
 from cluster._world.proc.layout import Layout
 
 if TYPE_CHECKING:

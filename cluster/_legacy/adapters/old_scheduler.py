@@ -9,7 +9,7 @@ from cluster._kubernetes.api import selectors
 from cluster._kubernetes.api.views import Object
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.informer import InformerSet
-from cluster._kubernetes.scheduler import snapshot, terms
+from cluster._kubernetes.scheduler import infos, terms
 from cluster._kubernetes.scheduler.component import Config, LeaderSession, Scheduler
 from cluster._kubernetes.scheduler.filters import Reasons
 from cluster._world.host import Host
@@ -23,14 +23,14 @@ class Term:
     def of(cls, term: Object, namespace: str) -> terms.Term:
         return terms.Term.of(term, namespace, {})
 
-    def matches(self: Any, pod: snapshot.PodInfo) -> bool:
+    def matches(self: Any, pod: infos.PodInfo) -> bool:
         """Without the labels of namespaces, a selector of namespaces selects all of them."""
         is_near = self.namespace_selector is not None or pod.namespace in self.namespaces
         return is_near and bool(self.selector.matches(pod.labels))
 
 
 class Constraints:
-    def check(self: Any, node: snapshot.NodeInfo) -> Reasons:
+    def check(self: Any, node: infos.NodeInfo) -> Reasons:
         reasons: Reasons = self.check_spreads(node) or self.check_affinity(node)
         return reasons
 
@@ -44,7 +44,7 @@ class PodInfo:
         affinity = {**((obj.get("spec") or {}).get("affinity") or {})}
         if anti_affinity:
             affinity["podAntiAffinity"] = {terms.REQUIRED: list(anti_affinity)}
-        snapshot.PodInfo.__init__(
+        infos.PodInfo.__init__(
             self, key, uid, namespace, node, obj, labels, priority, cpu, memory, other, ports, owner, deleting,
             image_names, terms.pod_terms(affinity, namespace, labels), (), shape, only_nodes,
         )  # fmt: skip

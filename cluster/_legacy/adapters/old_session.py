@@ -9,7 +9,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from cluster._world.proc.network.interceptor import join_network
+from cluster._legacy.adapters.unused_nodes import join_network
 from nodes._runtime import session
 from nodes._runtime.dns_hint import DnsHint
 

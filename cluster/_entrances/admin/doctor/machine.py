@@ -9,12 +9,12 @@ from collections.abc import Collection, Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from cluster._base.addresses import ETCD_CLIENT_PORT, ETCD_PEER_PORT, host_ip, machine_ip
+from cluster._base.addresses import API_PORT, ETCD_CLIENT_PORT, ETCD_PEER_PORT, host_ip, machine_ip
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.doctor.finding import Finding
 from cluster._entrances.admin.packs import count_processes
-from cluster._kubernetes.topology import API_PORT, PORTS, ClusterPaths, Placement, placements, upstream_programs
+from cluster._kubernetes.topology import PORTS, ClusterPaths, Placement, placements, upstream_programs
 from cluster._world.proc.process_table import listener, name_of
 from cluster._world.proc.programs import find_program
 from cluster._world.proc.supervisor.registry import is_free

@@ -18,7 +18,7 @@ import aiohttp
 from aiohttp import web
 from yarl import URL
 
-from cluster._base.addresses import BALANCER, machine_ip
+from cluster._base.addresses import API_PORT, BALANCER, machine_ip
 from cluster._base.durable import replace_file
 from cluster._entrances.admin.certificates import ADMIN, PKI
 from cluster._entrances.admin.session import load_spec
@@ -26,7 +26,6 @@ from cluster._entrances.testing.stale_cache.refusals import Attempt, Refusals, n
 from cluster._kubernetes.client.client import Object
 from cluster._kubernetes.pki.certificate_store import CA, CertificateStore
 from cluster._kubernetes.pki.kubeconfig import kubeconfig
-from cluster._kubernetes.topology import API_PORT
 
 PATH = re.compile(r"/(?:api|apis/[^/]+)/[^/]+(?:/namespaces/[^/]+(?!/(?:status|finalize)$))?/([^/]+)(/[^/]+)?(/.*)?")
 BOOKKEEPING = ("", "events", "leases", "kopfpeerings", "clusterkopfpeerings")
