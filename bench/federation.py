@@ -13,6 +13,8 @@ import capstan
 from bench.boot import LAUNCH, memory
 from bench.rows import Options, Row, row
 from cluster._base.errors import UsageError
+from cluster._entrances.admin.federation.worlds import Processes
+from cluster._entrances.admin.running_cluster import RunningCluster
 from cluster._kubernetes.api.meta import Object, condition
 from cluster._world.proc.supervisor.os_process import descendants
 
@@ -47,8 +49,8 @@ def launch(*words: str) -> str:
     return done.stdout
 
 
-async def _pod_ready(member: capstan.AsyncCluster, revision: int) -> None:
-    client = await member._live.client()  # noqa: SLF001
+async def _pod_ready(member: RunningCluster, revision: int) -> None:
+    client = await member.live.client()
     async with asyncio.timeout(120), client.watch("Pod", "default", labels=f"revision={revision}") as events:
         async for event in events:
             if (condition(event["object"], "Ready") or {}).get("status") == "True":
@@ -57,16 +59,18 @@ async def _pod_ready(member: capstan.AsyncCluster, revision: int) -> None:
 
 async def _use() -> tuple[float, list[float]]:
     """Returns the memory in MB once the members' own pods run, and the seconds that each change has taken."""
-    async with await capstan.AsyncFederation.connect(NAME) as federation:
+    world = await Processes.connect(NAME, ".")
+    async with capstan.AsyncFederation(world) as federation:
         members = [federation[name] for name in federation.members]
         for member in (member for member in members if member.spec.dns):
             await member.wait("deployment kube-system/kube-dns is rolled out")
-        root = (await federation.hub._session.world.call("ping"))["fork_server"]  # noqa: SLF001
+        root = (await world.hub.session.world.call("ping"))["fork_server"]
         used, took = memory([root, *descendants(root)]), []
         await federation.hub.apply(POLICY)
         for revision in range(CHANGES + 1):
             began = time.monotonic()
-            await asyncio.gather(federation.hub.apply(_web(revision)), *(_pod_ready(m, revision) for m in members))
+            ready = (_pod_ready(member, revision) for member in world.members.values())
+            await asyncio.gather(federation.hub.apply(_web(revision)), *ready)
             took.append(time.monotonic() - began)
             for member in members:
                 await member.wait("pods app=web = 1")

@@ -10,10 +10,11 @@ from typing import Any, Self
 
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import blocking, options
-from cluster._entrances.admin.handle import TIMEOUT, AsyncCluster, plan_boot
+from cluster._entrances.admin.handle import AsyncCluster
 from cluster._entrances.admin.keeper import Keeper
 from cluster._entrances.admin.loops import ThreadLoop
 from cluster._entrances.admin.objects.access import Given
+from cluster._entrances.admin.running_cluster import TIMEOUT, RunningCluster, plan_boot
 from cluster._entrances.admin.session import folder
 from cluster._entrances.testing.baseline import Baseline
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
@@ -39,7 +40,7 @@ class Cluster(blocking.Cluster):
         return self._where
 
     def __enter__(self) -> Self:
-        if self._loop is not None:
+        if self._caller.is_open:
             raise UsageError(
                 "this cluster runs already", remedy="the fixture starts and stops it, so use it without `with`"
             )
@@ -49,20 +50,20 @@ class Cluster(blocking.Cluster):
 
     async def _start(self, flags: dict[str, Any]) -> AsyncCluster:
         keeper = Keeper(self.folder, self.folder)
-        cluster = await AsyncCluster._start(self.folder, keeper, lambda where: plan_boot(where, flags))  # noqa: SLF001
+        self._running = cluster = await RunningCluster.start(self.folder, keeper, lambda where: plan_boot(where, flags))
         try:
-            self.world, self.client = cluster._session.world, await cluster._context.client()  # noqa: SLF001
+            self.world, self.client = cluster.session.world, await cluster.context.client()
             self._baseline = Baseline(self.client)
             await self._baseline.take()
         except BaseException:
             await cluster.close()
             raise
-        return cluster
+        return AsyncCluster(cluster)
 
     def run(self, work: Any, **options: Any) -> Any:  # type: ignore[override]
         """Runs a scenario, or a coroutine of `client` or `world`, which belong to a loop in another thread."""
         coroutine: Coroutine[Any, Any, Any] = work if inspect.iscoroutine(work) else self._async.run(work, **options)
-        return self._call(coroutine)
+        return self._caller.call(coroutine)
 
     def apply(self, given: Given, namespace: str = "default", *, merge: bool = True) -> Object:
         """Creates objects, or merges them into those that are there, and returns the last."""
@@ -70,20 +71,20 @@ class Cluster(blocking.Cluster):
 
     def keep(self) -> None:
         """Makes resets come back to the objects that there are now."""
-        self._call(self._baseline.take())
+        self._caller.call(self._baseline.take())
 
     def reset(self) -> None:
         """Heals, removes new objects whatever their finalizers, and puts back those that were changed or deleted."""
-        self._call(self._reset())
+        self._caller.call(self._reset())
 
     async def _reset(self) -> None:
-        cluster = self._async
-        struck = bool(cluster._faults)  # noqa: SLF001
+        cluster = self._running
+        struck = bool(cluster.faults)
         await cluster.heal()
-        cluster._faults.clear()  # noqa: SLF001
+        cluster.faults.clear()
         if struck:
             await self.client.with_timeout(TIMEOUT).list("Node")
-        nodes = (await cluster._context.shape()).hosts  # noqa: SLF001
+        nodes = (await cluster.context.shape()).hosts
         await self._baseline.restore(TIMEOUT, {name for name in nodes if name.startswith("worker-")})
         if struck:
-            await wait_nodes_ready(self.client, list(cluster._context.workers), TIMEOUT)  # noqa: SLF001
+            await wait_nodes_ready(self.client, list(cluster.context.workers), TIMEOUT)

@@ -92,7 +92,7 @@ class Rig:
 
     def gym_injects(self, entry):
         async def inject():
-            return await Injector(gym.context_of(self.cluster._async._session, 0)).inject(entry)
+            return await Injector(gym.context_of(self.cluster._running.session, 0)).inject(entry)
 
         return self.cluster.run(inject())
 
@@ -302,7 +302,7 @@ def test_the_alarm_is_the_same_through_every_entrance(rig):
 
     def raised():
         async def ask():
-            return await (await gym.context_of(rig.cluster._async._session, 0).store()).alarm()
+            return await (await gym.context_of(rig.cluster._running.session, 0).store()).alarm()
 
         return bool(rig.cluster.run(ask()))
 
@@ -360,7 +360,7 @@ def test_the_changed_cluster_comes_back_whole(rig):
     before = rig.cluster.status()
     killed = rig.cluster.kill("proxy-0")
     rig.shell.run("down")
-    until(rig.cluster._async._was_stopped)
+    until(rig.cluster._running.was_stopped)
     killed.heal()
     with pytest.raises(UsageError, match="stopped from outside"):
         rig.cluster.list("nodes")

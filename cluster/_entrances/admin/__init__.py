@@ -1,5 +1,5 @@
 """The library under the command line: one object for a running cluster, and all that it needs.
 
-`handle.AsyncCluster` is that object; the commands, the live page, the gym, the pytest fixture and the public package
-`capstan` all use it.
+`running_cluster.RunningCluster` is that object. `handle.AsyncCluster` is its public face, and `blocking.Cluster` the
+blocking form of that. The package `capstan` exports those two, so whatever only Capstan needs goes into the first.
 """

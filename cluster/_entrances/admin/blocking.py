@@ -10,8 +10,10 @@ from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import waiting
-from cluster._entrances.admin.handle import TIMEOUT, AsyncCluster, AsyncFault, PathLike
-from cluster._entrances.admin.loops import ThreadLoop, VirtualLoop
+from cluster._entrances.admin.handle import AsyncCluster, AsyncFault
+from cluster._entrances.admin.loops import Caller, ThreadLoop, VirtualLoop
+from cluster._entrances.admin.options import simulated_spec
+from cluster._entrances.admin.running_cluster import TIMEOUT, PathLike, RunningCluster
 from cluster._experiments.execution.nemesis.action import ActionResult
 
 P = ParamSpec("P")
@@ -23,8 +25,8 @@ class Fault:
     """A fault that is in force until `heal`, the end of its `with` block, or the end of the cluster's block."""
 
     def __init__(self, cluster: Cluster, result: AsyncFault | ActionResult) -> None:
-        self._cluster = cluster
-        self._fault = result if isinstance(result, AsyncFault) else AsyncFault(cluster._async, result)  # noqa: SLF001
+        self._caller, twin = cluster._caller, cluster._async  # noqa: SLF001  (the public constructor takes a Cluster)
+        self._fault = result if isinstance(result, AsyncFault) else AsyncFault(twin, result)
         self.name, self.targets = self._fault.name, self._fault.targets
 
     def __repr__(self) -> str:
@@ -33,7 +35,9 @@ class Fault:
     @property
     def hits(self) -> int:
         """The number of messages, requests or processes that it has changed: without any it has shown nothing."""
-        return self._fault._last_hits if self._cluster._loop is None else self._cluster._call(self._fault.hits())  # noqa: SLF001
+        if self._caller.is_open:
+            return self._caller.call(self._fault.hits())
+        return self._fault._last_hits  # noqa: SLF001  (no loop is left on which the public `hits` could run)
 
     @property
     def out_of_reach(self) -> Mapping[str, str]:
@@ -42,8 +46,8 @@ class Fault:
         return self._fault.out_of_reach
 
     def heal(self) -> None:
-        if self._cluster._loop is not None:  # noqa: SLF001
-            self._cluster._call(self._fault.heal())  # noqa: SLF001
+        if self._caller.is_open:
+            self._caller.call(self._fault.heal())
 
     def __enter__(self) -> Self:
         return self
@@ -63,7 +67,7 @@ def _describe(call: Any, method: Callable[..., Any]) -> None:
 def _blocking(method: Method[P, T]) -> Callable[Concatenate[Cluster, P], T]:
     def call(self: Cluster, /, *args: P.args, **kwargs: P.kwargs) -> T:
         __tracebackhide__ = True
-        return self._call(method(self._async, *args, **kwargs))
+        return self._caller.call(method(self._async, *args, **kwargs))
 
     _describe(call, method)
     return call
@@ -71,7 +75,7 @@ def _blocking(method: Method[P, T]) -> Callable[Concatenate[Cluster, P], T]:
 
 def _injecting(method: Method[P, AsyncFault]) -> Callable[Concatenate[Cluster, P], Fault]:
     def call(self: Cluster, /, *args: P.args, **kwargs: P.kwargs) -> Fault:
-        return Fault(self, self._call(method(self._async, *args, **kwargs)))
+        return Fault(self, self._caller.call(method(self._async, *args, **kwargs)))
 
     _describe(call, method)
     return call
@@ -83,7 +87,7 @@ class Cluster:
     Wrong arguments raise UsageError, and what the cluster itself refuses raises StatusError."""
 
     _async: AsyncCluster
-    _loop: ThreadLoop | VirtualLoop | None = None
+    _caller = Caller()
 
     def __init__(self, *args: object, **options: object) -> None:
         raise UsageError("Cluster() starts nothing", remedy="use Cluster.up(), .connect(), .restore() or .simulated()")
@@ -93,53 +97,47 @@ class Cluster:
         """Starts a cluster of processes with the options of `capstan up`, and waits until its nodes are Ready.
 
         With a name or a directory it lives in `DIRECTORY/.capstan/NAME` and keeps its data. Else it is temporary."""
-        return object.__new__(Cluster)._begin(ThreadLoop(), AsyncCluster.up(name, directory, **options))  # noqa: SLF001
+        return cls._started(ThreadLoop(), AsyncCluster.up(name, directory, **options))
 
     @classmethod
     def connect(cls, name: str = "dev", directory: PathLike = ".") -> Cluster:
         """Connects to the cluster that is up in `DIRECTORY/.capstan/NAME`, as `capstan up` starts one."""
-        return object.__new__(Cluster)._begin(ThreadLoop(), AsyncCluster.connect(name, directory))  # noqa: SLF001
+        return cls._started(ThreadLoop(), AsyncCluster.connect(name, directory))
 
     @classmethod
     def restore(
         cls, file: PathLike, name: str | None = None, directory: PathLike | None = None, *, keys: PathLike | None = None
     ) -> Cluster:
         """Starts the cluster that a backup was taken of. `keys` is its file `pki/encryption.yaml`, for Secrets."""
-        return object.__new__(Cluster)._begin(ThreadLoop(), AsyncCluster.restore(file, name, directory, keys=keys))  # noqa: SLF001
+        return cls._started(ThreadLoop(), AsyncCluster.restore(file, name, directory, keys=keys))
 
     @classmethod
     def simulated(cls, *, seed: int = 0, **options: Any) -> Cluster:
         """Starts a cluster on virtual time, which passes only during calls. The same seed repeats the same events."""
         loop = VirtualLoop(seed)
-        return object.__new__(Cluster)._begin(loop, AsyncCluster._simulated(loop.world, options))  # noqa: SLF001
+
+        async def start() -> AsyncCluster:
+            return AsyncCluster(await RunningCluster.simulated(loop.world, simulated_spec(options)))
+
+        return cls._started(loop, start())
+
+    @staticmethod
+    def _started(loop: ThreadLoop | VirtualLoop, start: Coroutine[Any, Any, AsyncCluster]) -> Cluster:
+        self = object.__new__(Cluster)  # `__init__` refuses
+        return self._begin(loop, start)
 
     def _begin(self, loop: ThreadLoop | VirtualLoop, start: Coroutine[Any, Any, AsyncCluster]) -> Self:
-        try:
-            self._async = loop.run(start)
-        except BaseException:
-            loop.close()
-            raise
-        self._loop = loop
+        self._caller = Caller(loop)
+        self._async = self._caller.begin(start)
         return self
 
-    def _call(self, work: Coroutine[Any, Any, T]) -> T:
-        __tracebackhide__ = True
-        if self._loop is None:
-            work.close()
-            raise UsageError("the cluster was closed", remedy="use it inside of its `with` block", status=1)
-        return self._loop.run(work)
-
     def _end(self, work: Coroutine[Any, Any, None]) -> None:
-        loop, self._loop = self._loop or ThreadLoop(), None
-        try:
-            loop.run(work)
-        finally:
-            loop.close()
+        self._caller.end(work)
 
     def close(self) -> None:
         """Ends what began this object, as the end of its block does: stops the cluster that `up` has started, or
         heals the faults that it has injected into one that it has connected to."""
-        if self._loop is not None:
+        if self._caller.is_open:
             self._end(self._async.close())
 
     def down(self, *, wipe: bool = False) -> None:
@@ -147,7 +145,7 @@ class Cluster:
         self._end(self._async.down(wipe=wipe))
 
     def __enter__(self) -> Self:
-        if self._loop is None:
+        if not self._caller.is_open:
             raise UsageError("the cluster was closed", remedy="start another, or connect anew", status=1)
         return self
 
@@ -183,7 +181,7 @@ class Cluster:
         __tracebackhide__ = True
         if isinstance(condition, str):
             try:
-                return self._call(self._async.wait(condition, within))
+                return self._caller.call(self._async.wait(condition, within))
             except AssertionError as error:  # without the frames of the other thread
                 raise AssertionError(*error.args) from None
         limit, begin = waiting.limit(condition, within), self.time()

@@ -1,50 +1,39 @@
-"""The one object that is a running cluster. Its methods are short: each names the module that does the work."""
+"""The public object for a running cluster. Its methods are short: each names the module that does the work."""
 
 from __future__ import annotations
 
 import asyncio
 import inspect
-import os
-import tempfile
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
-from contextlib import asynccontextmanager, suppress
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, TypeVar
 
-from cluster._base import compiled
 from cluster._base.config import ClusterSpec
-from cluster._base.errors import StatusError, UsageError
+from cluster._base.errors import UsageError
 from cluster._entrances.admin import boot, changes, options, startup, waiting
 from cluster._entrances.admin.certificates import KUBECONFIG
-from cluster._entrances.admin.context import LiveContext, SimulatedContext
-from cluster._entrances.admin.keeper import Keeper
+from cluster._entrances.admin.context import LiveContext
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.objects import access
 from cluster._entrances.admin.results import Result, Status
-from cluster._entrances.admin.session import Session, folder
+from cluster._entrances.admin.running_cluster import TIMEOUT, PathLike, RunningCluster, place, plan_boot, warn_of
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._experiments.execution.context import RunContext
-from cluster._experiments.execution.injector import Entry, Injector, describe_missed, out_of_reach, undo
+from cluster._experiments.execution.injector import Entry, out_of_reach, undo
 from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.execution.observer import leader_of
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._kubernetes.api.kinds import kind_key
-from cluster._kubernetes.client.client import Client, Object
-from cluster._kubernetes.topology import placements, workers
+from cluster._kubernetes.client.client import Object
 from cluster._world.faults import to_data
-from cluster._world.proc.platform import require_linux
 
 if TYPE_CHECKING:
     from cluster._entrances.admin.doctor.finding import Finding
-    from cluster._experiments.execution.run_log import RunLog
     from cluster._experiments.history.run import InjectedFault
     from cluster._experiments.scenario.model import Scenario
     from cluster._world.sim import SimWorld
 
 T = TypeVar("T")
-PathLike = str | os.PathLike[str]
-TIMEOUT = 60.0
-"""Seconds for which `wait` waits by default."""
 
 
 class AsyncFault:
@@ -53,7 +42,8 @@ class AsyncFault:
     def __init__(self, cluster: AsyncCluster, result: ActionResult) -> None:
         self._missed = out_of_reach(result.hits)
         self.name, self.targets = result.name, tuple(name for name in result.targets if name not in self._missed)
-        self._cluster, self._result = cluster, result
+        self._running = cluster._running  # noqa: SLF001  (the public constructor takes the public cluster)
+        self._result = result
         self._last_hits = 0
 
     @property
@@ -66,16 +56,16 @@ class AsyncFault:
 
     async def hits(self) -> int:
         """Counts the messages, requests or processes that it has changed: without any it has shown nothing."""
-        if not self._cluster._closed and not self._cluster._was_stopped():  # noqa: SLF001
-            links = await self._cluster._injector.links(self._result)  # noqa: SLF001
+        if self._running.is_usable():
+            links = await self._running.injector.links(self._result)
             self._last_hits = sum(link.hit for link in links)
             missed = out_of_reach((link.src, link.dst) for link in links)
-            _warn_of(self._result, {name: why for name, why in missed.items() if name not in self._missed})
+            warn_of(self._result, {name: why for name, why in missed.items() if name not in self._missed})
             self._missed |= missed
         return self._last_hits
 
     async def heal(self) -> None:
-        if not self._cluster._closed and not self._cluster._was_stopped():  # noqa: SLF001
+        if self._running.is_usable():
             await undo(self._result)
 
     async def __aenter__(self) -> Self:
@@ -90,12 +80,8 @@ class AsyncCluster:
 
     Wrong arguments raise UsageError, and what the cluster itself refuses raises StatusError."""
 
-    def __init__(self, context: RunContext) -> None:
-        self._context = context
-        self._injector = Injector(context)
-        self._faults: list[AsyncFault] = []
-        self._started_here = self._closed = False
-        self._keeper: Keeper | None = None
+    def __init__(self, context: RunContext | RunningCluster) -> None:
+        self._running = context if isinstance(context, RunningCluster) else RunningCluster(context)
 
     # ── beginning and end ────────────────────────────────────────────────────────────────────────────────────
 
@@ -105,7 +91,7 @@ class AsyncCluster:
 
         With a name or a directory it lives in `DIRECTORY/.capstan/NAME` and keeps its data. Else it is temporary."""
         flags = options.from_keywords(given)
-        return await cls._start(*place(name, directory), lambda where: plan_boot(where, flags))
+        return cls(await RunningCluster.start(*place(name, directory), lambda where: plan_boot(where, flags)))
 
     @classmethod
     async def restore(
@@ -120,96 +106,31 @@ class AsyncCluster:
                 notice(line)
             return await plan_boot(where, {})
 
-        return await cls._start(*place(name, directory), restored)
-
-    @classmethod
-    async def _start(cls, where: Path, keeper: Keeper | None, plan: Callable[[Path], Awaitable[boot.Boot]]) -> Self:
-        try:
-            await boot.up(where, await plan(where), stop_on_failure=True)
-            cluster = await cls.connect(where.name, where.parent.parent)
-        except BaseException:
-            if keeper is not None:
-                keeper.remove_now()
-            raise
-        cluster._started_here, cluster._keeper = True, keeper  # noqa: SLF001
-        return cluster
+        return cls(await RunningCluster.start(*place(name, directory), restored))
 
     @classmethod
     async def connect(cls, name: str = "dev", directory: PathLike = ".") -> Self:
         """Connects to the cluster that is up in `DIRECTORY/.capstan/NAME`, as `capstan up` starts one."""
-        cluster = cls(LiveContext(await Session(name, Path(directory), observer=True).__aenter__()))
-        with suppress(UsageError):  # no apiserver runs, but faults can still be injected
-            await cluster._prepare_client()
-        return cluster
+        return cls(await RunningCluster.connect(name, directory))
 
     @classmethod
     def simulate(cls, main: Callable[[Self], Awaitable[T]], *, seed: int = 0, **given: Any) -> T:
         """Runs `main` with a simulated cluster on virtual time, and returns its result."""
         from cluster._entrances.admin import loops
 
-        return loops.simulate(seed, lambda world: cls._simulated(world, given), main)
+        async def start(world: SimWorld) -> Self:
+            return cls(await RunningCluster.simulated(world, options.simulated_spec(given)))
 
-    @classmethod
-    async def _simulated(cls, world: SimWorld, given: Mapping[str, Any]) -> Self:
-        return await cls._simulated_as(world, options.simulated_spec(given))
-
-    @classmethod
-    async def _simulated_as(cls, world: SimWorld, spec: ClusterSpec) -> Self:
-        cluster = cls(SimulatedContext(world, spec, world.seed))
-        for placed in map(cluster._context.for_this_run, placements(cluster.spec)):
-            await world.start(placed.name, placed.machine, placed.spec)
-        client = await cluster._prepare_client()
-        await wait_nodes_ready(client, workers(cluster.spec), TIMEOUT)
-        await client.with_timeout(TIMEOUT).list("Node")  # without workers, only this shows that the store serves
-        return cluster
-
-    async def _prepare_client(self) -> Client:
-        client = await self._context.client()
-        if self.spec.masters == 1:  # there is no apiserver to fail over to, so a slow one is waited for
-            client.timeout = TIMEOUT / 2
-        return client
+        return loops.simulate(seed, start, main)
 
     async def close(self) -> None:
         """Ends what began this object, as the end of its block does: stops the cluster that `up` has started, or
         heals the faults that it has injected into one that it has connected to."""
-        if self._started_here:
-            await AsyncCluster.down(self)  # the hub of a federation refuses `down` to its user
-        elif not self._closed:
-            try:
-                if self._is_up():
-                    await self.heal()
-            finally:
-                await self._disconnect()
+        await self._running.close()
 
     async def down(self, *, wipe: bool = False) -> None:
         """Ends every process of the cluster. `wipe` deletes its files too, as is always done for a temporary one."""
-        try:
-            if not self._closed and self._is_up():
-                with suppress(UsageError, StatusError, OSError):
-                    await self.heal()  # a cordon would outlast the processes, and a crash loop would start new ones
-            await self._disconnect()
-        finally:
-            keeper, self._keeper, self._started_here = self._keeper, None, False
-            if keeper is not None:
-                await asyncio.to_thread(keeper.remove_now)
-            elif self._is_up() or (wipe and isinstance(self._context, LiveContext) and self.folder.exists()):
-                await asyncio.to_thread(boot.stop, self.folder, wipe=wipe)
-
-    def _is_up(self) -> bool:
-        return isinstance(self._context, LiveContext) and self._session.world.layout.is_up()
-
-    def _was_stopped(self) -> bool:
-        """Returns whether the processes that it has connected to have ended, and with them all their faults."""
-        return isinstance(self._context, LiveContext) and self._session.world.has_lost_supervisor()
-
-    async def _disconnect(self) -> None:
-        if not self._closed:
-            with suppress(UsageError, StatusError, OSError):  # the cluster may have been stopped from outside
-                for fault in self._faults:
-                    await fault.hits()
-            self._closed = True
-            if isinstance(self._context, LiveContext):
-                await self._session.__aexit__(None, None, None)
+        await self._running.down(wipe=wipe)
 
     async def __aenter__(self) -> Self:
         return self
@@ -220,41 +141,27 @@ class AsyncCluster:
     # ── what it is ───────────────────────────────────────────────────────────────────────────────────────────
 
     @property
-    def _live(self) -> RunContext:
-        if self._closed:
-            raise UsageError("the cluster was closed", remedy="use it inside of its `with` block", status=1)
-        if self._was_stopped():
-            raise UsageError("the cluster was stopped from outside", remedy="once it is up, connect anew", status=1)
-        return self._context
-
-    @property
-    def _session(self) -> Session:
-        if not isinstance(self._context, LiveContext):
-            raise UsageError("a simulated cluster has no files and no address", remedy="start one with `up`")
-        return self._context.session
-
-    @property
     def spec(self) -> ClusterSpec:
-        return self._context.spec
+        return self._running.spec
 
     @property
     def folder(self) -> Path:
         """The folder with the cluster's data, logs and keys."""
-        return self._session.folder
+        return self._running.folder
 
     @property
     def directory(self) -> Path:
         """The folder in which commands find this cluster."""
-        return self.folder.parent.parent
+        return self._running.directory
 
     @property
     def kubeconfig(self) -> str:
         return str(self.folder / KUBECONFIG)
 
     async def status(self) -> Status:
-        context = self._live
+        context = self._running.live
         await context.shape()
-        leader = leader_of(await self._injector.observer.member_statuses(), self.spec)
+        leader = leader_of(await self._running.injector.observer.member_statuses(), self.spec)
         if isinstance(context, LiveContext):
             rules = await context.session.world.call("rules")
         else:
@@ -264,18 +171,18 @@ class AsyncCluster:
 
     async def find(self, target: str) -> tuple[str, ...]:
         """Returns the hosts, machines or pods that a target such as `leader:store` means now."""
-        await self._live.shape()
-        return await self._injector.find(target)
+        await self._running.live.shape()
+        return await self._running.injector.find(target)
 
     async def diagnose(self) -> Sequence[Finding]:
         """Returns what `capstan doctor` finds."""
         from cluster._entrances.admin.doctor.examine import examine
 
-        return await examine(self._session.world.layout)
+        return await examine(self._running.session.world.layout)
 
     def time(self) -> float:
         """Returns the cluster's time in seconds, which is virtual in a simulated one."""
-        return self._live.world.time()
+        return self._running.live.world.time()
 
     async def sleep(self, duration: float | str) -> None:
         await asyncio.sleep(waiting.seconds(duration, "sleep"))
@@ -286,13 +193,13 @@ class AsyncCluster:
         """Applies a file, a folder, YAML text, an object or a list of objects as kubectl does, and returns the last.
 
         With `merge`, fields that an earlier `apply` has set and this one leaves out are kept."""
-        client, done = await self._live.client(), list[Object]()
+        client, done = await self._running.live.client(), list[Object]()
         async for obj in access.apply_all(client, access.documents_of(given), namespace, merge=merge):
             done = [self._wrote(obj)]
         return done[0]
 
     async def get(self, kind: str, name: str, namespace: str = "default") -> Object | None:
-        client = await self._live.client()
+        client = await self._running.live.client()
         kind, namespace = await access.locate(client, kind, namespace or "default")
         return await access.unless_missing(client.get(kind, name, namespace))
 
@@ -304,18 +211,18 @@ class AsyncCluster:
             raise UsageError(f"{namespace!r} is no namespace", place="list", remedy=f"labels={namespace!r}")
         if isinstance(labels, Mapping):
             labels = ",".join(f"{key}={value}" for key, value in labels.items())
-        client = await self._live.client()
+        client = await self._running.live.client()
         kind, namespace = await access.locate(client, kind, namespace)
         return [*(await client.list(kind, namespace, labels=labels))["items"]]
 
     async def delete(self, kind: str, name: str, namespace: str = "default") -> None:
-        client = await self._live.client()
+        client = await self._running.live.client()
         kind, namespace = await access.locate(client, kind, namespace or "default")
         self._wrote(await client.delete(kind, name, namespace))
 
     def _wrote(self, obj: Object) -> Object:
         """Notes a write, so that no condition is judged on an older view."""
-        self._context.wrote(kind_key(obj), obj)
+        self._running.context.wrote(kind_key(obj), obj)
         return obj
 
     async def wait(self, condition: str | Callable[[], Any], within: float | str = TIMEOUT) -> Any:
@@ -325,7 +232,7 @@ class AsyncCluster:
         __tracebackhide__ = True
         limit, begin = waiting.limit(condition, within), self.time()
         if isinstance(condition, str):
-            await waiting.wait_for(self._injector, condition, limit)
+            await waiting.wait_for(self._running.injector, condition, limit)
             return True
         while not (found := await called if inspect.isawaitable(called := condition()) else called):
             if self.time() >= begin + limit:
@@ -345,26 +252,13 @@ class AsyncCluster:
         for name in fields.keys() - known.keys():
             raise UsageError(f"it has no field {name!r}", place=action, remedy=f"one of {', '.join(known)}")
         entry = {action: fields} if value is None else {action: value, **fields}
-        self._faults.append(AsyncFault(self, await self._inject(entry, action)))
-        return self._faults[-1]
-
-    async def _inject(self, entry: Entry, place: str) -> ActionResult:
-        """Carries out an entry, and leaves its fault in force even when this object is closed."""
-        self._live  # noqa: B018  (UsageError if it is closed)
-        result = await self._injector.inject(entry, place)
-        _warn_of(result, out_of_reach(result.hits))
-        return result
+        fault = AsyncFault(self, await self._running.inject(entry, action))
+        self._running.faults.append(fault)
+        return fault
 
     async def heal(self) -> None:
         """Heals the faults that this object has injected, the latest first, even if healing one of them fails."""
-        errors = []
-        for fault in reversed(self._faults):
-            try:
-                await fault.heal()
-            except (StatusError, UsageError, OSError) as error:
-                errors.append(error)
-        if errors:
-            raise errors[0]
+        await self._running.heal()
 
     async def kill(self, /, target: str, **fields: Any) -> AsyncFault:
         return await self.fault("kill", target, **fields)
@@ -397,7 +291,7 @@ class AsyncCluster:
         """Carries out any entry of a timeline to its end, as `capstan strike` does, and returns its evidence.
 
         Raises UsageError if an action could not be carried out, and AssertionError if an `await` did not hold."""
-        log = await self._strike(await self._read(entry, lasting, "lasting"), seed)
+        log = await self._running.strike(await self._running.read(entry, lasting, "lasting"), seed)
         for fault in log.faults:
             if fault.error:
                 raise UsageError(fault.error, place=fault.name, status=1)
@@ -408,53 +302,44 @@ class AsyncCluster:
                 raise AssertionError(f"{event.text}: {event.outcome}")
         return log.faults
 
-    async def _read(self, entry: Entry, lasting: float | str, option: str) -> Scenario:
-        from cluster._entrances.admin.strike import with_duration
-
-        self._live  # noqa: B018  (UsageError if it is closed)
-        return with_duration(await self._injector.read(entry), lasting, option)
-
-    async def _strike(self, scenario: Scenario, seed: int) -> RunLog:
-        from cluster._entrances.admin.strike import strike
-
-        return await strike(self._live, scenario, seed)
-
     # ── members, workers, backups, scenarios ─────────────────────────────────────────────────────────────────
 
     async def add_worker(self, name: str = "", *, wait: bool = True) -> str:
         """Starts one more worker, waits until its node is Ready, and returns its name."""
-        name, hosts = await changes.add_worker(self._live, name)
-        if isinstance(self._context, LiveContext):
-            await startup.wait_started(self._session, hosts)
-            await boot.wait_ready(self._session, [name] if wait else [])
+        name, hosts = await changes.add_worker(self._running.live, name)
+        if isinstance(self._running.context, LiveContext):
+            await startup.wait_started(self._running.session, hosts)
+            await boot.wait_ready(self._running.session, [name] if wait else [])
         elif wait:
-            await wait_nodes_ready(await self._context.client(), [name], TIMEOUT)
+            await wait_nodes_ready(await self._running.context.client(), [name], TIMEOUT)
         return name
 
     async def remove_worker(self, name: str) -> None:
-        await changes.remove_worker(self._live, name)
+        await changes.remove_worker(self._running.live, name)
 
     async def add_member(
         self, name: str = "", machine: str = "", *, learner: bool = False, within: float | str = changes.CATCH_UP
     ) -> str:
         """Starts one more member of the store, lets it catch up and gives it a vote. Returns its name."""
         return await changes.add_member(
-            self._live, name, machine, learner=learner, within=waiting.seconds(within, "within")
+            self._running.live, name, machine, learner=learner, within=waiting.seconds(within, "within")
         )
 
     async def promote_member(self, name: str) -> None:
         """Gives a learner a vote."""
-        await (await changes.admin_of(self._live, "promote")).promote(name)
+        await (await changes.admin_of(self._running.live, "promote")).promote(name)
 
     async def remove_member(self, name: str) -> None:
         """Takes a member's vote, ends its process and deletes its data."""
-        await changes.remove_member(self._live, name)
+        await changes.remove_member(self._running.live, name)
 
     async def replace_member(
         self, old: str, new: str = "", machine: str = "", *, within: float | str = changes.CATCH_UP
     ) -> str:
         """Gives a new member the vote of an old one in one step, and returns the new one's name."""
-        return await changes.replace_member(self._live, old, new, machine, within=waiting.seconds(within, "within"))
+        return await changes.replace_member(
+            self._running.live, old, new, machine, within=waiting.seconds(within, "within")
+        )
 
     async def load_image(self, file: PathLike, tag: str = "") -> tuple[str, ...]:
         """Loads an archive or an OCI layout as `capstan image load` does, and returns the names of its images."""
@@ -468,8 +353,8 @@ class AsyncCluster:
         """Writes the store and the cluster's options to a new file. Returns what `store backup -o json` prints."""
         from cluster._entrances.admin.backup import take
 
-        await self._live.shape()
-        return await take(self._session, Path(file))
+        await self._running.live.shape()
+        return await take(self._running.session, Path(file))
 
     async def run(
         self, scenario: Scenario | PathLike, *, seed: int | None = None, out: PathLike | None = None
@@ -479,37 +364,4 @@ class AsyncCluster:
         `scenario` is a file, the name of a shipped one, or YAML text. `out` is a folder for its record and report."""
         from cluster._entrances.admin import runs
 
-        return await runs.in_cluster(self._live, scenario, seed, None if out is None else Path(out))
-
-
-@asynccontextmanager
-async def opened(name: str, seed: int = 0) -> AsyncIterator[AsyncCluster]:
-    """Gives a command the cluster of that name in the current folder. What the command injects stays in force."""
-    async with Session(name, observer=True) as session:
-        yield AsyncCluster(LiveContext(session, seed))
-
-
-def _warn_of(result: ActionResult, missed: Mapping[str, str]) -> None:
-    for line in describe_missed(missed):
-        notice(f"warning: {result.name}: {line}")
-
-
-def place(name: str | None, directory: PathLike | None) -> tuple[Path, Keeper | None]:
-    """Returns the folder of a new cluster, and its keeper if the cluster is temporary."""
-    require_linux()
-    if not isinstance(name, str | None) or not isinstance(directory, str | os.PathLike | None):
-        raise UsageError(
-            "the first arguments are a name and a directory", place="up", remedy="up(masters=3, workers=2)"
-        )
-    if name is not None or directory is not None:
-        return folder("dev" if name is None else name, Path(directory or ".")), None
-    top = Path(tempfile.mkdtemp(prefix="capstan-"))
-    return folder("dev", top), Keeper(folder("dev", top), top)
-
-
-async def plan_boot(where: Path, flags: Mapping[str, Any]) -> boot.Boot:
-    try:
-        return boot.plan(where, flags)
-    except compiled.PlainCoresNeeded:
-        remedy = f"run this program without {compiled.VARIABLE}={compiled.COMPILED}"
-        raise UsageError("your own components need plain cores", place="replace", remedy=remedy) from None
+        return await runs.in_cluster(self._running.live, scenario, seed, None if out is None else Path(out))

@@ -12,6 +12,8 @@ from contextlib import AbstractAsyncContextManager
 from contextvars import Context
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
+from cluster._base.errors import UsageError
+
 if TYPE_CHECKING:
     from cluster._world.sim import SimWorld
 
@@ -105,6 +107,42 @@ class VirtualLoop:
     def close(self) -> None:
         self._thread.shutdown()
         _close(weakref.ref(self))
+
+
+class Caller:
+    """Runs the calls of a blocking cluster, or of all clusters of a federation, until the last call ends its loop."""
+
+    def __init__(self, loop: ThreadLoop | VirtualLoop | None = None) -> None:
+        self.loop = loop
+
+    @property
+    def is_open(self) -> bool:
+        return self.loop is not None
+
+    def begin(self, start: Coroutine[Any, Any, T]) -> T:
+        """Makes the first call, and closes the loop if that fails."""
+        try:
+            return self.call(start)
+        except BaseException:
+            loop, self.loop = self.loop, None
+            if loop is not None:
+                loop.close()
+            raise
+
+    def call(self, work: Coroutine[Any, Any, T]) -> T:
+        __tracebackhide__ = True
+        if self.loop is None:
+            work.close()
+            raise UsageError("the cluster was closed", remedy="use it inside of its `with` block", status=1)
+        return self.loop.run(work)
+
+    def end(self, work: Coroutine[Any, Any, None]) -> None:
+        """Makes the last call. A cluster can be stopped after it was closed, so this may need a new loop."""
+        loop, self.loop = self.loop or ThreadLoop(), None
+        try:
+            loop.run(work)
+        finally:
+            loop.close()
 
 
 def simulate(

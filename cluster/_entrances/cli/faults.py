@@ -19,7 +19,7 @@ import click
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import FEW, expanded, listed, summary
 from cluster._base.units import format_duration, parse_duration, parse_share
-from cluster._entrances.admin.handle import AsyncCluster, opened
+from cluster._entrances.admin.running_cluster import RunningCluster, opened
 from cluster._entrances.admin.session import Session, hides_faults
 from cluster._entrances.admin.startup import wait_started
 from cluster._entrances.cli import output as out
@@ -66,13 +66,15 @@ def _tidy(text: str) -> str:
     return " | ".join(", ".join(dict.fromkeys(filter(None, group))) for group in groups)
 
 
-def _opened(name: str) -> AbstractAsyncContextManager[AsyncCluster]:
+def _opened(name: str) -> AbstractAsyncContextManager[RunningCluster]:
     return opened(name, Random().getrandbits(32))
 
 
-async def _names(live: AsyncCluster, words: Sequence[str]) -> list[str]:
+async def _names(running: RunningCluster, words: Sequence[str]) -> list[str]:
     """Returns what the targets of a network fault mean now. Entries get these names, so nothing is drawn twice."""
-    return _as_targets(await live._injector.resolver.resolve([parse(_tidy(word)) for word in words], Random(), "ends"))  # noqa: SLF001
+    return _as_targets(
+        await running.injector.resolver.resolve([parse(_tidy(word)) for word in words], Random(), "ends")
+    )
 
 
 def _as_targets(names: Sequence[str]) -> list[str]:
@@ -99,18 +101,18 @@ class HostCommand:
         of_pods = [target for target in targets if names_pods((target,))]
         if containers and not of_pods:
             raise UsageError("it is for pods", place="--container", remedy="a target such as pod:web-0")
-        async with _opened(cluster) as live:
-            hosts = await live._session.world.call("hosts")  # noqa: SLF001
-            found = [await self._resolve(live._injector.resolver, t, hosts) for t in targets if t not in of_pods]  # noqa: SLF001
-            failures, shape = list[str](), await live._context.shape()  # noqa: SLF001
+        async with _opened(cluster) as running:
+            hosts = await running.session.world.call("hosts")
+            found = [await self._resolve(running.injector.resolver, t, hosts) for t in targets if t not in of_pods]
+            failures, shape = list[str](), await running.context.shape()
             if of_pods:
-                await self._act_on_pods(live, of_pods, containers)
+                await self._act_on_pods(running, of_pods, containers)
             many = [name for names, _ in found for name in names]
             if len(many) > FEW:
-                failures, found = await self._act_on_many(live, many, hosts, shape), []
+                failures, found = await self._act_on_many(running, many, hosts, shape), []
             for names, text in found:
                 for name in names:
-                    if failure := await self._act_and_wait(live, name, hosts, shape):
+                    if failure := await self._act_and_wait(running, name, hosts, shape):
                         failures.append(failure)
                         continue
                     on = [] if name in hosts else _hosts_of(name, hosts)
@@ -121,13 +123,13 @@ class HostCommand:
                 raise UsageError("; ".join([*failures[:3], *more] if more else failures), status=1)
 
     async def _act_on_many(
-        self, live: AsyncCluster, names: Sequence[str], hosts: Mapping[str, Any], shape: ClusterShape
+        self, running: RunningCluster, names: Sequence[str], hosts: Mapping[str, Any], shape: ClusterShape
     ) -> list[str]:
         """Prints one line for all on which it has acted, even if it is interrupted. Returns the failures."""
         done, failures = [], []
         try:
             for name in names:
-                if failure := await self._act_and_wait(live, name, hosts, shape):
+                if failure := await self._act_and_wait(running, name, hosts, shape):
                     failures.append(failure)
                 else:
                     done.append(name)
@@ -139,20 +141,22 @@ class HostCommand:
                 print(f"{count} {verb}: {summary(done)}", flush=True)
         return failures
 
-    async def _act_and_wait(self, live: AsyncCluster, name: str, hosts: Mapping[str, Any], shape: ClusterShape) -> str:
+    async def _act_and_wait(
+        self, running: RunningCluster, name: str, hosts: Mapping[str, Any], shape: ClusterShape
+    ) -> str:
         """Returns why a host that was to start has not, or ""."""
-        await self._act(live, name, hosts, shape)
+        await self._act(running, name, hosts, shape)
         try:
             if self.action in ("restart", "poweron"):
-                await wait_started(live._session, _hosts_of(name, hosts))  # noqa: SLF001
+                await wait_started(running.session, _hosts_of(name, hosts))
         except UsageError as error:
             return str(error)
         return ""
 
-    async def _act_on_pods(self, live: AsyncCluster, targets: Sequence[Target], containers: Sequence[str]) -> None:
+    async def _act_on_pods(self, running: RunningCluster, targets: Sequence[Target], containers: Sequence[str]) -> None:
         fields = {"targets": [target.text for target in targets], **({"containers": containers} if containers else {})}
-        result = await live._inject({self.action: fields}, self.action)  # noqa: SLF001
-        links = rule_links(result, await live._session.world.fault_counts())  # noqa: SLF001
+        result = await running.inject({self.action: fields}, self.action)
+        links = rule_links(result, await running.session.world.fault_counts())
         hit = [link for link in links if link.hit]
         if not hit:
             await undo(result)
@@ -190,10 +194,10 @@ class HostCommand:
             remedy = f"power is a machine's: {self.action} {machine}; for the host alone: kill, restart"
             raise UsageError(f"{name!r} is a host", place=self.action, remedy=remedy)
 
-    async def _act(self, live: AsyncCluster, name: str, hosts: Mapping[str, Any], shape: ClusterShape) -> None:
+    async def _act(self, running: RunningCluster, name: str, hosts: Mapping[str, Any], shape: ClusterShape) -> None:
         several = [name] if self.power else _hosts_of(name, hosts)
         steps = [read({self.action: one}, shape, self.action).timeline[0] for one in several]
-        await asyncio.gather(*(live._injector.act(step, Random()) for step in steps))  # noqa: SLF001
+        await asyncio.gather(*(running.injector.act(step, Random()) for step in steps))
 
 
 def _hosts_of(name: str, hosts: Mapping[str, Any]) -> list[str]:
@@ -274,17 +278,17 @@ def fault_options(function: Callable[..., Any]) -> Callable[..., Any]:
 
 
 async def _inject(
-    live: AsyncCluster, what: str, action: str, fields: Mapping[str, Any], flags: Mapping[str, Any]
+    running: RunningCluster, what: str, action: str, fields: Mapping[str, Any], flags: Mapping[str, Any]
 ) -> None:
     """Installs a network fault and prints its rules. `flags` are those of `fault_options`."""
     seconds, kinds = flags["lasting"], {"kinds": ",".join(flags["kinds"])} if flags["kinds"] else {}
     began = time.monotonic()
-    result = await live._inject({action: {**fields, **kinds}, **({"for": seconds} if seconds else {})}, action)  # noqa: SLF001
+    result = await running.inject({action: {**fields, **kinds}, **({"for": seconds} if seconds else {})}, action)
     took, ends = time.monotonic() - began, f" for {seconds:g} s" if seconds else ""
     for rule_id, rule in result.installed.items():
         arrow = "|" if isinstance(rule, Partition) and rule.both else ""
         only = f" [{', '.join(rule.kinds)}]" if rule.kinds else ""
-        sides = {side: live._injector.resolver.shortened(getattr(rule, side)) for side in ("src", "dst")}  # noqa: SLF001
+        sides = {side: running.injector.resolver.shortened(getattr(rule, side)) for side in ("src", "dst")}
         links = _links({**to_data(rule), **sides}, arrow)
         print(f"{rule_id}: {what} {links}{only}{ends}, in force after {took * 1000:.0f} ms")
 
@@ -312,11 +316,11 @@ async def partition_command(groups: str, one_way: bool, cluster: str, **flags: A
 
     Each group is a target, as for `isolate`; `rest` is every machine that no other group names."""
     sides = [(side,) for side in parse_groups(_tidy(groups))]
-    async with _opened(cluster) as live:
-        named = [_as_targets(side) for side in await live._injector.resolver.resolve_groups(sides, Random())]  # noqa: SLF001
+    async with _opened(cluster) as running:
+        named = [_as_targets(side) for side in await running.injector.resolver.resolve_groups(sides, Random())]
         for i in range(len(named) - 1 if one_way else 1):
-            await _inject(live, "partition", "partition", {"between": named[i:], "oneWay": one_way}, flags)
-        await warn_of_unreached(live._session)  # noqa: SLF001
+            await _inject(running, "partition", "partition", {"between": named[i:], "oneWay": one_way}, flags)
+        await warn_of_unreached(running.session)
 
 
 @click.command("isolate", help=f"Cut machines or hosts off from all others, until `heal`.\n{TARGETS}")
@@ -324,9 +328,9 @@ async def partition_command(groups: str, one_way: bool, cluster: str, **flags: A
 @fault_options
 @command
 async def isolate_command(words: tuple[str, ...], cluster: str, **flags: Any) -> None:
-    async with _opened(cluster) as live:
-        await _inject(live, "isolation", "isolate", {"targets": await _names(live, words)}, flags)
-        await warn_of_unreached(live._session)  # noqa: SLF001
+    async with _opened(cluster) as running:
+        await _inject(running, "isolation", "isolate", {"targets": await _names(running, words)}, flags)
+        await warn_of_unreached(running.session)
 
 
 def _link_options(function: Callable[..., Any]) -> Callable[..., Any]:
@@ -341,10 +345,10 @@ def _link_options(function: Callable[..., Any]) -> Callable[..., Any]:
 
 async def _fault_links(action: str, what: str, args: Mapping[str, Any], flags: Mapping[str, Any]) -> None:
     """Injects a fault of links. `flags` are those of `_link_options` and `fault_options`."""
-    async with _opened(flags["cluster"]) as live:
-        ends = {name: await _names(live, [flags[f]]) for name, f in (("from", "src"), ("to", "dst")) if flags[f]}
-        await _inject(live, what, action, {**args, **ends, "both": flags["both"]}, flags)
-        await warn_of_unreached(live._session)  # noqa: SLF001
+    async with _opened(flags["cluster"]) as running:
+        ends = {name: await _names(running, [flags[f]]) for name, f in (("from", "src"), ("to", "dst")) if flags[f]}
+        await _inject(running, what, action, {**args, **ends, "both": flags["both"]}, flags)
+        await warn_of_unreached(running.session)
 
 
 @click.command("delay")

@@ -5,7 +5,8 @@ from __future__ import annotations
 import shlex
 import sys
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
@@ -17,14 +18,15 @@ from cluster._entrances.admin.certificates import KUBECONFIG
 from cluster._entrances.admin.federation import processes, request
 from cluster._entrances.admin.session import folder
 from cluster._entrances.cli import output as out
-from cluster._entrances.cli.lifecycle import take_down, ui_option
 from cluster._entrances.cli.session import command
+from cluster._entrances.cli.up_down import take_down, ui_option
 from cluster._experiments.checkers.numbers import counted
 from cluster._world.proc.text_log import LEVELS
 
 if TYPE_CHECKING:
     from cluster._entrances.admin.federation.handle import AsyncFederation
     from cluster._entrances.admin.federation.status import MemberStatus
+    from cluster._entrances.admin.running_cluster import RunningCluster
 
 
 @click.group("federation")
@@ -128,10 +130,16 @@ def _print_next(cluster: str, member: str) -> None:
     print("next:", *(f"  {program()} {step}" for step in (*steps, f"federation down --wipe{hub}")), sep="\n")
 
 
-async def _connect(cluster: str) -> AsyncFederation:
-    from cluster._entrances.admin.federation.handle import AsyncFederation  # a slow import that `up` does without
+@asynccontextmanager
+async def _connected(cluster: str) -> AsyncIterator[tuple[AsyncFederation, RunningCluster]]:
+    """Yields the federation and its hub."""
+    # These are slow imports that `up` does without.
+    from cluster._entrances.admin.federation.handle import AsyncFederation
+    from cluster._entrances.admin.federation.worlds import Processes
 
-    return await AsyncFederation.connect(cluster)
+    world = await Processes.connect(cluster, ".")
+    async with AsyncFederation(world) as federation:
+        yield federation, world.hub
 
 
 @federation_command.command("status")
@@ -142,7 +150,7 @@ async def _status(cluster: str, output: str) -> None:
 
     MODE, READY and TAINTS come from the member's Cluster in the hub. HOSTS counts its processes that run, LINK names
     the faults between it and the hub, and NODES counts the nodes that are Ready in the member itself."""
-    async with await _connect(cluster) as federation:
+    async with _connected(cluster) as (federation, _):
         members, settings = await federation.status(), federation.hub.spec.federation
     failover = settings is not None and settings.failover
     if output == "json":
@@ -182,7 +190,7 @@ async def _join(cluster: str, member: str, pull: bool | None, **flags: Any) -> N
     an ordinary cluster that is down is taken in with its data."""
     places = _places({option: flags.pop(option) for option in _PLACES})
     mode = None if pull is None else "pull" if pull else "push"
-    async with await _connect(cluster) as federation:
+    async with _connected(cluster) as (federation, _):
         taken_in = member not in federation.members and (folder(cluster).parent / member).exists()
         await federation.join(member, **places, **_given({**flags, "mode": mode}))
     print(f"{member} joined, and is Ready; the kubeconfig has its context")
@@ -199,10 +207,10 @@ async def _join(cluster: str, member: str, pull: bool | None, **flags: Any) -> N
 @command
 async def _leave(cluster: str, member: str, **flags: Any) -> None:
     """Delete a member's Cluster. The hub removes what it has placed there, and the cluster goes on running."""
-    async with await _connect(cluster) as federation:
+    async with _connected(cluster) as (federation, hub):
         ran = member in federation.members
         if not flags["force"]:
-            await _announce_wait(federation, member, flags["within"])
+            await _announce_wait(hub, member, flags["within"])
         await federation.leave(member, **flags)
     after = f"it goes on running, and `federation join {member}` registers it again"
     if flags["wipe"] or flags["stop"]:
@@ -210,14 +218,14 @@ async def _leave(cluster: str, member: str, **flags: Any) -> None:
     print(f"{member} left; {after}" if ran else f"{member} left")
 
 
-async def _announce_wait(federation: AsyncFederation, member: str, within: str) -> None:
+async def _announce_wait(hub: RunningCluster, member: str, within: str) -> None:
     """Says what `leave` is about to wait for, if the member is not Ready."""
     from cluster._entrances.admin import waiting
     from cluster._entrances.admin.federation import registration
     from cluster._kubernetes.api.federation import names
 
     limit = waiting.seconds(within, "within")
-    found = (await registration.clusters(await federation.hub._live.client())).get(member)  # noqa: SLF001
+    found = (await registration.clusters(await hub.live.client())).get(member)
     if found is not None and names.readiness(found) != "True":
         print(
             f"{member} is not Ready. Waiting up to {limit:g} s until the hub can remove its objects there; "

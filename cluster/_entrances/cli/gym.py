@@ -20,7 +20,7 @@ from cluster._base.documents import reader
 from cluster._base.errors import UsageError
 from cluster._base.units import parse_duration
 from cluster._entrances.admin import boot
-from cluster._entrances.admin.handle import AsyncCluster, opened
+from cluster._entrances.admin.running_cluster import RunningCluster, opened
 from cluster._entrances.admin.runtime_choice import default_runtime
 from cluster._entrances.admin.session import folder, suggest
 from cluster._entrances.admin.subnets import free_subnet
@@ -87,7 +87,7 @@ async def start_command(cluster: str, output: str, seed: int | None, calm: str, 
     await _boot(where)
     try:
         async with opened(cluster) as running:
-            session = running._session  # noqa: SLF001
+            session = running.session
             await _open_shop(running)
             due = session.world.time() + longest * Random(f"{seed}/moment").uniform(0.25, 1.0)
             state.save(where, Round(name, seed, (await session.world.status())["started"], due))
@@ -131,11 +131,11 @@ def _clear(where: Path) -> None:
     down(where, wipe=True)
 
 
-async def _open_shop(cluster: AsyncCluster) -> None:
-    session = cluster._session  # noqa: SLF001
+async def _open_shop(cluster: RunningCluster) -> None:
+    session = cluster.session
     await boot.wait_ready(session, workers(session.spec), HEALTHY_LIMIT)
     await write_all((await session.client()).with_timeout(HEALTHY_LIMIT), shop.objects(), "gym")
-    if found := await examine(cluster._context, HEALTHY_LIMIT):  # noqa: SLF001
+    if found := await examine(cluster.context, HEALTHY_LIMIT):
         text = f"the cluster did not become healthy: {SYMPTOMS[found[0]]}"
         raise UsageError(text, remedy=f"see the logs in {session.folder / 'log'}", status=1)
 

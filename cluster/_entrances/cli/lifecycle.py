@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import shlex
 import time
-from contextlib import suppress
 from typing import Any
 
 import click
@@ -20,14 +19,12 @@ from cluster._entrances.admin.doctor import running
 from cluster._entrances.admin.doctor.finding import summed_up
 from cluster._entrances.admin.options import given_in, up_options
 from cluster._entrances.admin.replacements import check_labs
-from cluster._entrances.admin.session import Session, folder, hides_faults, load_spec
+from cluster._entrances.admin.session import Session, folder, hides_faults
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.host_table import host_table
 from cluster._entrances.cli.session import command
+from cluster._entrances.cli.up_down import take_down, ui_option
 from cluster._experiments.checkers.numbers import counted
-from cluster._world.proc.layout import Layout
-
-ui_option = click.option("--ui", is_flag=True, help="Then serve the live page, as `ui` does.")
 
 
 @click.command("up")
@@ -94,20 +91,6 @@ async def down_command(cluster: str, wipe: bool) -> int:
     return 0
 
 
-def take_down(cluster: str, wipe: bool) -> None:
-    where = folder(cluster)
-    outside, members = False, ", ".join(Layout.of(where).members())
-    with suppress(UsageError):  # a damaged folder can be wiped too
-        outside = wipe and load_spec(where).etcd is not None
-    boot.stop(where, wipe=wipe)
-    what = f"federation {cluster!r} ({members})" if members else f"cluster {cluster!r}"
-    print(f"{what} is down{', its files are removed' if wipe else ''}")
-    if outside:
-        print(
-            "etcd still has its objects: `etcdctl del --prefix /registry/` deletes them, for another cluster to use it"
-        )
-
-
 @click.command("status")
 @click.option("--all", "every_row", is_flag=True, help=f"Print a row for each host, also beyond {FEW} workers.")
 @out.as_json
@@ -157,11 +140,14 @@ async def node_command(action: str, machine: str | None, wait: bool, cluster: st
     \b
     node add [worker-3]          start a new machine; it joins as a Node
     node remove worker-3         stop it, and delete its Node"""
-    from cluster._entrances.admin.handle import opened  # a slow import that `up` does without
+    # These are slow imports that `up` does without.
+    from cluster._entrances.admin.handle import AsyncCluster
+    from cluster._entrances.admin.running_cluster import opened
 
     if action == "remove" and machine is None:
         raise UsageError("which worker?", place="node remove", remedy="such as `node remove worker-3`")
-    async with opened(cluster) as running_cluster:
+    async with opened(cluster) as connected:
+        running_cluster = AsyncCluster(connected)
         if action == "add":
             print(f"{await running_cluster.add_worker(machine or '', wait=wait)} joined")
         else:

@@ -11,7 +11,7 @@ import sys
 import click
 
 from cluster._base.name_ranges import listed
-from cluster._entrances.admin.handle import opened
+from cluster._entrances.admin.running_cluster import opened
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.traffic import warn_of_unreached
 from cluster._experiments.execution.run_log import RunLog
@@ -60,12 +60,12 @@ async def strike_command(text: str, lasting: str, seed: int, cluster: str) -> in
     With an ENTRY, --help shows the fields of its action; docs/scenarios.md lists all actions. An `await` waits until a
     condition holds; the exit status is 0 if it did, 1 if it did not, 2 if that is unknown."""
     async with opened(cluster) as running:
-        scenario = await running._read(text, lasting, "--for")  # noqa: SLF001
+        scenario = await running.read(text, lasting, "--for")
         for _, note in fields_without_effect(scenario):
             print(f"warning: {note}", file=sys.stderr)
         if any(ACTIONS[step.action].group == "network" for step in semantics.walk_steps(scenario.timeline)):
-            await warn_of_unreached(running._session)  # noqa: SLF001
-        return _print_result(await running._strike(scenario, seed))  # noqa: SLF001
+            await warn_of_unreached(running.session)
+        return _print_result(await running.strike(scenario, seed))
 
 
 def _print_result(log: RunLog) -> int:

@@ -21,9 +21,10 @@ from cluster._base.config import ClusterSpec, Timing
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin import boot
 from cluster._entrances.admin.boot import endpoint, wait_ready
-from cluster._entrances.admin.handle import AsyncCluster, opened
+from cluster._entrances.admin.handle import AsyncCluster
 from cluster._entrances.admin.objects.apply import apply_one
 from cluster._entrances.admin.objects.manifests import load
+from cluster._entrances.admin.running_cluster import opened
 from cluster._entrances.admin.session import STATE, Session, suggest
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.cap import ledger_table
@@ -134,12 +135,12 @@ async def _tour(tour: TourReport, keep: bool) -> int:
     try:
         try:
             placed = await _up(tour, plan, where)
-            async with opened(NAME) as cluster:
-                session = cluster._session  # noqa: SLF001
+            async with opened(NAME) as running:
+                cluster, session = AsyncCluster(running), running.session
                 await _deployment(tour, session)
                 await _cap(tour, session)
-                await _failover(tour, cluster)
-                await _daemonset(tour, cluster)
+                await _failover(tour, cluster, session)
+                await _daemonset(tour, cluster, session)
         except (StatusError, UsageError, AssertionError, TimeoutError) as error:
             tour.expect(False, f"the tour comes to its end: {type(error).__name__}: {error}")
     finally:
@@ -338,8 +339,7 @@ async def _cap(tour: TourReport, session: Session) -> None:
 # ── 4 failover ───────────────────────────────────────────────────────────────────────────────────────────────
 
 
-async def _failover(tour: TourReport, cluster: AsyncCluster) -> None:
-    session = cluster._session  # noqa: SLF001
+async def _failover(tour: TourReport, cluster: AsyncCluster, session: Session) -> None:
     client = await session.client()
     pods = [p for p in await _pods(session) if not deleting(p)]
     node = pod_node(pods[0])
@@ -396,8 +396,7 @@ async def _failover(tour: TourReport, cluster: AsyncCluster) -> None:
 # ── 5 a DaemonSet ────────────────────────────────────────────────────────────────────────────────────────────
 
 
-async def _daemonset(tour: TourReport, cluster: AsyncCluster) -> None:
-    session = cluster._session  # noqa: SLF001
+async def _daemonset(tour: TourReport, cluster: AsyncCluster, session: Session) -> None:
     tour.title("5 A DaemonSet, and a worker that joins and leaves")
     client = await session.client()
     most: dict[str, int] = {}

@@ -173,7 +173,7 @@ def test_apiservers_that_missed_the_replacement_of_all_members_reach_the_store()
             cluster.replace_member(f"store-{number}")
         for others in ("apiserver-1, apiserver-2", "apiserver-0, apiserver-2", "apiserver-0, apiserver-1"):
             with cluster.pause(others):
-                cluster._async._context._client.timeout = 20
+                cluster._async._running.context._client.timeout = 20
                 assert cluster.get("namespace", "default")
 
 
@@ -245,7 +245,7 @@ def test_conditions_and_strikes_know_custom_resources(cluster):
 
 
 def test_ctrl_c_ends_the_call_and_not_the_cluster(cluster):
-    cluster._loop.world.loop.call_later(5, signal.pthread_kill, threading.get_ident(), signal.SIGINT)
+    cluster._caller.loop.world.loop.call_later(5, signal.pthread_kill, threading.get_ident(), signal.SIGINT)
     with pytest.raises(KeyboardInterrupt):
         cluster.sleep("700h")
     cluster.apply(WEB)

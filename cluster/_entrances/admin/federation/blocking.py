@@ -9,20 +9,22 @@ from cluster._base.errors import UsageError
 from cluster._entrances.admin.blocking import Cluster
 from cluster._entrances.admin.federation.handle import AsyncFederation
 from cluster._entrances.admin.federation.registration import LIMIT
-from cluster._entrances.admin.federation.request import Members
+from cluster._entrances.admin.federation.request import Members, read
 from cluster._entrances.admin.federation.status import MemberStatus
-from cluster._entrances.admin.handle import AsyncCluster, PathLike
-from cluster._entrances.admin.loops import ThreadLoop, VirtualLoop
+from cluster._entrances.admin.federation.worlds import Simulation
+from cluster._entrances.admin.handle import AsyncCluster
+from cluster._entrances.admin.loops import Caller, ThreadLoop, VirtualLoop
+from cluster._entrances.admin.running_cluster import PathLike
 
 
 class _Part(Cluster):
     """The hub or a member of a `Federation`. It runs on the federation's loop, and leaves that open."""
 
-    def __init__(self, cluster: AsyncCluster, loop: ThreadLoop | VirtualLoop | None) -> None:
-        self._async, self._loop = cluster, loop
+    def __init__(self, cluster: AsyncCluster, caller: Caller) -> None:
+        self._async, self._caller = cluster, caller
 
     def _end(self, work: Coroutine[Any, Any, None]) -> None:
-        self._call(work)
+        self._caller.call(work)
 
 
 class Federation:
@@ -46,26 +48,32 @@ class Federation:
 
         With a name or a directory the hub lives in `DIRECTORY/.capstan/NAME`, and all keep their data."""
         start = AsyncFederation.up(name, directory, members=members, **options)
-        return object.__new__(Federation)._begin(ThreadLoop(), start)  # noqa: SLF001
+        return cls._started(ThreadLoop(), start)
 
     @classmethod
     def connect(cls, name: str = "dev", directory: PathLike = ".") -> Federation:
         """Connects to the federation whose hub is up in `DIRECTORY/.capstan/NAME`."""
-        return object.__new__(Federation)._begin(ThreadLoop(), AsyncFederation.connect(name, directory))  # noqa: SLF001
+        return cls._started(ThreadLoop(), AsyncFederation.connect(name, directory))
 
     @classmethod
     def simulated(cls, *, members: Members, seed: int = 0, **options: Any) -> Federation:
         """Starts a federation on virtual time, which passes only during calls. The same seed repeats the same run."""
         loop = VirtualLoop(seed)
-        return object.__new__(Federation)._begin(loop, AsyncFederation._simulated(loop.world, members, options))  # noqa: SLF001
+
+        async def start() -> AsyncFederation:
+            return AsyncFederation(await Simulation.start(loop.world, read(members, options)))
+
+        return cls._started(loop, start())
+
+    @staticmethod
+    def _started(loop: ThreadLoop | VirtualLoop, start: Coroutine[Any, Any, AsyncFederation]) -> Federation:
+        self = object.__new__(Federation)  # `__init__` refuses
+        return self._begin(loop, start)
 
     def _begin(self, loop: ThreadLoop | VirtualLoop, start: Coroutine[Any, Any, AsyncFederation]) -> Self:
-        try:
-            self._async = loop.run(start)
-        except BaseException:
-            loop.close()
-            raise
-        self.hub: Cluster = _Part(self._async.hub, loop)
+        self._caller = Caller(loop)
+        self._async = self._caller.begin(start)
+        self.hub: Cluster = _Part(self._async.hub, self._caller)
         self._parts = {self._async.hub: self.hub}
         hub = self.hub
         self.time, self.sleep, self.wait, self.find = hub.time, hub.sleep, hub.wait, hub.find
@@ -74,22 +82,15 @@ class Federation:
         self.delay, self.loss = hub.delay, hub.loss
         return self
 
-    def _end(self, work: Coroutine[Any, Any, None]) -> None:
-        try:
-            Cluster._end(self.hub, work)  # noqa: SLF001
-        finally:
-            for part in self._parts.values():
-                part._loop = None  # noqa: SLF001
-
     def close(self) -> None:
         """Ends what began this object, as the end of its block does: stops the federation that `up` has started, or
         heals the faults that it has injected into one that it has connected to."""
-        if self.hub._loop is not None:  # noqa: SLF001
-            self._end(self._async.close())
+        if self._caller.is_open:
+            self._caller.end(self._async.close())
 
     def down(self, *, wipe: bool = False) -> None:
         """Ends every process of the hub and the members. `wipe` deletes the files of all of them too."""
-        self._end(self._async.down(wipe=wipe))
+        self._caller.end(self._async.down(wipe=wipe))
 
     def __enter__(self) -> Self:
         self.hub.__enter__()
@@ -100,7 +101,7 @@ class Federation:
 
     def __getitem__(self, name: str) -> Cluster:
         cluster = self._async[name]
-        return self._parts.setdefault(cluster, _Part(cluster, self.hub._loop))  # noqa: SLF001
+        return self._parts.setdefault(cluster, _Part(cluster, self._caller))
 
     @property
     def members(self) -> tuple[str, ...]:
@@ -114,21 +115,21 @@ class Federation:
 
     def status(self) -> Mapping[str, MemberStatus]:
         """Returns for each member what the hub believes of it, and what is true."""
-        return self.hub._call(self._async.status())  # noqa: SLF001
+        return self._caller.call(self._async.status())
 
     def heal(self) -> None:
         """Heals the faults that were injected through this object, its hub and its members."""
-        self.hub._call(self._async.heal())  # noqa: SLF001
+        self._caller.call(self._async.heal())
 
     def join(self, name: str, **options: Any) -> Cluster:
         """Starts a new member, takes in the stopped cluster of that name, or registers again one that has left.
 
         The options are masters, workers, mode, labels, provider, region and zones."""
-        self.hub._call(self._async.join(name, **options))  # noqa: SLF001
+        self._caller.call(self._async.join(name, **options))
         return self[name]
 
     def leave(
         self, name: str, *, force: bool = False, stop: bool = False, wipe: bool = False, within: float | str = LIMIT
     ) -> None:
         """Deletes a member's Cluster as `capstan federation leave` does. The options are those of that command."""
-        self.hub._call(self._async.leave(name, force=force, stop=stop, wipe=wipe, within=within))  # noqa: SLF001
+        self._caller.call(self._async.leave(name, force=force, stop=stop, wipe=wipe, within=within))

@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, TypeVar
 
 from cluster._base.cluster_names import HUB, check_member_name
@@ -16,8 +15,8 @@ from cluster._entrances.admin import boot, waiting
 from cluster._entrances.admin.federation import processes, registration, request
 from cluster._entrances.admin.federation.status import MemberStatus, describe
 from cluster._entrances.admin.federation.worlds import Processes, Simulation
-from cluster._entrances.admin.handle import AsyncCluster, PathLike, place
-from cluster._entrances.admin.session import folder
+from cluster._entrances.admin.handle import AsyncCluster
+from cluster._entrances.admin.running_cluster import PathLike, RunningCluster, place
 from cluster._kubernetes.api.meta import deleting
 from cluster._kubernetes.client.client import Object
 
@@ -27,6 +26,17 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
+class _Part(AsyncCluster):
+    """The hub or a member of an `AsyncFederation`, which alone ends it."""
+
+    async def close(self) -> None:
+        await self.heal()
+
+    async def down(self, *, wipe: bool = False) -> None:
+        remedy = "use the federation's `down`, or its `leave(NAME, stop=True)`"
+        raise UsageError("a cluster of a federation does not stop alone", remedy=remedy)
+
+
 class AsyncFederation:
     """A hub and its members, made by `up`, `connect` or `simulate` (docs/python.md).
 
@@ -34,7 +44,8 @@ class AsyncFederation:
 
     def __init__(self, world: Processes | Simulation) -> None:
         self._world = world
-        self.hub: AsyncCluster = world.hub
+        self.hub: AsyncCluster = _Part(world.hub)
+        self._parts: dict[RunningCluster, AsyncCluster] = {}
         hub = self.hub
         self.time, self.sleep, self.wait, self.find = hub.time, hub.sleep, hub.wait, hub.find
         self.fault, self.strike, self.kill, self.pause = hub.fault, hub.strike, hub.kill, hub.pause
@@ -59,18 +70,17 @@ class AsyncFederation:
         where, keeper = place(name, directory)
         try:
             await processes.up(where, processes.plan(where, wanted))
-            federation = await cls.connect(where.name, where.parent.parent)
+            world = await Processes.connect(where.name, where.parent.parent)
         except BaseException:
             if keeper is not None:
                 keeper.remove_now()
             raise
-        federation.hub._started_here, federation.hub._keeper = True, keeper  # noqa: SLF001
-        return federation
+        world.hub.own(keeper)
+        return cls(world)
 
     @classmethod
     async def connect(cls, name: str = "dev", directory: PathLike = ".") -> Self:
         """Connects to the federation whose hub is up in `DIRECTORY/.capstan/NAME`."""
-        processes.require_hub(folder(name, Path(directory)))
         return cls(await Processes.connect(name, directory))
 
     @classmethod
@@ -80,28 +90,27 @@ class AsyncFederation:
         """Runs `main` with a simulated federation on virtual time, and returns its result."""
         from cluster._entrances.admin import loops
 
-        return loops.simulate(seed, lambda world: cls._simulated(world, members, options), main)
+        async def start(world: SimWorld) -> Self:
+            return cls(await Simulation.start(world, request.read(members, options)))
 
-    @classmethod
-    async def _simulated(cls, world: SimWorld, members: request.Members, options: Mapping[str, Any]) -> Self:
-        return cls(await Simulation.start(world, request.read(members, options)))
+        return loops.simulate(seed, start, main)
 
     async def close(self) -> None:
         """Ends what began this object, as the end of its block does: stops the federation that `up` has started, or
         heals the faults that it has injected into one that it has connected to."""
-        await self._end(AsyncCluster.close)
+        await self._end(RunningCluster.close)
 
     async def down(self, *, wipe: bool = False) -> None:
         """Ends every process of the hub and the members. `wipe` deletes the files of all of them too."""
-        await self._end(lambda hub: AsyncCluster.down(hub, wipe=wipe))
+        await self._end(lambda hub: hub.down(wipe=wipe))
 
-    async def _end(self, end_hub: Callable[[AsyncCluster], Awaitable[None]]) -> None:
+    async def _end(self, end_hub: Callable[[RunningCluster], Awaitable[None]]) -> None:
         try:
             for member in self._world.members.values():
                 with suppress(UsageError, StatusError, OSError):
-                    await AsyncCluster.close(member)
+                    await member.close()
         finally:
-            await end_hub(self.hub)
+            await end_hub(self._world.hub)
 
     async def __aenter__(self) -> Self:
         return self
@@ -114,7 +123,10 @@ class AsyncFederation:
     def __getitem__(self, name: str) -> AsyncCluster:
         if name != HUB and name not in self._world.members:
             raise UsageError(f"there is no member {name!r}", remedy=f"one of: {', '.join(self.members) or 'none'}")
-        return self.hub if name == HUB else self._world.members[name]
+        if name == HUB:
+            return self.hub
+        member = self._world.members[name]
+        return self._parts.setdefault(member, _Part(member))
 
     @property
     def members(self) -> tuple[str, ...]:
@@ -129,9 +141,9 @@ class AsyncFederation:
     async def status(self) -> Mapping[str, MemberStatus]:
         """Returns for each member what the hub believes of it, and what is true."""
         await self._world.refresh()
-        world, members = self.hub._live.world, self._world.members  # noqa: SLF001
+        world, members = self._world.hub.live.world, self._world.members
         found, *nodes = await asyncio.gather(
-            _listed(self.hub, registration.KIND), *(_listed(member, "Node") for member in members.values())
+            _listed(self._world.hub, registration.KIND), *(_listed(member, "Node") for member in members.values())
         )
         clusters = None if found is None else {each["metadata"]["name"]: each for each in found}
         hosts, rules = await world.host_statuses(), await world.rules_in_force()
@@ -140,7 +152,7 @@ class AsyncFederation:
 
     async def heal(self) -> None:
         """Heals the faults that were injected through this object, its hub and its members."""
-        for cluster in (*self._world.members.values(), self.hub):
+        for cluster in (*self._world.members.values(), self._world.hub):
             await cluster.heal()
 
     # ── joining and leaving ──────────────────────────────────────────────────────────────────────────────────
@@ -187,7 +199,7 @@ class AsyncFederation:
             raise
 
     async def _join_again(self, name: str, before: FederationMembers, fields: Mapping[str, Any]) -> None:
-        await self[name]._live.shape()  # noqa: SLF001
+        await self._world.members[name].live.shape()
         had, spec = before.members[name], self[name].spec
         member = _sized(name, replace(had, **fields), fields, spec.masters, spec.workers)
         try:
@@ -198,7 +210,7 @@ class AsyncFederation:
             raise
 
     async def _register(self, name: str, member: Member, *, undo: bool = True) -> None:
-        hub = await self.hub._live.client()  # noqa: SLF001
+        hub = await self._world.hub.live.client()
         try:
             await registration.register(hub, name, member, self[name].spec)
             await registration.wait_ready(hub, [name])
@@ -230,7 +242,7 @@ class AsyncFederation:
                 remedy = "--stop ends its processes, and --wipe deletes it"
                 raise UsageError(f"{name!r} has left already", place="federation leave", remedy=remedy, status=1)
             try:
-                await registration.unregister(await self.hub._live.client(), name, force=force, within=limit)  # noqa: SLF001
+                await registration.unregister(await self._world.hub.live.client(), name, force=force, within=limit)
             except TimeoutError:
                 text = f"the hub has not finished removing {name!r} within {limit:g} s, and goes on with it"
                 remedy = "see `federation status`" if force else "if the member is out of reach, heal it or add --force"
@@ -246,7 +258,7 @@ class AsyncFederation:
             await self._world.refresh()
             federation = self.hub.spec.federation
             assert federation is not None
-            yield federation, await registration.clusters(await self.hub._live.client())  # noqa: SLF001
+            yield federation, await registration.clusters(await self._world.hub.live.client())
 
 
 def _with(federation: FederationMembers, name: str, member: Member) -> FederationMembers:
@@ -260,9 +272,9 @@ def _sized(name: str, member: Member, fields: Mapping[str, Any], masters: int, w
     return sized
 
 
-async def _listed(cluster: AsyncCluster, kind: str) -> Sequence[Object] | None:
+async def _listed(cluster: RunningCluster, kind: str) -> Sequence[Object] | None:
     """Returns None if the cluster does not answer."""
     with suppress(UsageError, StatusError, TimeoutError):
         async with asyncio.timeout(boot.STATUS_TIMEOUT):
-            return [*(await (await cluster._live.client()).list(kind))["items"]]  # noqa: SLF001
+            return [*(await (await cluster.live.client()).list(kind))["items"]]
     return None

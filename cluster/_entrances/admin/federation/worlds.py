@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import replace
+from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
 from cluster._base.cluster_names import cluster_of, in_world
@@ -14,8 +15,8 @@ from cluster._entrances.admin.certificates import write_federation_kubeconfig
 from cluster._entrances.admin.context import LiveContext, SimulatedContext
 from cluster._entrances.admin.federation import processes, registration
 from cluster._entrances.admin.federation.request import Request
-from cluster._entrances.admin.handle import TIMEOUT, AsyncCluster, PathLike
-from cluster._entrances.admin.session import load_members
+from cluster._entrances.admin.running_cluster import TIMEOUT, PathLike, RunningCluster
+from cluster._entrances.admin.session import folder, load_members
 from cluster._experiments.execution import federation as federation_runs
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._kubernetes.topology import agent_hosts, member_spec, workers
@@ -25,21 +26,10 @@ if TYPE_CHECKING:
     from cluster._world.sim import SimWorld
 
 
-class _Part(AsyncCluster):
-    """The hub or a member of an `AsyncFederation`, which alone ends it."""
-
-    async def close(self) -> None:
-        await self.heal()
-
-    async def down(self, *, wipe: bool = False) -> None:
-        remedy = "use the federation's `down`, or its `leave(NAME, stop=True)`"
-        raise UsageError("a cluster of a federation does not stop alone", remedy=remedy)
-
-
 class _World:
-    def __init__(self, hub: AsyncCluster) -> None:
+    def __init__(self, hub: RunningCluster) -> None:
         self.hub = hub
-        self.members: dict[str, AsyncCluster] = {}
+        self.members: dict[str, RunningCluster] = {}
 
     def save(self, federation: FederationMembers) -> None:
         raise NotImplementedError
@@ -47,7 +37,7 @@ class _World:
     async def set_mode(self, name: str, federation: FederationMembers) -> None:
         """Saves the federation, and starts or removes the agents of this member to fit it."""
         self.save(federation)
-        world, pull = self.hub._live.world, federation.members[name].pull  # noqa: SLF001
+        world, pull = self.hub.live.world, federation.members[name].pull
         agents, have = agent_hosts(self.hub.spec, self.members[name].spec), await world.host_statuses()
         if pull:
             await federation_runs.start(world, name, [host for host in agents if in_world(name, host.name) not in have])
@@ -58,20 +48,21 @@ class _World:
     async def _forget(self, name: str) -> None:
         if (member := self.members.pop(name, None)) is not None:
             with suppress(UsageError, StatusError, OSError):
-                await AsyncCluster.close(member)
-                await member._context.close()  # noqa: SLF001
+                await member.close()
+                await member.context.close()
 
 
 class Processes(_World):
     @classmethod
     async def connect(cls, name: str, directory: PathLike) -> Self:
-        world = cls(await _Part.connect(name, directory))
+        processes.require_hub(folder(name, Path(directory)))
+        world = cls(await RunningCluster.connect(name, directory))
         await world.refresh()
         return world
 
     @property
     def _context(self) -> LiveContext:
-        context = self.hub._live  # noqa: SLF001
+        context = self.hub.live
         assert isinstance(context, LiveContext)
         return context
 
@@ -85,7 +76,7 @@ class Processes(_World):
         for name in self.members.keys() - now.keys():
             await self._forget(name)
         for name in (name for name in now if name not in self.members):
-            self.members[name] = await _Part.connect(name, self.hub.directory)
+            self.members[name] = await RunningCluster.connect(name, self.hub.directory)
 
     def save(self, federation: FederationMembers) -> None:
         self._context.change(lambda spec: replace(spec, federation=federation))
@@ -109,8 +100,8 @@ class Simulation(_World):
     async def start(cls, world: SimWorld, request: Request) -> Self:
         federation = request.federation()
         spec = options.simulated_spec({"masters": 1, **request.hub_keywords(), "workers": 0})
-        self = cls(await _Part._simulated_as(world, replace(spec, federation=federation)))  # noqa: SLF001
-        hub = await self.hub._live.client()  # noqa: SLF001
+        self = cls(await RunningCluster.simulated(world, replace(spec, federation=federation)))
+        hub = await self.hub.live.client()
         for name, member in federation.members.items():
             own, _ = await self.spec_for(name, member)
             await self.start_member(name, member, own)
@@ -122,30 +113,30 @@ class Simulation(_World):
         return nullcontext()
 
     async def refresh(self) -> None:
-        context = self.hub._live  # noqa: SLF001
+        context = self.hub.live
         assert isinstance(context, SimulatedContext)
-        context.standing_members = {name: member._context for name, member in self.members.items()}  # noqa: SLF001
+        context.standing_members = {name: member.context for name, member in self.members.items()}
 
     def save(self, federation: FederationMembers) -> None:
-        self.hub._live.spec = replace(self.hub.spec, federation=federation)  # noqa: SLF001
+        self.hub.live.spec = replace(self.hub.spec, federation=federation)
 
     async def spec_for(self, name: str, member: Member) -> tuple[ClusterSpec, bool]:
         subnet = max(cluster.spec.subnet for cluster in (self.hub, *self.members.values())) + 1
         return member_spec(self.hub.spec, member, subnet), True
 
     async def start_member(self, name: str, member: Member, spec: ClusterSpec) -> None:
-        whole = self.hub._live  # noqa: SLF001
+        whole = self.hub.live
         context = SimulatedContext(MemberWorld(whole.world, name), spec, whole.seed)
-        self.members[name] = cluster = _Part(context)
+        self.members[name] = cluster = RunningCluster(context)
         await self.refresh()
         hosts = federation_runs.hosts_of(whole.spec, member, spec, None)
         await federation_runs.start(whole.world, name, [context.for_this_run(host) for host in hosts])
-        await wait_nodes_ready(await cluster._prepare_client(), workers(spec), TIMEOUT)  # noqa: SLF001
+        await wait_nodes_ready(await cluster.prepare_client(), workers(spec), TIMEOUT)
 
     async def stop_member(self, name: str, *, wipe: bool) -> None:
         """Removes the member's hosts. A simulation has no folder in which their disks could stay."""
         await self._forget(name)
         await self.refresh()
-        world = self.hub._live.world  # noqa: SLF001
+        world = self.hub.live.world
         for host in [host for host in await world.host_statuses() if cluster_of(host) == name]:
             await world.remove(host)

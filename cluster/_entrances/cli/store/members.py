@@ -8,7 +8,8 @@ import click
 
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import changes
-from cluster._entrances.admin.handle import AsyncCluster, opened
+from cluster._entrances.admin.handle import AsyncCluster
+from cluster._entrances.admin.running_cluster import RunningCluster, opened
 from cluster._entrances.admin.session import Session
 from cluster._entrances.admin.store_clients import raft_only
 from cluster._entrances.cli import output as out
@@ -86,7 +87,7 @@ def _disk(row: dict[str, Any]) -> str:
 async def add_command(member: str, machine: str, learner: bool, limit: float, output: str, cluster: str) -> int:
     """Start a member NAME (store-N), let it catch up as a learner, and give it a vote."""
     async with opened(cluster) as running:
-        await running.add_member(member, machine, learner=learner, within=limit)
+        await AsyncCluster(running).add_member(member, machine, learner=learner, within=limit)
         now, machine = await _membership(running), store_machines(running.spec).get(member, machine)
     role = now.role(member)
     data = {"name": member, "machine": machine, "role": role, "voters": list(now.voters)}
@@ -100,7 +101,7 @@ async def add_command(member: str, machine: str, learner: bool, limit: float, ou
 async def promote_command(member: str, output: str, cluster: str) -> int:
     """Give a learner a vote once it has caught up."""
     async with opened(cluster) as running:
-        await running.promote_member(member)
+        await AsyncCluster(running).promote_member(member)
         now = await _membership(running)
     return _say(output, _voters(member, now), f"{member} is a voter; voters: {', '.join(now.voters)}")
 
@@ -116,7 +117,7 @@ def _voters(member: str, now: Membership) -> dict[str, Any]:
 async def remove_command(member: str, output: str, cluster: str) -> int:
     """Remove a member: it loses its vote, its process is stopped, and its data is deleted. It may be down."""
     async with opened(cluster) as running:
-        await running.remove_member(member)
+        await AsyncCluster(running).remove_member(member)
         now = await _membership(running)
     return _say(output, _voters(member, now), f"{member} is removed; voters: {', '.join(now.voters)}")
 
@@ -131,11 +132,11 @@ async def remove_command(member: str, output: str, cluster: str) -> int:
 async def replace_command(old: str, new: str, machine: str, limit: float, output: str, cluster: str) -> int:
     """Start NEW, let it catch up, and give it OLD's vote in one step; then stop OLD and delete its data."""
     async with opened(cluster) as running:
-        await running.replace_member(old, new, machine, within=limit)
+        await AsyncCluster(running).replace_member(old, new, machine, within=limit)
         now = await _membership(running)
     text = f"{new} has replaced {old}; voters: {', '.join(now.voters)}"
     return _say(output, {"removed": old, **_voters(new, now)}, text)
 
 
-async def _membership(cluster: AsyncCluster) -> Membership:
-    return await (await changes.admin_of(cluster._context, "list")).members()  # noqa: SLF001
+async def _membership(cluster: RunningCluster) -> Membership:
+    return await (await changes.admin_of(cluster.context, "list")).members()

@@ -96,7 +96,7 @@ def world(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> RecordingWorld:
             return SimpleNamespace(list=listed)
 
     world.layout = Layout.of(tmp_path)
-    monkeypatch.setattr("cluster._entrances.admin.handle.Session", Session)
+    monkeypatch.setattr("cluster._entrances.admin.running_cluster.Session", Session)
     monkeypatch.setattr("cluster._entrances.admin.context.LiveContext.store", lambda context: context.session.store())
     return world
 

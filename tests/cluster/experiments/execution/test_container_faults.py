@@ -80,12 +80,12 @@ def test_a_pause_puts_off_the_end_of_a_program(cluster):
 
 def test_stress_counts_as_usage_and_kills_above_the_limit(cluster):
     async def ask():
-        return await (await cluster._async._context.connect("asker", "asker")).call(
+        return await (await cluster._async._running.context.connect("asker", "asker")).call(
             "kubelet-0", "kubelet.usage", {}, timeout=5
         )
 
     def used():
-        return cluster._loop.run(ask())["pods"][0]["containers"][0]
+        return cluster._caller.call(ask())["pods"][0]["containers"][0]
 
     with cluster.fault("stress", "pod:web", cpu="499m", memory="32Mi"):
         used()
