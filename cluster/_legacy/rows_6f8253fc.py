@@ -31,8 +31,11 @@ MOVED: dict[str, tuple[str, str]] = {
     "cluster.scheduler.spreading": ("cluster._kubernetes.scheduler.snapshot", "Constraint.occupied=@unused_kubernetes"),
     "cluster.testing": ("", ""),
     "cluster.world.proc.network.interceptor": ("", "join_network=@unused_nodes"),
+    "cluster.world.proc.supervisor.containers": ("cluster._world.proc.supervisor.container_protocol", ""),
     "nodes.proxy": ("", ""),
     "nodes.proxy.forward": ("cluster._legacy.adapters.proxy_forward", ""),
     "nodes.proxy.packed": ("", "SharedWatch.is_within_reach=@unused_nodes"),
+    "nodes.runtime.container_files": ("", "ContainerFiles.prepare=@old_container_files ContainerFiles.read_program=@old_container_files"),
     "nodes.runtime.images": ("", "DATABASES=@unused_nodes"),
+    "nodes.runtime.process": ("nodes._runtime.forked nodes._runtime.kept nodes._runtime.images nodes._runtime.exit_messages", ""),
 }  # fmt: skip

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from cluster._base.errors import UsageError
+from cluster._entrances.cli.exit_status import OF_OUTCOME
 from cluster._experiments.campaign.campaign import Campaign
 from cluster._experiments.campaign.pool import WorkerPool
 from cluster._experiments.campaign.statistics import CampaignStatistics
@@ -51,7 +52,7 @@ def test_a_worker_that_dies_is_named_with_its_seed_and_replaced() -> None:
     assert sorted(result.seed for result in tally.failures) == [5, 6, 30]
     assert all(f"was ended by signal {signal.SIGKILL.value}" in result.reason for result in tally.failures)
     assert [line for line in tally.lost if line.endswith("at seed 30")]
-    assert tally.status == 2
+    assert OF_OUTCOME[tally.outcome] == 2
 
 
 def test_a_seed_that_never_ends_is_unknown() -> None:
@@ -81,7 +82,7 @@ def test_another_hash_seed_finds_dependence_on_the_order_of_a_set(workers: int) 
     assert (found.seed, found.number, found.time, found.host) == (4, 2, 2.0, "c")
     assert "word-" in found.first
     assert found.first != found.second
-    assert tally.status == 1
+    assert OF_OUTCOME[tally.outcome] == 1
 
 
 def test_an_invalid_job_is_refused_once() -> None:

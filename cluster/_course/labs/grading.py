@@ -68,10 +68,6 @@ class Grade:
     def most(self) -> int:
         return sum(score.most for score in self.scores)
 
-    @property
-    def status(self) -> int:
-        return 2 if self.error else int(self.points < self.most)
-
 
 def hidden_seeds(lab: Lab, key: bytes, student: str) -> list[int]:
     """One of them says nothing about the others, so a failing one can be given to the student."""

@@ -191,7 +191,7 @@ class _Program:
             played, verdict = self._play(replace(settings, seed=seed))
             failed = [result.finding for result in verdict.results if not result.as_expected]
             wrong = sorted((f for f in failed if f.check not in bars), key=lambda f: f.outcome != "violated")
-            if wrong or (verdict.status and not failed):
+            if wrong or (verdict.outcome != "holds" and not failed):
                 ended = Finding("run", "unknown", verdict.reason, because=[f"stderr: {x}" for x in played.stderr])
                 lost = dict.fromkeys(bars, (f"unknown until {correct} holds", ""))
                 lost[correct] = self._explain(wrong[0] if wrong else ended, part, seed)

@@ -16,11 +16,12 @@ from cluster._base.state_folder import RUNS
 from cluster._base.units import parse_duration
 from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.session import STATE
+from cluster._entrances.cli import hunt_progress
 from cluster._entrances.cli import output as out
+from cluster._entrances.cli.campaign import processes
 from cluster._entrances.cli.run import load
-from cluster._experiments.campaign import hunt_command as hunting
 from cluster._experiments.campaign import seeds
-from cluster._experiments.campaign.command import CampaignOptions, processes
+from cluster._experiments.campaign.driver import CampaignOptions, HuntOptions
 from cluster._experiments.hunt.drawing import catalogue_of, possible_faults
 from cluster._experiments.scenario.model import Scenario
 from cluster._world.sim.schedule import parse_schedule
@@ -95,8 +96,8 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
     )
     limit = math.inf if flags["count"] and not flags["seconds"] else seconds
     runs = Path(STATE) / RUNS
-    options = hunting.HuntOptions(order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)))
-    return hunting.run(scenario, options)
+    options = HuntOptions(order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)))
+    return hunt_progress.run(scenario, options)
 
 
 def _is_manifest(file: Path) -> bool:

@@ -25,7 +25,7 @@ from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Solution
 from cluster._course.labs.submission import IDENTITY, Submission, grade_submission, read_submission, submission_of
-from cluster._entrances.cli import lab_options
+from cluster._entrances.cli import exit_status, lab_options
 from cluster._entrances.cli.lab_grade import grade_command
 from cluster._entrances.cli.lab_options import (
     COUNT,
@@ -171,7 +171,7 @@ def check_command(
         replace_file(junit, results.junit([grade]).encode())
     if classroom50:
         replace_file(classroom50, results.classroom50(grade, identity, datetime.now(UTC)).encode())
-    return grade.status
+    return exit_status.of_grade(grade)
 
 
 def _parameters(lab: Lab, pairs: Sequence[str]) -> dict[str, object]:

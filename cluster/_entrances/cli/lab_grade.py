@@ -23,6 +23,7 @@ from cluster._course.labs.process.client import one_line
 from cluster._course.labs.submission import Submission, grade_submission, submission_of
 from cluster._course.maelstrom.challenges import CHALLENGES
 from cluster._course.maelstrom.grading import grade_challenge, lab_of
+from cluster._entrances.cli import exit_status
 from cluster._entrances.cli.lab_options import (
     HAND_IN,
     INPUT,
@@ -118,7 +119,7 @@ def grade_command(
         click.echo(f"{gradescope} is not written, since there is no grade", err=True)
     elif gradescope:
         replace_file(gradescope, results.gradescope(grades[0]).encode())
-    return max(grade.status for grade in grades)
+    return max(map(exit_status.of_grade, grades))
 
 
 def _roster_text(file: Path) -> str:

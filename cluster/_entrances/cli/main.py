@@ -23,6 +23,7 @@ import click
 from cluster._base import compiled
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import cluster_command, program, split_folder
+from cluster._entrances.cli.exit_status import INTERRUPTED
 from cluster._world.proc.os_errors import explain
 from cluster._world.proc.platform import require_linux
 from cluster._world.wire import WireError
@@ -219,7 +220,7 @@ def _run(args: Sequence[str]) -> int:
     except StatusError as error:
         return _print_error(_describe(error, "", args), broken)
     except (KeyboardInterrupt, click.Abort):
-        return 130
+        return INTERRUPTED
     except BrokenPipeError:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # so that the last flush does not fail
         return 141

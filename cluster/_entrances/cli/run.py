@@ -10,7 +10,7 @@ import asyncio
 import os
 import signal
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -29,6 +29,7 @@ from cluster._entrances.admin.runs import replaying
 from cluster._entrances.admin.session import STATE
 from cluster._entrances.admin.session import folder as cluster_folder
 from cluster._entrances.cli import output as out
+from cluster._entrances.cli.exit_status import INTERRUPTED
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution import run_directory
@@ -47,7 +48,6 @@ from cluster._experiments.scenario.upstream import programs_of
 from cluster._world.journal import Record
 from cluster._world.proc.platform import require_linux
 
-INTERRUPTED = 130
 _WHY_DIFFERENT = {
     "earlier": "it was recorded by an earlier release of Capstan, and a seed repeats a run only within one version",
     "another": "it was recorded by another version of Capstan, and a seed repeats a run only within one version",
@@ -106,10 +106,9 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     Exit status: 0 all checks hold, 1 one is violated, 2 unknown."""
     scenario, flags["more"] = load(file, flags)
     if flags["seeds"] or flags["shrink"] or flags["on"].startswith("dask:"):
-        import importlib
+        from cluster._entrances.cli import campaign  # a slow import that one run does without
 
-        campaign: Callable[..., int] = importlib.import_module("cluster._experiments.campaign.command").command
-        return campaign(scenario, file=file, world=world, output=output, **flags)
+        return campaign.command(scenario, file=file, world=world, output=output, **flags)
     chosen = runs.world_for(scenario, world or ("proc" if flags["on"] else ""), "--world")
     seed = scenario.seed if flags["seed"] is None else flags["seed"]
     if flags["on"] and chosen == "sim":

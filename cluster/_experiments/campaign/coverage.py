@@ -57,6 +57,10 @@ class Coverage:
     _first_seed: dict[int, int] = field(default_factory=dict)
     """The lowest seed that reached each state."""
 
+    @property
+    def runs(self) -> int:
+        return len(self._seeds)
+
     def add(self, result: Result) -> None:
         if not result.digest:
             return  # the run was lost, so it says nothing about what is left to reach
@@ -67,7 +71,7 @@ class Coverage:
             if result.seed < self._first_seed.get(state, inf):
                 self._first_seed[state] = result.seed
 
-    def _sentences(self) -> dict[str, str]:
+    def sentences(self) -> dict[str, str]:
         """Returns the marks that apply or were reached, each with its sentence."""
         return {
             name: sentence
@@ -101,26 +105,8 @@ class Coverage:
         fruitful = len({number for number in discoveries if number > runs - recent})
         return f"{fruitful} of the last {recent} runs reached a new state, so further seeds may still show more."
 
-    def lines(self, *, brief: bool = False) -> list[str]:
-        """Returns the part of a campaign's summary that is about marks and states. It is empty if no mark applies.
-
-        With `brief`, the marks that were never reached share one line."""
-        sentences = self._sentences()
-        if not sentences:
-            return []
-        reached = sorted(self.runs_with, key=lambda name: (-self.runs_with[name], name))
-        width = max(len(str(len(self._seeds))), len("never"))
-        found = [f"{len(reached)} of {len(sentences)} rare states were reached, in this many runs:"]
-        found += [f"    {self.runs_with[name]:>{width}}  {sentences[name]}" for name in reached]
-        missed = [text for name, text in sentences.items() if name not in self.runs_with]
-        if brief and len(missed) > 1:
-            missed = [f"{len(missed)} states of Capstan's own components, which -o json lists"]
-        found += [f"    {'never':>{width}}  {text}" for text in missed]
-        growth = ", ".join(f"{states} after {counted(runs, 'run')}" for runs, states in self.growth())
-        return [*found, f"states, counting their order and the faults in force: {growth}", self.advice()]
-
     def data(self) -> dict[str, Any]:
-        sentences = self._sentences()
+        sentences = self.sentences()
         return {
             "runs": len(self._seeds),
             "marks": {name: {"runs": self.runs_with[name], "sentence": text} for name, text in sentences.items()},

@@ -71,11 +71,6 @@ class CampaignStatistics:
             return "violated"
         return "holds" if self.outcomes["holds"] == len(self.seeds) and not self.interrupted else "unknown"
 
-    @property
-    def status(self) -> int:
-        """Exit status."""
-        return {"holds": 0, "violated": 1, "unknown": 2}[self.outcome]
-
     def data(self) -> Mapping[str, Any]:
         """The summary as plain data, for --json."""
         return {

@@ -11,6 +11,7 @@ from cluster._course.labs.definition import edited, shipped_lab
 from cluster._course.labs.process import client
 from cluster._course.labs.process.client import SolutionError, SolutionProcess
 from cluster._course.labs.simulation import Solution
+from cluster._entrances.cli import exit_status
 
 TICK = "    def tick(self, now):\n"
 
@@ -58,7 +59,7 @@ def grade():
 def test_it_is_named_by_its_line(grade, tmp_path, line, reason):
     result = grade({TICK: f"{TICK}        {line.replace('FOLDER', str(tmp_path))}\n"})
     assert result.error.startswith(f"raft.py:30: {reason}")
-    assert (result.points, result.status, list(tmp_path.iterdir())) == (0, 2, [])
+    assert (result.points, exit_status.of_grade(result), list(tmp_path.iterdir())) == (0, 2, [])
 
 
 @pytest.mark.parametrize(
@@ -86,7 +87,7 @@ def test_it_is_named_by_its_line(grade, tmp_path, line, reason):
 def test_what_cannot_be_judged_has_no_points(grade, old, new, reason):
     result = grade({old: new})
     assert re.match(reason, result.error)
-    assert (result.points, result.status) == (0, 2)
+    assert (result.points, exit_status.of_grade(result)) == (0, 2)
 
 
 @pytest.mark.parametrize(

@@ -6,11 +6,12 @@ import json
 
 import pytest
 
+from cluster._entrances.cli.campaign_progress import lines
+from cluster._entrances.cli.exit_status import OF_OUTCOME
 from cluster._experiments.campaign.campaign import Campaign
 from cluster._experiments.campaign.determinism import find_divergence
 from cluster._experiments.campaign.job import Task, TaskResult, run_task
 from cluster._experiments.campaign.pool import Event, LostTask
-from cluster._experiments.campaign.progress import lines
 from cluster._experiments.campaign.result import OUTCOMES, Result, result_from_data
 from cluster._experiments.campaign.statistics import CampaignStatistics
 from cluster._world.journal import Record
@@ -32,7 +33,7 @@ def play(seeds: range, twice: frozenset[int] = frozenset(), **arguments: object)
 def test_all_that_hold_make_a_campaign_that_holds() -> None:
     tally, here = play(range(5), frozenset({1, 2}))
     assert tally.outcomes == {"holds": 5}
-    assert (tally.outcome, tally.status, tally.repeated_seeds, tally.divergences) == ("holds", 0, 2, [])
+    assert (tally.outcome, OF_OUTCOME[tally.outcome], tally.repeated_seeds, tally.divergences) == ("holds", 0, 2, [])
     assert sorted(task.seed for task in here.done) == [0, 1, 1, 2, 2, 3, 4]
     assert tally.strikes == {"kill": {"confirmed": 5}}
 
@@ -44,14 +45,14 @@ def test_one_that_is_violated_makes_it_violated_and_is_reported_as_it_comes() ->
     campaign.on_failure = seen.append
     tally = campaign.run(Here(lambda task: (runs(task.seed, False)[0], ())))
     assert [result.seed for result in seen] == [2, 4]
-    assert (tally.outcome, tally.status) == ("violated", 1)
+    assert (tally.outcome, OF_OUTCOME[tally.outcome]) == ("violated", 1)
     assert tally.checks == {"linearizable": 2}
 
 
 def test_a_run_that_raises_is_one_of_which_nothing_is_known() -> None:
     tally, _ = play(range(3), raising=[1])
     assert tally.outcomes == {"holds": 2, "unknown": 1}
-    assert (tally.outcome, tally.status) == ("unknown", 2)
+    assert (tally.outcome, OF_OUTCOME[tally.outcome]) == ("unknown", 2)
     assert "ValueError: what now" in tally.failures[0].reason
     assert "jobs.py:" in tally.failures[0].reason
 
@@ -71,7 +72,7 @@ def test_a_run_that_does_not_repeat_is_named_with_the_first_record_that_differs(
     assert (found.seed, found.number, found.time, found.host) == (3, 1, 0.25, "b")
     assert "send x c 2 0 10" in found.first
     assert "send x c 3 0 10" in found.second
-    assert (tally.outcome, tally.status) == ("violated", 1)
+    assert (tally.outcome, OF_OUTCOME[tally.outcome]) == ("violated", 1)
     assert [task.first for task in here.done if task.records] == ["", "w2"]
     assert "record 1 differs first, on b at 0.250000 s" in "\n".join(lines(tally, str))
 
@@ -81,7 +82,7 @@ def test_what_differed_once_is_said_even_if_it_does_not_again() -> None:
     here = Here(lambda task: (Result(task.seed, "holds", "", digest="x" if next(count) == 0 else "y"), ()))
     tally = Campaign(range(1), frozenset({0}), 1).run(here)
     assert tally.divergences[0].number == -1
-    assert tally.status == 1
+    assert OF_OUTCOME[tally.outcome] == 1
 
 
 def test_the_shorter_of_two_journals_differs_where_it_ends() -> None:
@@ -103,7 +104,7 @@ def test_a_seed_that_was_lost_is_unknown_and_its_worker_is_named() -> None:
     )
     assert tally.outcomes == {"holds": 3, "unknown": 1}
     assert tally.lost == ["worker-1 ended with status 7, at seed 2"]
-    assert tally.status == 2
+    assert OF_OUTCOME[tally.outcome] == 2
 
 
 def test_ctrl_c_leaves_the_tally_so_far() -> None:
@@ -142,4 +143,4 @@ def test_the_summary_in_words_has_a_command_for_each_kind_of_failure() -> None:
 
 @pytest.mark.parametrize("count", [1, 3])
 def test_an_empty_tally_is_unknown(count: int) -> None:
-    assert CampaignStatistics(range(count)).status == 2
+    assert OF_OUTCOME[CampaignStatistics(range(count)).outcome] == 2

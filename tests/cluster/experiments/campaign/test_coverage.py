@@ -4,6 +4,7 @@ from random import Random
 
 import pytest
 
+from cluster._entrances.cli.campaign_progress import coverage_lines
 from cluster._experiments.campaign.coverage import Coverage
 from cluster._experiments.campaign.marks import CATALOGUE
 from cluster._experiments.campaign.result import Result, result_from_data, unknown
@@ -22,7 +23,7 @@ def covered(results):
 
 def test_marks_are_counted_by_runs_and_only_those_that_apply_are_missed():
     coverage = covered([result(0, marks=["disk-failed"]), result(1, marks=["disk-failed", "write-repeated"])])
-    lines, marks = coverage.lines(), coverage.data()["marks"]
+    lines, marks = coverage_lines(coverage), coverage.data()["marks"]
     assert lines[:4] == [
         f"2 of {len(CATALOGUE['store'])} rare states were reached, in this many runs:",
         "        2  A member stopped because a write to its disk failed.",
@@ -42,7 +43,7 @@ def test_the_report_does_not_depend_on_the_order_in_which_runs_end():
     expected = covered(results)
     assert expected.growth() == [(4, 1), (8, 1), (16, 2), (32, 4), (64, 7)]
     Random(1).shuffle(results)
-    assert (covered(results).lines(), covered(results).data()) == (expected.lines(), expected.data())
+    assert (coverage_lines(covered(results)), covered(results).data()) == (coverage_lines(expected), expected.data())
 
 
 @pytest.mark.parametrize(
@@ -66,7 +67,7 @@ def test_lost_runs_do_not_pass_for_runs_without_news():
 
 
 def test_nothing_is_printed_for_a_cluster_without_marks():
-    assert covered([Result(0, "holds", "", digest="d")]).lines() == []
+    assert coverage_lines(covered([Result(0, "holds", "", digest="d")])) == []
 
 
 def test_marks_and_states_survive_the_way_from_a_worker():

@@ -5,9 +5,10 @@ from dataclasses import replace
 
 import pytest
 
+from cluster._entrances.cli import hunt_progress
 from cluster._entrances.cli.main import main
-from cluster._experiments.campaign import hunt_command, scenario_job
-from cluster._experiments.campaign.command import CampaignOptions
+from cluster._experiments.campaign import scenario_job
+from cluster._experiments.campaign.driver import CampaignOptions, HuntOptions
 from cluster._experiments.campaign.hunt import Hunt
 from cluster._experiments.campaign.job import Task, run_task
 from cluster._experiments.campaign.result import Result
@@ -58,7 +59,7 @@ def test_it_holds_only_if_every_check_has_judged_some_run():
 
     hunt = hunted(result_of)
     assert (hunt.outcome, hunt.checks["a"].judged, hunt.checks["b"].judged) == ("holds", 20, 1)
-    said = [line.strip() for line in hunt_command._judged_lines(hunt)[1:]]
+    said = [line.strip() for line in hunt_progress._judged_lines(hunt)[1:]]
     assert said == ["20 of 20: a", "1 of 20: b", "b once said: no data"]
     hunt = hunted(result_of, range(5))
     assert (hunt.outcome, hunt.doubt) == ("unknown", "b judged no run: no data")
@@ -136,8 +137,8 @@ def test_a_guess_about_the_users_image_is_said_at_once(capsys):
     text = (SHOP % 1).replace("  objects:\n", f"  masters: 1\n{NAMESPACE}").replace("nginx", "mine:1")
     given = scenario(text + "nemesis: {themes: [one-at-a-time], without: [worker-lost, drained], for: 1s}\nsettle: 0s")
     result = scenario_job.summarize_run(*scenario_job.simulate_and_judge(given, 0))
-    options = hunt_command.HuntOptions(CampaignOptions("x.yaml", range(1), 1), 1.0, 0.0, None)
-    hunt_command._Printer(Hunt(range(1), 1), options).note_guesses(result)
+    options = HuntOptions(CampaignOptions("x.yaml", range(1), 1), 1.0, 0.0, None)
+    hunt_progress._Printer(Hunt(range(1), 1), options).note_guesses(result)
     assert "--stand-in mine:1 accepts that" in capsys.readouterr().out
     assert "availability" in result.unjudged
 

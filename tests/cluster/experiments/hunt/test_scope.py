@@ -5,8 +5,9 @@ import json
 import pytest
 
 from cluster._base.errors import UsageError
+from cluster._entrances.cli import campaign_shrinking, hunt_progress
 from cluster._entrances.cli.main import main
-from cluster._experiments.campaign import artifacts, hunt_command, scenario_job, shrink
+from cluster._experiments.campaign import scenario_job, shrink
 from cluster._experiments.campaign.hunt import Hunt
 from cluster._experiments.campaign.job import Task
 from cluster._experiments.campaign.shrink import FailingCase, Shrinker, ShrinkResult
@@ -61,7 +62,7 @@ def checks(given, seed):
 )
 def test_a_service_without_a_client_is_named_and_the_hunt_does_not_hold(text, said):
     hunt = hunted_within(scope_of(scenario(text + "nemesis: all")), holds)
-    (note,) = (line for line in hunt_command._lines(hunt, str) if line.startswith("note: "))
+    (note,) = (line for line in hunt_progress._lines(hunt, str) if line.startswith("note: "))
     assert "the Service shop/front" in note
     assert said in note
     assert hunt.outcome == "unknown"
@@ -141,7 +142,7 @@ settle: 0s
 """
     given = scenario(ONE.replace("  objects:\n", f"  masters: 1\n{NAMESPACE}") + budget)
     result = scenario_job.summarize_run(*scenario_job.simulate_and_judge(given, 3))
-    *_, reason, replay = hunt_command._lines(hunted(lambda _: result, range(3, 4)), "replay {}".format)
+    *_, reason, replay = hunt_progress._lines(hunted(lambda _: result, range(3, 4)), "replay {}".format)
     assert "<plan of seed 3>:" in reason
     assert "budget strict" in reason
     assert replay == "    replay 3"
@@ -183,13 +184,13 @@ def test_shrinking_does_not_wait_for_a_run_beyond_its_time_nor_take_that_of_an_e
 
 def test_a_scenario_of_the_same_size_is_not_called_the_smallest():
     ended = ShrinkResult(None, "a", 1, False, False, "")
-    assert artifacts._progress("9 s", "9 s", ended).startswith("not shrunk: 9 s, after 1 run;")
-    assert artifacts._progress("9 s", "2 s", ended).startswith("smallest: 2 s (it was 9 s)")
+    assert campaign_shrinking._progress("9 s", "9 s", ended).startswith("not shrunk: 9 s, after 1 run;")
+    assert campaign_shrinking._progress("9 s", "2 s", ended).startswith("smallest: 2 s (it was 9 s)")
 
 
 def test_the_summary_for_own_objects_sums_up_what_was_never_reached():
     hunt = hunted(lambda seed: holds(seed, parts=("cluster",)), range(1))
-    whole, brief = (hunt_command._lines(hunt, str, brief=each) for each in (False, True))
+    whole, brief = (hunt_progress._lines(hunt, str, brief=each) for each in (False, True))
     count = sum("never  " in line for line in whole)
     assert [line for line in brief if "never  " in line] == [
         f"    never  {count} states of Capstan's own components, which -o json lists"

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Callable, Mapping
 from typing import TextIO
 
+from cluster._experiments.campaign.coverage import Coverage
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.statistics import CampaignStatistics
 from cluster._experiments.checkers.numbers import counted
@@ -83,7 +84,7 @@ def lines(statistics: CampaignStatistics, replay: Replay) -> list[str]:
     total = len(statistics.seeds)
     stopped = ", interrupted" if statistics.interrupted else ""
     counts = ", ".join(f"{statistics.outcomes[name]} {name}" for name in ("holds", "violated", "unknown"))
-    found = [*statistics.coverage.lines(), f"{statistics.done} of {total} seeds{stopped}: {counts}"]
+    found = [*coverage_lines(statistics.coverage), f"{statistics.done} of {total} seeds{stopped}: {counts}"]
     found += [f"    {count} x {check}" for check, count in statistics.checks.most_common()]
     firsts: dict[str, Result] = {}
     for result in sorted(statistics.failures, key=lambda r: r.seed):
@@ -103,6 +104,25 @@ def lines(statistics: CampaignStatistics, replay: Replay) -> list[str]:
     found += [divergence.sentence() for divergence in statistics.divergences]
     found += [f"lost: {line}" for line in statistics.lost]
     return found
+
+
+def coverage_lines(coverage: Coverage, *, brief: bool = False) -> list[str]:
+    """Returns the part of a campaign's summary that is about marks and states. It is empty if no mark applies.
+
+    With `brief`, the marks that were never reached share one line."""
+    sentences = coverage.sentences()
+    if not sentences:
+        return []
+    reached = sorted(coverage.runs_with, key=lambda name: (-coverage.runs_with[name], name))
+    width = max(len(str(coverage.runs)), len("never"))
+    found = [f"{len(reached)} of {len(sentences)} rare states were reached, in this many runs:"]
+    found += [f"    {coverage.runs_with[name]:>{width}}  {sentences[name]}" for name in reached]
+    missed = [text for name, text in sentences.items() if name not in coverage.runs_with]
+    if brief and len(missed) > 1:
+        missed = [f"{len(missed)} states of Capstan's own components, which -o json lists"]
+    found += [f"    {'never':>{width}}  {text}" for text in missed]
+    growth = ", ".join(f"{states} after {counted(runs, 'run')}" for runs, states in coverage.growth())
+    return [*found, f"states, counting their order and the faults in force: {growth}", coverage.advice()]
 
 
 def determinism(statistics: CampaignStatistics) -> str:

@@ -1,0 +1,83 @@
+"""`capstan run FILE --seeds ... [--shrink]`: a campaign from the command line's words to its exit status.
+
+Exit status: 0 all hold, 1 one is violated or does not repeat, 2 unknown, 130 Ctrl-C.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from typing import Any
+
+from cluster._base.errors import UsageError
+from cluster._entrances.cli.campaign_progress import ProgressPrinter
+from cluster._entrances.cli.campaign_shrinking import minimal_data, minimal_lines, size
+from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
+from cluster._experiments.campaign.driver import CampaignDriver, CampaignOptions
+from cluster._experiments.campaign.seeds import parse
+from cluster._experiments.execution.cluster_setup import check_supported
+from cluster._experiments.hunt.realizing import for_seed, validate
+from cluster._experiments.scenario.model import Scenario
+from cluster._world.sim.schedule import parse_schedule
+
+
+def command(scenario: Scenario, *, file: str, world: str, output: str, **flags: Any) -> int:
+    """Checks the options of `run`, and runs the campaign that they describe."""
+    if world not in ("", "sim"):
+        text = f"a campaign needs runs that repeat, and those of {world} do not"
+        raise UsageError(text, place="--world", remedy="--world sim")
+    if output not in ("", "json"):
+        raise UsageError(f"no output {output!r} of a campaign", place="-o", remedy="json")
+    seed = scenario.seed if flags.get("seed") is None else flags["seed"]
+    order = CampaignOptions(
+        file,
+        parse(flags.get("seeds") or "1", seed),
+        processes(flags.get("jobs", "auto")),
+        flags.get("schedule", ""),
+        flags.get("on", ""),
+        flags.get("keep", ""),
+        flags.get("directory", ""),
+        bool(flags.get("shrink")),
+        output == "json",
+        more=flags.get("more", ()),
+    )
+    validate(scenario)
+    check_supported(for_seed(scenario, order.seeds[0]), "sim")
+    parse_schedule(order.schedule, 0)  # UsageError for one that there is not
+    return run(scenario, order)
+
+
+def processes(text: str) -> int:
+    """ "auto": one for each core."""
+    if text == "auto":
+        return os.cpu_count() or 1
+    if not text.isdigit() or not 1 <= int(text) <= 1024:
+        raise UsageError(f"{text!r} is no number of processes", place="--jobs", remedy="auto, or 1 to 1024")
+    return int(text)
+
+
+def run(scenario: Scenario, options: CampaignOptions) -> int:
+    """Runs the campaign, prints its progress and its summary, and returns the exit status."""
+    driver = CampaignDriver(scenario, options)
+    printer = ProgressPrinter(driver.statistics, options.replay, quiet=options.as_json)
+
+    def say(*lines: str) -> None:
+        printer.clear()
+        if not options.as_json:
+            print(*lines, sep="\n")
+
+    driver.campaign.on_failure, driver.campaign.on_tick = printer.failure, printer.bar
+    driver.on_searched = printer.summary
+    driver.on_chosen = lambda chosen: say(
+        f"shrinking seed {chosen.seed}: {chosen.kind}" if chosen else "nothing to shrink: no seed is violated"
+    )
+    driver.on_smaller = lambda runs, smallest: printer.shrinking(runs, size(smallest))
+    driver.on_shrunk = lambda minimal: say(*minimal_lines(minimal))
+    try:
+        driver.run()
+    finally:
+        printer.clear()
+    tally = driver.statistics
+    if options.as_json:
+        print(json.dumps({**tally.data(), "kept": driver.kept, "shrunk": minimal_data(driver.minimal)}, indent=1))
+    return INTERRUPTED if tally.interrupted else OF_OUTCOME[tally.outcome]

@@ -1,0 +1,77 @@
+"""The smallest failing scenario of a campaign or a hunt, in words and as JSON."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from cluster._experiments.campaign.artifacts import Minimal
+from cluster._experiments.campaign.shrink import ShrinkResult
+from cluster._experiments.scenario.model import Scenario, Step
+
+
+def minimal_lines(minimal: Minimal) -> list[str]:
+    shrunk, verdict = minimal.shrunk, minimal.verdict
+    smallest = _progress(size(minimal.before), size(minimal.after), shrunk)
+    if verdict is None:
+        return [smallest, shrunk.reason, f"file: {minimal.file}", f"again: {minimal.replay}"]
+    failed = [j.finding.check for j in verdict.results if not j.as_expected and j.finding.outcome != "unknown"]
+    same = shrunk.check in failed if shrunk.check else verdict.outcome != "holds"
+    lines = [
+        smallest,
+        f"{verdict.outcome}: {verdict.reason}",
+        f"file: {minimal.file}, run: {minimal.run_folder}",
+        f"again: {minimal.replay}",
+    ]
+    if not same:
+        lines.append(
+            f"warning: as a file it does not fail in {shrunk.check or 'the same way'}; its run says how it ends"
+        )
+    return lines
+
+
+def minimal_data(minimal: Minimal | None) -> dict[str, Any] | None:
+    if minimal is None:
+        return None
+    shrunk = minimal.shrunk
+    return {
+        "file": str(minimal.file),
+        "seed": shrunk.failing.seed,
+        "schedule": shrunk.failing.schedule,
+        "check": shrunk.check,
+        "runs": shrunk.runs,
+        "complete": shrunk.complete,
+        "reason": shrunk.reason,
+    }
+
+
+def _progress(before: str, after: str, shrunk: ShrinkResult) -> str:
+    head = f"not shrunk: {after}" if after == before else f"smallest: {after} (it was {before})"
+    ended = "" if shrunk.complete else "; it could be smaller: the search was ended"
+    return f"{head}, after {pluralize(shrunk.runs, 'run')}{ended}"
+
+
+def size(scenario: Scenario) -> str:
+    """What makes a scenario large, in words."""
+    shape = scenario.shape
+    strikes = sum(_strikes(step) for step in scenario.timeline)
+    clients = sum(workload.clients for workload in scenario.workloads)
+    store = shape.only == "store"
+    machines = pluralize(shape.masters, "member") if store else f"{shape.masters} + {shape.workers} machines"
+    if shape.members is not None:
+        count = shape.masters + sum(each.member.masters + each.member.workers for each in shape.members.values())
+        machines = f"{count} machines in a hub and {pluralize(len(shape.members), 'member')}"
+    return (
+        f"{pluralize(strikes, 'entry', 'entries')} in the timeline, {pluralize(clients, 'client')}, {machines}, "
+        f"{scenario.seconds:g} s"
+    )
+
+
+def pluralize(count: int, one: str, many: str = "") -> str:
+    """ "1 client", "3 clients"."""
+    return f"{count} {one if count == 1 else many or one + 's'}"
+
+
+def _strikes(step: Step) -> int:
+    if step.steps:
+        return sum(_strikes(inner) for inner in step.steps)
+    return max(1, step.repeat) if step.every else 1

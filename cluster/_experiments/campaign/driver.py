@@ -1,0 +1,220 @@
+"""Carries a campaign or a hunt from its options to its folders: starts the workers, searches, and shrinks.
+
+A driver reports through its `on_` callbacks, and holds what it has found at any moment, so Ctrl-C loses nothing.
+"""
+
+from __future__ import annotations
+
+import re
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+from cluster._base.errors import UsageError
+from cluster._experiments.campaign import artifacts, scenario_job
+from cluster._experiments.campaign.artifacts import Minimal
+from cluster._experiments.campaign.campaign import Campaign
+from cluster._experiments.campaign.hunt import Finding, Hunt
+from cluster._experiments.campaign.job import Job
+from cluster._experiments.campaign.pool import Executor, WorkerPool
+from cluster._experiments.campaign.result import Result
+from cluster._experiments.campaign.seeds import SHARE, sample
+from cluster._experiments.campaign.shrink import FailingCase, Shrinker
+from cluster._experiments.campaign.statistics import CampaignStatistics
+from cluster._experiments.execution.cluster_setup import check_supported
+from cluster._experiments.hunt.realizing import for_seed, scope_of, validate
+from cluster._experiments.scenario import files
+from cluster._experiments.scenario.model import Scenario
+
+MOST_SHRUNK = 10
+"""A hunt shrinks this many of its findings."""
+
+
+@dataclass(frozen=True, slots=True)
+class CampaignOptions:
+    """What was asked for. `file`: as it was named. `jobs`: worker processes. `on`: a Dask scheduler, "" for this
+    machine. `write_failures`: folder for the runs that fail, "" for none; `out`: folder for the smallest one."""
+
+    file: str
+    seeds: range
+    jobs: int
+    schedule: str = ""
+    on: str = ""
+    keep: str = ""
+    out: str = ""
+    shrink: bool = False
+    as_json: bool = False
+    twice: float = SHARE
+    more: tuple[str | Path, ...] = ()
+    """The options that brought an application along."""
+
+    def replay(self, seed: int, schedule: str | None = None) -> str:
+        """The one command that does a seed again."""
+        return files.run_command(
+            self.file, "sim", seed, self.schedule if schedule is None else schedule, more=self.more
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class HuntOptions:
+    """The options of a hunt. `seconds` limits the search, and `shrink_seconds` the shrinking of each finding.
+
+    `new_folder` makes a folder for the findings if `campaign.out` names none."""
+
+    campaign: CampaignOptions
+    seconds: float
+    shrink_seconds: float
+    new_folder: Callable[[], Path]
+
+
+class _Driver(ABC):
+    def __init__(self, scenario: Scenario, options: CampaignOptions, campaign: Campaign) -> None:
+        self.campaign, self.statistics = campaign, campaign.statistics
+        self.on_searched: Callable[[], None] = lambda: None
+        """Is called once, when the search has ended or was interrupted."""
+        self.on_smaller: Callable[[int, Scenario], None] = lambda runs, smallest: None
+        """Is called during shrinking, with the number of its runs and the smallest scenario that has failed."""
+        self.on_shrunk: Callable[[Minimal], None] = lambda minimal: None
+        self._scenario, self._options = scenario, options
+
+    def run(self) -> None:
+        """Searches, and writes down what has failed. Ctrl-C ends it at any time, and sets `statistics.interrupted`."""
+        scenario, options, searched = self._scenario, self._options, False
+        try:
+            job = scenario_job.job(
+                scenario.text, options.file, self._folder(), options.schedule, own_images=scenario.own_images
+            )
+            with _open_executor(job, options, self.statistics) as executor:
+                self.campaign.run(executor)
+                searched = True
+                self.on_searched()
+                if not self.statistics.interrupted:
+                    self._follow_up(executor)
+        except KeyboardInterrupt:
+            self.statistics.interrupted = True
+            if not searched:
+                self.on_searched()
+
+    @abstractmethod
+    def _follow_up(self, executor: Executor) -> None:
+        """Keeps and shrinks what a complete search has found."""
+
+    def _folder(self) -> str:
+        return str(files.find(self._options.file).absolute().parent)
+
+    def _shrinker(self, executor: Executor, failure: Result) -> Shrinker:
+        shrinker = Shrinker(executor, failure, self._options.file, self._folder())
+        shrinker.on_progress = lambda runs, best: self.on_smaller(runs, best.scenario)
+        return shrinker
+
+
+class CampaignDriver(_Driver):
+    """Runs every seed, keeps the runs that fail, and shrinks one of them."""
+
+    def __init__(self, scenario: Scenario, options: CampaignOptions) -> None:
+        super().__init__(scenario, options, Campaign(options.seeds, sample(options.seeds, options.twice), options.jobs))
+        self.kept: list[str] = []
+        self.minimal: Minimal | None = None
+        self.on_chosen: Callable[[Result | None], None] = lambda failure: None
+        """Is called with the run that is about to be shrunk, or with None if no seed is violated."""
+
+    def _follow_up(self, executor: Executor) -> None:
+        options = self._options
+        if options.keep:
+            self.kept = artifacts.write_failures(self._scenario, self.statistics.failures, Path(options.keep), options)
+        if options.shrink:
+            chosen = choose(self.statistics)
+            self.on_chosen(chosen)
+            if chosen is not None:
+                self._shrink(executor, chosen)
+
+    def _shrink(self, executor: Executor, chosen: Result) -> None:
+        scenario, options, seed = self._scenario, self._options, chosen.seed
+        first = None if scenario.nemesis else scenario_job.simulate_and_judge(scenario, seed, options.schedule)[0]
+        shrinker, drawn = self._shrinker(executor, chosen), for_seed(scenario, seed)
+        shrunk = shrinker.shrink(FailingCase(drawn, drawn.seed, options.schedule), first)
+        self.statistics.interrupted = shrinker.interrupted
+        place = Path(options.out or Path(options.keep or ".capstan/runs") / f"{drawn.name}-minimal-{seed}")
+        self.minimal = artifacts.save_minimal(drawn, shrunk, place)
+        self.on_shrunk(self.minimal)
+
+
+class HuntDriver(_Driver):
+    """Hunts, and shrinks each finding. Making one raises UsageError if the hunt could not be carried out."""
+
+    def __init__(self, scenario: Scenario, options: HuntOptions) -> None:
+        order = options.campaign
+        _check_folder(order.out)
+        validate(scenario)
+        first = for_seed(scenario, order.seeds[0])
+        try:
+            check_supported(first, "sim")
+        except UsageError as error:
+            remedy = "a hunt is simulated: change that, or play single seeds with `run --world proc --seed N`"
+            raise UsageError(error.args[0], place=order.file, remedy=remedy) from None
+        self.hunt = Hunt(order.seeds, order.jobs, options.seconds)
+        self.hunt.scope = scope_of(scenario)
+        super().__init__(scenario, order, self.hunt)
+        self.minimals: dict[str, Minimal] = {}
+        """The smallest scenario of each finding, by its kind."""
+        self.on_chosen: Callable[[int, Finding], None] = lambda number, finding: None
+        """Is called with the finding that is about to be shrunk, and its number from 1."""
+        self._hunt_options = options
+
+    def _follow_up(self, executor: Executor) -> None:
+        order = self._options
+        if not order.shrink or not self.hunt.findings:
+            return
+        base = Path(order.out) if order.out else self._hunt_options.new_folder()
+        for number, finding in enumerate(list(self.hunt.findings.values())[:MOST_SHRUNK], 1):
+            self.on_chosen(number, finding)
+            drawn, shrinker = for_seed(self._scenario, finding.first.seed), self._shrinker(executor, finding.first)
+            shrinker.seconds, shrinker.batch = self._hunt_options.shrink_seconds, self.statistics.workers
+            shrunk = shrinker.shrink(FailingCase(drawn, drawn.seed, order.schedule), None)
+            place = base / f"{number}-{'-'.join(re.findall('[a-z0-9]+', finding.kind.lower()))[:48]}"
+            self.minimals[finding.kind] = minimal = artifacts.save_minimal(drawn, shrunk, place)
+            self.on_shrunk(minimal)
+            if shrinker.interrupted:
+                raise KeyboardInterrupt
+
+
+def choose(statistics: CampaignStatistics) -> Result | None:
+    """Returns the first violated seed of the check that failed most often."""
+    violated = [result for result in statistics.failures if result.outcome == "violated"]
+    return min(violated, key=lambda r: (-statistics.checks[r.kind], r.seed), default=None)
+
+
+@contextmanager
+def _open_executor(job: Job, options: CampaignOptions, statistics: CampaignStatistics) -> Iterator[Executor]:
+    """Where the runs are made; nothing is left of it."""
+    executor: Executor | None = None
+    try:
+        if options.on:
+            from cluster._experiments.campaign.dask_pool import DaskPool
+
+            executor = dask = DaskPool(job, options.on)
+            statistics.workers = dask.size
+        else:
+            statistics.workers = options.jobs if options.shrink else min(options.jobs, len(options.seeds))
+            executor = WorkerPool(job, statistics.workers)
+        yield executor
+    finally:
+        if executor is not None:
+            executor.close()
+
+
+def _check_folder(name: str) -> None:
+    """Refuses a folder with files in it, so that none of the user's is replaced."""
+    if not name:
+        return
+    folder, remedy = Path(name), "name a new or an empty folder"
+    try:
+        existing = next(each for each in (folder, *folder.absolute().parents) if each.exists() or each.is_symlink())
+        if not existing.is_dir():
+            raise UsageError(f"{existing} is no folder", place="--out", remedy=remedy)
+        if existing == folder and any(folder.iterdir()):
+            raise UsageError(f"{name} is not empty", place="--out", remedy=remedy)
+    except OSError as error:
+        raise UsageError(f"{name}: {error.strerror}", place="--out", remedy=remedy) from None
