@@ -155,7 +155,7 @@ class NodeImages:
                 if why := why_missing(reference):
                     raise pull_failure(image, why)
                 self._copies.untag(reference)
-        except OSError as error:
+        except (UsageError, OSError) as error:
             raise pull_failure(image, str(error)) from error
         return None
 

@@ -154,6 +154,17 @@ def test_a_damaged_image_is_named_and_mended_by_a_build():
     assert node.pull("shop:1", "Always").id == stored().id
 
 
+def test_a_pull_fails_and_changes_nothing_if_the_nodes_images_are_of_a_newer_format():
+    node, version = NodeImages(ImageSource(str(local_registry().root)), Path("../node")), Path("../node/VERSION")
+    build("FROM nginx")
+    node.pull("shop:1", "Always")
+    version.write_text("2\n")
+    before = sorted(version.parent.rglob("*"))
+    with pytest.raises(RuntimeFailure, match="the image store has format 2") as failure:
+        node.pull("shop:1", "Always")
+    assert (failure.value.reason, sorted(version.parent.rglob("*"))) == ("ErrImagePull", before)
+
+
 def test_a_mount_hides_the_files_of_the_image(tmp_path):
     build("FROM nginx\nCOPY app.py /data/")
     (tmp_path / "volume").mkdir()
