@@ -1,8 +1,8 @@
-"""The process runtime's files: ROOT/<pod uid>/<container>/<attempt>/{spec,log,home/}.
+"""The files of containers: ROOT/<pod uid>/<container>/<attempt>/{spec,log,home/}.
 
-A container has its folder `home` as HOME and working directory, but there is no chroot: a volume that is mounted at
-/etc/app is a symbolic link HOME/etc/app, and the absolute path /etc/app is the machine's. Read-only mounts are not
-enforced. `volume_folders.py` has the volumes themselves.
+Under the runtime `process`, a container has its folder `home` as HOME and working directory, but there is no chroot: a
+volume that is mounted at /etc/app is a symbolic link HOME/etc/app, and the absolute path /etc/app is the machine's.
+Read-only mounts are not enforced. `volume_folders.py` has the volumes themselves.
 """
 
 from __future__ import annotations
@@ -11,14 +11,16 @@ import os
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.wire import WireError, pack, unpack
 from nodes._kubelet.runtime import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume
+from nodes._runtime.kept import Kept
 from nodes._runtime.volume_folders import CLAIMS, VOLUMES, VolumeFolders, path_inside, replace_link
 
 __all__ = ["CLAIMS", "VOLUMES", "ContainerFiles", "path_inside"]
+
+SPEC = "spec"
 
 
 class ContainerFiles:
@@ -35,9 +37,9 @@ class ContainerFiles:
     def log(self, key: ContainerKey) -> Path:
         return self.of(key) / "log"
 
-    def prepare(self, spec: ContainerSpec, program: dict[str, Any]) -> Path:
-        """Make the folders and mounts of a container that is about to start. Returns its working directory. `program`
-        is kept for `read_program`. RuntimeFailure CreateContainerError if that fails."""
+    def prepare(self, spec: ContainerSpec) -> Path:
+        """Makes the home and the mounts of a container that is about to start, and returns its working directory.
+        Raises RuntimeFailure CreateContainerError."""
         home = self.home(spec.key)
         try:
             home.mkdir(parents=True, exist_ok=True)
@@ -45,21 +47,24 @@ class ContainerFiles:
                 self._link(spec.key, mount, source)
             work = path_inside(home, spec.working_dir) if spec.working_dir else home
             work.mkdir(parents=True, exist_ok=True)
-            self.keep(spec.key, program)
         except OSError as error:
             raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
         return work
 
-    def keep(self, key: ContainerKey, program: dict[str, Any]) -> None:
-        (self.of(key) / "spec").write_bytes(pack(program))
-
-    def read_program(self, key: ContainerKey) -> dict[str, Any]:
-        """The `program` that was given to `prepare`; {} if it cannot be read."""
+    def keep(self, key: ContainerKey, kept: Kept) -> None:
+        """Raises RuntimeFailure CreateContainerError if the file cannot be written."""
         try:
-            data = unpack((self.of(key) / "spec").read_bytes())
+            (self.of(key) / SPEC).write_bytes(pack(kept.to_data()))
+        except OSError as error:
+            raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
+
+    def kept(self, key: ContainerKey) -> Kept:
+        """Returns what was given to `keep`, or the defaults if that cannot be read."""
+        try:
+            data = unpack((self.of(key) / SPEC).read_bytes())
         except (OSError, WireError):
-            return {}
-        return data if isinstance(data, dict) else {}
+            return Kept()
+        return Kept.from_data(data) if isinstance(data, dict) else Kept()
 
     def first_attached(self, key: ContainerKey) -> bool:
         """Whether this is the first call for this container."""

@@ -1,37 +1,39 @@
 """The runtime `container`: each container has namespaces, a root file system and a user of its own.
 
-It differs from the runtime `process` in how a container is described to the fork server, which makes the namespaces
-(cluster/_world/proc/sandbox). Beside its log, a container's folder has `layer`, into which it writes, the overlay's
-`work`, and the files that are mounted into it, such as `hosts`. The first two are removed when the container ends.
+It describes a container to the fork server, which makes the namespaces (cluster/_world/proc/sandbox). Beside its log, a
+container's folder has `layer`, into which it writes, the overlay's `work`, and the files that are mounted into it, such
+as `hosts`. The first two are removed when the container ends.
 """
 
 from __future__ import annotations
 
 import asyncio
 import os
+import resource
 import signal
 import sys
-from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import asdict, replace
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
 from cluster._base.addresses import MACHINE_LOCALHOST
 from cluster._containers.images.catalogue import CATALOGUE, PATH
 from cluster._containers.images.registry import StoredImage
 from cluster._world.proc.leftovers import LAYER, PAUSE_FOLDER, WORK
 from cluster._world.proc.machine_resolver import machine_resolver
+from cluster._world.proc.network.interceptor import Origin
 from cluster._world.proc.network.ports import CONTAINED
 from cluster._world.proc.remove_tree import remove_tree
-from cluster._world.proc.sandbox.launch import open_terminal
+from cluster._world.proc.sandbox.launch import Keeper, open_terminal
 from cluster._world.proc.sandbox.spec import CAPABILITIES, Bind, Sandbox
+from cluster._world.proc.supervisor.container_protocol import SignalRequest, StartRequest
 from cluster._world.proc.supervisor.strays import MARK
 from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec, Isolation, RuntimeFailure
+from nodes._runtime.exit_messages import MESSAGE, termination_message
+from nodes._runtime.forked import RESOLVER, ForkedRuntime, Plan, console_words
 from nodes._runtime.image_pull import unpack
-from nodes._runtime.images import ImageProgram, built_program, program
-from nodes._runtime.process import RESOLVER, ProcessRuntime, console_words
-from nodes._runtime.runtime_client import Message
+from nodes._runtime.images import ImageProgram, built_program, id_of_running, program
+from nodes._runtime.kept import Kept
 from nodes._runtime.stages import short_name
 
 KEEPER = "nodes._runtime.programs.shim:_keep"
@@ -39,24 +41,56 @@ PAUSE = "nodes._runtime.programs.shim:_pause"
 MACHINE = "host.capstan.internal"
 UNNAMED_USER = 65534
 """The user of a built-in image under runAsNonRoot, since the user of the real image is not known."""
-MESSAGE_BYTES, MESSAGE_LOG_BYTES, MESSAGE_LOG_LINES = 4096, 2048, 80
-"""Kubernetes' limits of a termination message, and of one that is taken from the log."""
 HOSTNAME_BYTES = 64
 """The longest host name that Linux allows."""
 CONFIG_ERROR = "CreateContainerConfigError"
 
 
-class ContainerRuntime(ProcessRuntime):
+class ContainerRuntime(ForkedRuntime):
     """Implements `nodes._kubelet.runtime.Runtime` with processes in namespaces."""
 
-    _contained = True
+    async def _plan(self, spec: ContainerSpec, built: StoredImage | None) -> Plan:
+        chosen, env = self._program(spec, built)
+        sandbox = await self._sandbox(spec, built)
+        cwd = os.path.join("/", spec.working_dir or (built.config.working_dir if built else ""))
+        if "\0" in cwd:
+            raise RuntimeFailure(CONFIG_ERROR, f"workingDir {cwd!r} contains a zero byte")
+        if spec.tty:
+            env.setdefault("TERM", "xterm")
+        kept = Kept.of(
+            spec,
+            id_of_running(spec.image, built, chosen),
+            env,
+            cwd,
+            builtin=chosen.builtin,
+            stop=_signal_number(spec.isolation.stop_signal or (built.config.stop_signal if built else "")),
+            message_from_log=spec.isolation.message_from_log,
+        )
+        keeper = Keeper(KEEPER, [str(self._files.of(spec.key)), *console_words(spec)], console=True)
+        request = StartRequest(
+            spec.key.id,
+            self._machine,
+            list(chosen.argv),
+            chosen.builtin,
+            env=env,
+            cwd=cwd,
+            log=str(self._files.log(spec.key)),
+            rlimits={resource.RLIMIT_CORE: (0, 0)},
+            origin=Origin(spec.ip, self._machine, self._pod_in_world(spec), contained=True) if spec.ip else None,
+            memory=kept.memory(spec.limits),
+            room=kept.room,
+            sandbox=sandbox,
+            pids_of=await self._pids_of(spec),
+            keeper=keeper if kept.typed else None,
+            terminal=spec.tty,
+            mounts={mount.path: mount.path for mount in spec.mounts},
+        )
+        return Plan(chosen, request, kept)
 
-    async def _describe(
-        self, spec: ContainerSpec, built: StoredImage | None, kept: dict[str, Any]
-    ) -> tuple[ImageProgram, Message]:
+    async def _sandbox(self, spec: ContainerSpec, built: StoredImage | None) -> Sandbox:
+        """Makes the container's layer, its volumes and the files that are mounted into it, and describes them."""
         folder, isolation = self._files.of(spec.key), spec.isolation
         real = built is not None and bool(built.layers)
-        chosen, env = self._program(spec, built)
         sandbox = Sandbox(
             str(folder / LAYER),
             str(folder / WORK),
@@ -73,23 +107,9 @@ class ContainerRuntime(ProcessRuntime):
             sandbox = replace(sandbox, hidden=stands_for.owns if stands_for else (), shown=self._needed_by_tools())
         try:
             await asyncio.to_thread(_make_layer, folder, None if real else built)
-            sandbox = replace(sandbox, binds=(*self._own_files(spec, sandbox.hostname), *self._volumes(spec)))
+            return replace(sandbox, binds=(*self._own_files(spec, sandbox.hostname), *self._volumes(spec)))
         except OSError as error:
             raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
-        cwd = os.path.join("/", spec.working_dir or (built.config.working_dir if built else ""))
-        if "\0" in cwd:
-            raise RuntimeFailure(CONFIG_ERROR, f"workingDir {cwd!r} contains a zero byte")
-        stop = isolation.stop_signal or (built.config.stop_signal if built else "")
-        kept |= {"env": env, "work": cwd, "stop": _signal_number(stop), "message_from_log": isolation.message_from_log}
-        request: Message = {"argv": list(chosen.argv), "builtin": chosen.builtin, "env": env, "cwd": cwd}
-        request |= {"sandbox": asdict(sandbox), "rlimits": {"RLIMIT_CORE": [0, 0]}}
-        request["mounts"] = {mount.path: mount.path for mount in spec.mounts}
-        request["pids_of"] = await self._pids_of(spec)
-        if spec.stdin or spec.tty:
-            request["keeper"] = {"function": KEEPER, "argv": [str(folder), *console_words(spec)], "console": True}
-            request["terminal"] = spec.tty
-            env.update({"TERM": env.get("TERM", "xterm")} if spec.tty else {})
-        return chosen, request
 
     def _program(self, spec: ContainerSpec, built: StoredImage | None) -> tuple[ImageProgram, dict[str, str]]:
         """Returns what runs, and its environment."""
@@ -136,8 +156,8 @@ class ContainerRuntime(ProcessRuntime):
             (source := folder / os.path.basename(path)).write_text(text)
             binds.append(Bind(str(source), path, isolation.read_only_root))
         if isolation.message_path:
-            (folder / "message").touch()
-            binds.append(Bind(str(folder / "message"), os.path.join("/", isolation.message_path)))
+            (folder / MESSAGE).touch()
+            binds.append(Bind(str(folder / MESSAGE), os.path.join("/", isolation.message_path)))
         (shared := self._files.root / spec.key.pod / ".shm").mkdir(exist_ok=True)
         return [*binds, Bind(str(shared), "/dev/shm")]
 
@@ -161,7 +181,8 @@ class ContainerRuntime(ProcessRuntime):
             return await self._pause(spec)
         if not spec.isolation.pids_of:
             return ""
-        for key, container in self._containers.items():
+        for container in self._table.all():
+            key = container.key
             if (key.pod, key.name, container.state) == (pod, spec.isolation.pids_of, "running"):
                 return key.id
         raise RuntimeFailure("CreateContainerError", f'the target container "{spec.isolation.pids_of}" does not run')
@@ -169,40 +190,29 @@ class ContainerRuntime(ProcessRuntime):
     async def _pause(self, spec: ContainerSpec) -> str:
         """Starts the process that is PID 1 of a pod whose containers share their processes, unless it runs."""
         id, folder = f"{spec.key.pod}/pause", self._files.root / spec.key.pod / PAUSE_FOLDER
-        listed = await self._client.call({"op": "list", "machine": self._machine})
-        if any(entry["id"] == id for entry in listed["containers"]):
+        if any(entry.id == id for entry in await self._client.containers()):
             return id
         await asyncio.to_thread(_make_layer, folder, None)
-        sandbox = asdict(Sandbox(str(folder / LAYER), str(folder / WORK), capabilities=()))
-        request = {"op": "start", "id": id, "machine": self._machine, "builtin": PAUSE, "sandbox": sandbox}
-        await self._client.call({**request, "transient": True})
+        sandbox = Sandbox(str(folder / LAYER), str(folder / WORK), capabilities=())
+        await self._client.send(StartRequest(id, self._machine, [], PAUSE, sandbox=sandbox, transient=True))
         return id
 
     async def remove_pod(self, pod: str) -> None:
         if (self._files.root / pod / PAUSE_FOLDER).exists():
             with suppress(RuntimeFailure):
-                await self._client.call({"op": "signal", "id": f"{pod}/pause", "signal": int(signal.SIGKILL)})
+                await self._client.send(SignalRequest(f"{pod}/pause", int(signal.SIGKILL)))
         await super().remove_pod(pod)
 
     async def _terminal(self, key: ContainerKey) -> tuple[int, int]:
         """Opens a terminal in the container's /dev/pts. One of the machine would have no name there, and `tty` or `ssh`
         would say that there is none."""
-        listed = await self._client.call({"op": "list", "machine": self._machine})
-        pid = next((entry["pid"] for entry in listed["containers"] if entry["id"] == key.id), 0)
-        return open_terminal(f"/proc/{pid}/root/dev/pts/ptmx")
+        return open_terminal(f"/proc/{await self._table.pid_of(key)}/root/dev/pts/ptmx")
 
-    def _working_dir(self, key: ContainerKey, kept: Mapping[str, Any]) -> Path:
-        return Path(kept.get("work") or "/")
+    def _working_dir(self, key: ContainerKey, kept: Kept) -> Path:
+        return Path(kept.work or "/")
 
-    def _explained(self, container: Container) -> Container:
-        """Returns the container with its termination message, if it has left one."""
-        with suppress(OSError), (self._files.of(container.key) / "message").open("rb") as file:
-            if text := file.read(MESSAGE_BYTES):
-                return replace(container, message=text.decode(errors="replace"))
-        if container.exit_code and self._files.read_program(container.key).get("message_from_log"):
-            lines = self._last_words(container.key, MESSAGE_LOG_BYTES).splitlines(keepends=True)
-            return replace(container, message=b"".join(lines[-MESSAGE_LOG_LINES:]).decode(errors="replace"))
-        return super()._explained(container)
+    def _exit_message(self, container: Container) -> str:
+        return termination_message(self._files, container)
 
 
 def _make_layer(folder: Path, built: StoredImage | None) -> None:

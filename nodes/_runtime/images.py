@@ -12,8 +12,9 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from cluster._containers.images.catalogue import CATALOGUE
-from cluster._containers.images.entry_point import SERVER_COMMANDS, entry_point
+from cluster._containers.images.entry_point import SERVER_COMMANDS, entry_point, short_name
 from cluster._containers.images.registry import StoredImage
+from cluster._kubernetes.api.placeholders import PLACEHOLDER_ID
 from nodes._runtime.absent_image import absent_warning, how_to_load
 
 PROGRAMS = "nodes._runtime.programs"
@@ -42,6 +43,18 @@ class ImageProgram:
     argv: tuple[str, ...]
     builtin: str = ""
     warning: str = ""
+
+
+def image_id(image: str) -> str:
+    """Returns the id of an image that the node has no files of."""
+    return f"builtin://{short_name(image)}"
+
+
+def id_of_running(image: str, built: StoredImage | None, chosen: ImageProgram) -> str:
+    """Returns the image id in the status of a container that runs `chosen`."""
+    if chosen.builtin == PLACEHOLDER:
+        return PLACEHOLDER_ID + short_name(image)
+    return built.id if built else image_id(image)
 
 
 def program(image: str, command: Sequence[str], args: Sequence[str]) -> ImageProgram:

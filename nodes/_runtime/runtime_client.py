@@ -1,5 +1,5 @@
-"""The connection to the fork server, which runs the containers (`cluster/_world/proc/supervisor/containers.py` has the
-protocol)."""
+"""The connection to the fork server, which runs the containers. The requests are in
+`cluster/_world/proc/supervisor/container_protocol.py`."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import Any
 
 from cluster._base.framing import FrameBuffer, encode_frame
+from cluster._world.proc.supervisor.container_protocol import AttachRequest, ListedContainer, ListRequest, Request
 from cluster._world.wire import WireError, pack, unpack
 from nodes._kubelet.runtime import RuntimeFailure
 
@@ -47,6 +48,15 @@ class RuntimeClient:
             raise RuntimeFailure(reason, text)
         return answer
 
+    async def send(self, request: Request) -> Message:
+        """Returns the answer to a request, and raises as `call` does."""
+        return await self.call(request.to_message())
+
+    async def containers(self, *, processes: bool = False) -> list[ListedContainer]:
+        """Returns the fork server's list of this machine's containers."""
+        answer = await self.send(ListRequest(self._machine, processes))
+        return [ListedContainer.parse(entry) for entry in answer["containers"]]
+
     async def close(self) -> None:
         self._lost()
 
@@ -57,7 +67,7 @@ class RuntimeClient:
             raise RuntimeFailure("Unreachable", f"{self._path}: {error.strerror or error}") from error
         self._writer = writer
         self._reading = asyncio.get_running_loop().create_task(self._read(reader))
-        await self._exchange({"op": "attach", "machine": self._machine})
+        await self._exchange(AttachRequest(self._machine).to_message())
 
     async def _exchange(self, message: Message) -> Message:
         if self._writer is None or self._writer.is_closing():

@@ -23,6 +23,7 @@ from cluster._world.proc.layout import Layout
 from cluster._world.proc.supervisor.control_protocol import call_blocking
 from cluster._world.proc.supervisor.os_process import is_alive
 from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec, LogQuery, Mount, RuntimeFailure, Volume
+from nodes._runtime.forked import ForkedRuntime
 from nodes._runtime.image_pull import ImageSource
 from nodes._runtime.process import ProcessRuntime
 from tests.proc.harness import PATIENCE
@@ -46,7 +47,8 @@ def tree(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 class Bench:
     """One kubelet's runtime. `boot` is a restart of the kubelet."""
 
-    def __init__(self, tree: Path, machine: str, kind: type[ProcessRuntime] = ProcessRuntime) -> None:
+    def __init__(self, tree: Path, machine: str, kind: type[ForkedRuntime] = ProcessRuntime) -> None:
+        self.tree = tree
         self.kind = kind
         self.machine = machine
         self.socket = str(Layout.of(tree).containers)
@@ -57,6 +59,13 @@ class Bench:
         images = ImageSource(str(self.root.parents[1] / ".capstan" / REGISTRY))
         self.runtime = self.kind(self.machine, self.socket, str(self.root), images)
         return await self.runtime.open(self.exits.put_nowait)
+
+    async def lose(self, key: ContainerKey) -> None:
+        """Makes the fork server forget a container that has ended, and restarts the kubelet."""
+        await self.runtime.close()
+        with connect(self.tree) as it:
+            assert it.call("forget", id=key.id) == {"id": key.id}
+        await self.boot()
 
     async def start(self, name: str, image: str, *command: str, **more: Any) -> ContainerKey:
         key = ContainerKey(f"uid-{self.machine}-{name}", "main", 0)
@@ -278,7 +287,7 @@ def test_memory_is_limited(tree: Path) -> None:
 def test_an_exit_outlives_the_fork_servers_memory(tree: Path) -> None:
     async def scenario(bench: Bench) -> None:
         ended, _ = await bench.run("done", "hello-world")
-        await bench.runtime._forget(ended.key)  # as after `down` and `up`
+        await bench.lose(ended.key)  # as after `down` and `up`
         assert await bench.runtime.open(lambda container: None) == [replace(ended, before_boot=True)]
         await bench.runtime.remove_pod(ended.key.pod)
         assert await bench.runtime.open(lambda container: None) == []
@@ -292,7 +301,7 @@ def test_a_container_that_runs_once_is_known_after_the_fork_server_has_lost_it(t
             key = await bench.start(name, "busybox", "sleep", "900", once=name == "once")
             await bench.runtime.signal(key, "KILL")
             await bench.ended(key)
-            await bench.runtime._forget(key)  # as after a power-off
+            await bench.lose(key)  # as after a power-off
         (lost,) = await bench.runtime.open(lambda container: None)
         assert (lost.key.pod, lost.exit_code, lost.reason) == ("uid-worker-24-once", 137, "ContainerStatusUnknown")
         await bench.runtime.remove_pod(lost.key.pod)

@@ -202,6 +202,25 @@ def test_the_stop_signal_reaches_process_one(play):
     play(scenario)
 
 
+def test_a_restarted_kubelet_takes_over_a_running_container(play):
+    async def scenario(bench):
+        script = "trap 'echo why; exit 7' USR1; echo up; while sleep 0.02; do :; done"
+        isolation = Isolation(stop_signal="SIGUSR1", message_from_log=True)
+        key = await bench.start(
+            "old", REAL, "sh", "-c", script, env={"A": "1"}, working_dir="/usr", isolation=isolation
+        )
+        await eventually(lambda: bench.log(key), within=PATIENCE)
+        await bench.runtime.close()
+        (found,) = await bench.boot()
+        assert (found.key, found.state, found.image, found.ip) == (key, "running", REAL, IP)
+        assert (await bench.runtime.execute(key, ("sh", "-c", "echo $A; pwd"), PATIENCE)).stdout == b"1\n/usr\n"
+        await bench.runtime.signal(key, "TERM")
+        ended = await bench.ended(key)
+        assert (ended.exit_code, ended.message) == (7, "up\nwhy\n")
+
+    play(scenario)
+
+
 def test_termination_messages(play):
     async def scenario(bench):
         isolation = Isolation(message_path="/dev/termination-log", message_from_log=True)

@@ -46,12 +46,13 @@ class Command:
 
     @classmethod
     async def start(cls, path: str, request: Message, *, stdin: bool = False, terminal: int = -1) -> Command:
-        """Starts it with pipes, or on `terminal`. The request is an `exec` by default. Raises CommandError."""
+        """Starts it with pipes, or on `terminal`. `request` is the message of an `ExecRequest` or a `ClientRequest`.
+        Raises CommandError."""
         command = cls()
         try:
             with ExitStack() as theirs:
                 stdio = [terminal] * 3 if terminal >= 0 else await command._open_pipes(theirs, stdin=stdin)
-                await command._ask(path, {"op": "exec", **request, "terminal": terminal >= 0}, stdio)
+                await command._ask(path, request, stdio)
             answer = await asyncio.wait_for(command._answer, TIMEOUT)
             if "error" in answer:
                 raise CommandError(*str(answer["error"]).split(": ", 1))

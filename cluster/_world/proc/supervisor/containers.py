@@ -1,26 +1,7 @@
 """The containers of kubelets: started, signalled, listed and reaped by the fork server.
 
 Containers survive their kubelet. They end with their machine's power-off and with the cluster.
-
-The protocol: AF_UNIX stream DIR/run/containers.sock (0600), frames of `control_protocol.py`. An answer repeats the
-`req` of its request, if there is one. Requests and answers:
-
-    {op: attach, machine}                               -> {machine}; from now on this connection gets the events
-    {op: start, id, machine, argv: [...], env: {}, cwd, log, ...}    -> {id, pid, started}; see `StartRequest`
-    {op: exec, id, argv, env, cwd, terminal}            -> {id, pid}      with stdin, stdout and stderr as SCM_RIGHTS
-    {op: client, id or origin, argv, env, cwd}          -> {id, pid}      the same for a workload; see `_client`
-    {op: signal, id, signal: number}                    -> {id}           see `ContainerProcess.signal`
-    {op: limit, id, memory: bytes}                      -> {id}
-    {op: list, machine, processes: bool}                -> {containers: [{id, machine, pid, started, exit}, ...]}
-    {op: forget, id}                                    -> {id}           only what has ended
-    {op: flush, id}                                     -> {id}           what it has written is in its log now
-    event                                                  {event: "exited", id, machine, code, signal, at, oom}
-    event on the connection of an `exec`                   {event: "command-exited", code}
-
-`exit` is None or {code, signal, at, oom}. `code` is 128 + signal for a container that a signal ended, as in a shell,
-and `signal` 0 for one that ended by itself; `started` and `at` are wall seconds. A request that fails is answered by
-{id, error: "ENOENT: ..."} with the name of the errno: EEXIST for an id that is in use, ESRCH for an unknown one, EINVAL
-for a malformed request. The command of an `exec` is killed if its connection ends first.
+`container_protocol.py` has the requests and their answers.
 
 Each container leads a session and a process group of its own. When the leader ends, the rest of the group is killed,
 and so are processes that have left it: by the kernel in a PID namespace, and elsewhere by `strays.py`.
@@ -31,89 +12,41 @@ from __future__ import annotations
 import errno
 import os
 import re
-import resource
 import signal
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
 from cluster._world.proc.network.interceptor import Interceptor, Origin
 from cluster._world.proc.sandbox.identity import Identities
-from cluster._world.proc.sandbox.launch import Keeper, Launch, Place, Program, describe
+from cluster._world.proc.sandbox.launch import Launch, Place, Program, describe
 from cluster._world.proc.sandbox.spec import Sandbox
 from cluster._world.proc.supervisor.container_faults import ContainerFaults
 from cluster._world.proc.supervisor.container_logs import ContainerLog
 from cluster._world.proc.supervisor.container_memory import GLANCE, MemoryWatch
+from cluster._world.proc.supervisor.container_protocol import (
+    AttachRequest,
+    ClientRequest,
+    ExecRequest,
+    Exit,
+    FlushRequest,
+    ForgetRequest,
+    LimitRequest,
+    ListedContainer,
+    ListRequest,
+    LocalhostRequest,
+    SignalRequest,
+    StartRequest,
+)
 from cluster._world.proc.supervisor.control_protocol import Message, SelectorConnection
 from cluster._world.proc.supervisor.log_timestamps import LogTimestamps
 from cluster._world.proc.supervisor.os_process import descendants
 from cluster._world.proc.supervisor.strays import MARK, end_strays_of_container
 
 _HANDLED_SIGNALS = re.compile(rb"^Sig(?:Blk|Ign|Cgt):\s+(\w+)", re.MULTILINE)
-
-
-@dataclass(frozen=True, slots=True)
-class StartRequest:
-    """A start request, checked.
-
-    `builtin` ("module:function") runs instead of a command. rlimits are named as in `resource` ("RLIMIT_AS", or "as");
-    -1 is none. `origin` is its place in the network, and `memory` the bytes above which it is killed. With a `sandbox`
-    it gets namespaces; then `pids_of` is the id of a container whose processes it sees, `keeper` stays outside of it,
-    and with `terminal` its input is one. `room` is the part of `memory` that is for an interpreter, and not for stress.
-    """
-
-    id: str
-    machine: str
-    argv: list[str]
-    builtin: str
-    env: dict[str, str]
-    cwd: str
-    log: str
-    rlimits: dict[int, tuple[int, int]]
-    origin: Origin | None = None
-    memory: int = 0
-    room: int = 0
-    sandbox: Sandbox | None = None
-    pids_of: str = ""
-    keeper: Keeper | None = None
-    terminal: bool = False
-    mounts: Mapping[str, str] = field(default_factory=dict)
-    """For each mountPath, the path by which its processes reach it."""
-    transient: bool = False
-    """Whether the fork server forgets the container as soon as it has ended."""
-
-    @property
-    def names(self) -> tuple[str, str]:
-        """The container's pod as "namespace/name", and its name there. A kubelet's ids are UID/NAME/ATTEMPT."""
-        return self.origin.pod if self.origin else "", self.id.partition("/")[2].partition("/")[0]
-
-    @classmethod
-    def parse(cls, message: Mapping[str, Any]) -> StartRequest:
-        """KeyError, TypeError or ValueError if it is malformed."""
-        argv = [str(word) for word in message.get("argv") or []]
-        builtin = str(message.get("builtin") or "")
-        if not argv and not builtin:
-            raise ValueError("argv is empty")
-        limits = {
-            limit_number(name): (int(pair[0]), int(pair[1])) for name, pair in (message.get("rlimits") or {}).items()
-        }
-        env = {str(k): str(v) for k, v in (message.get("env") or {}).items()}
-        cwd, log = str(message.get("cwd") or "/"), str(message.get("log") or os.devnull)
-        return cls(
-            *(str(message["id"]), str(message["machine"]), argv, builtin, env, cwd, log, limits),
-            origin=Origin(**message["origin"]) if message.get("origin") else None,
-            memory=int(message.get("memory") or 0),
-            room=int(message.get("room") or 0),
-            sandbox=Sandbox.from_data(message["sandbox"]) if message.get("sandbox") else None,
-            pids_of=str(message.get("pids_of") or ""),
-            keeper=Keeper(**message["keeper"]) if message.get("keeper") else None,
-            terminal=bool(message.get("terminal")),
-            transient=bool(message.get("transient")),
-            mounts=dict(message.get("mounts") or {}),
-        )
 
 
 @dataclass(slots=True)
@@ -167,17 +100,16 @@ class ContainerProcess:
                 self.ended_by, number = number, signal.SIGKILL
         return os.killpg(self.init, number)
 
-    def to_data(self) -> Message:
-        return {
-            "id": self.id,
-            "machine": self.machine,
-            "pid": self.init or self.pid,
-            "started": self.started,
-            "exit": self.exit,
-            **({"before_boot": True} if self.before_boot else {}),
-            # A built-in program that only delays another one has that one's name among its arguments.
-            **({"builtin": [start.builtin, *start.argv]} if (start := self.request) and start.builtin else {}),
-        }
+    def to_data(self, processes: Collection[int] = ()) -> Message:
+        """Returns its entry in the answer to a `ListRequest`."""
+        start = self.request
+        return ListedContainer(
+            *(self.id, self.machine, self.init or self.pid, self.started),
+            exit=Exit.parse(self.exit) if self.exit else None,
+            before_boot=self.before_boot,
+            builtin=(start.builtin, *start.argv) if start and start.builtin else (),
+            processes=tuple(processes),
+        ).to_data()
 
 
 @dataclass(slots=True)
@@ -200,14 +132,6 @@ class _Command:
     peer: SelectorConnection
     launch: Launch
     mark: str = ""
-
-
-def limit_number(name: str) -> int:
-    full = name.upper() if name.upper().startswith("RLIMIT_") else f"RLIMIT_{name.upper()}"
-    number = getattr(resource, full, None)
-    if number is None:
-        raise ValueError(f"there is no limit {name!r}")
-    return int(number)
 
 
 class Containers:
@@ -250,15 +174,16 @@ class Containers:
     def handle(self, peer: SelectorConnection, message: Message) -> None:
         """Carry out one request and answer it, now or when its program has begun."""
         verbs: dict[str, Callable[[SelectorConnection, Message], Message | None]] = {
-            "attach": self._attach,
-            "start": self._start,
-            "exec": self._exec,
-            "client": self._client,
-            "signal": self._signal,
-            "limit": self._limit,
-            "list": self._list,
-            "forget": self._forget,
-            "flush": self._flush,
+            AttachRequest.OP: self._attach,
+            StartRequest.OP: self._start,
+            ExecRequest.OP: self._exec,
+            ClientRequest.OP: self._client,
+            SignalRequest.OP: self._signal,
+            LimitRequest.OP: self._limit,
+            ListRequest.OP: self._list,
+            ForgetRequest.OP: self._forget,
+            FlushRequest.OP: self._flush,
+            LocalhostRequest.OP: self._localhost,
         }
         try:
             answer = verbs[message["op"]](peer, message)
@@ -277,7 +202,7 @@ class Containers:
                 kill_group(pid)
 
     def _attach(self, peer: SelectorConnection, message: Message) -> Message:
-        peer.machine = str(message["machine"])
+        peer.machine = AttachRequest.parse(message).machine
         if peer not in self._peers:
             self._peers.append(peer)
         return {"machine": peer.machine}
@@ -302,7 +227,13 @@ class Containers:
         log = ContainerLog(start.log, self._timestamps)
         self._starting[start.id] = _Starting(start, peer, launch, log)
         program = Program(
-            start.argv, start.env, start.cwd, start.builtin, start.rlimits, start.terminal, self._intercepts(start)
+            start.argv,
+            start.env,
+            start.cwd,
+            start.builtin,
+            start.rlimits,
+            start.terminal,
+            self._intercepts(start.origin),
         )
         try:
             with open(os.devnull, "rb") as nothing:
@@ -319,17 +250,17 @@ class Containers:
         if start.sandbox is None:
             return None
         if start.pids_of:
-            return Place(start.sandbox, neighbour=self._running({"id": start.pids_of}).init, share_pids=True)
+            return Place(start.sandbox, neighbour=self._running(start.pids_of).init, share_pids=True)
         pod = f"{start.id.partition('/')[0]}/"
         others = (c.init for c in self._by_pid.values() if c.id.startswith(pod) and c.sandbox is not None)
         return Place(start.sandbox, neighbour=next(others, 0))
 
-    def _intercepts(self, start: StartRequest) -> bool:
-        return self._interceptor is not None and start.origin is not None
+    def _intercepts(self, origin: Origin | None) -> bool:
+        return self._interceptor is not None and origin is not None
 
-    def _intercept(self, start: StartRequest, listener: int | None, unreached: str) -> None:
-        if self._interceptor is not None and start.origin is not None:
-            self._interceptor.add(replace(start.origin, unreached=unreached), listener, self._identities.answer)
+    def _intercept(self, origin: Origin | None, listener: int | None, unreached: str) -> None:
+        if self._interceptor is not None and origin is not None:
+            self._interceptor.add(replace(origin, unreached=unreached), listener, self._identities.answer)
 
     def _register(self, start: StartRequest, init: int, listener: int | None, unreached: str) -> bool:
         """Takes note of a container whose program is about to begin. Returns True if a tracer opens its gate."""
@@ -339,7 +270,7 @@ class Containers:
         container = ContainerProcess(start.id, start.machine, pid, time.time(), None, mark, init, *start.names)
         container.mounts, container.request = start.mounts, start
         starting.container = self._by_pid[pid] = container
-        self._intercept(start, listener, unreached)
+        self._intercept(start.origin, listener, unreached)
         self.faults.started(container)
         return self.faults.hands_over(container, init, starting.launch.gate)
 
@@ -364,38 +295,41 @@ class Containers:
 
     def _exec(self, peer: SelectorConnection, message: Message) -> None:
         with _descriptors(peer) as stdio:
-            container = self._running(message)
-            asked = StartRequest.parse({**message, "machine": container.machine})
-            self.run_command(peer, message, asked, container, stdio)
+            asked = ExecRequest.parse(message)
+            program = Program(asked.argv, asked.env, asked.cwd, terminal=asked.terminal)
+            self._run_command(peer, message, program, stdio, self._running(asked.id))
 
     def _client(self, peer: SelectorConnection, message: Message) -> None:
-        """Starts a workload's client: in the container `id`, with its environment and folder, or else on the machine
-        at `origin`. The client's processes all end with its first one, and are known by the variable MARK."""
         with _descriptors(peer) as stdio:
-            container = self._running(message) if message.get("id") else None
-            asked = StartRequest.parse({"id": "", **message, "machine": ""})
+            asked = ClientRequest.parse(message)
+            container = self._running(asked.id) if asked.id else None
+            program = Program(asked.argv, asked.env, asked.cwd)
             if container is not None and container.request is not None:
-                asked = replace(asked, env={**container.request.env, **asked.env}, cwd=container.request.cwd)
-            self.run_command(peer, message, asked, container, stdio, str(message["env"][MARK]))
+                program = Program(asked.argv, {**container.request.env, **asked.env}, container.request.cwd)
+            self._run_command(peer, message, program, stdio, container, asked.origin, asked.env[MARK])
 
-    def run_command(
+    def _run_command(
         self,
         peer: SelectorConnection,
         message: Message,
-        asked: StartRequest,
-        container: ContainerProcess | None,
+        program: Program,
         stdio: list[int],
+        container: ContainerProcess | None,
+        origin: Origin | None = None,
         mark: str = "",
     ) -> None:
-        start = asked if container is None else container.request
-        if start is None or len(stdio) != 3:
+        """Starts a command with its container's limits, namespaces and place in the network, or else at `origin`."""
+        if len(stdio) != 3:
             raise ValueError("exec needs three descriptors")
-        if container is not None:
+        id, place = "", None
+        if container is not None and (start := container.request) is not None:
             self.faults.check_exec(container)
+            id, origin, program = start.id, start.origin, replace(program, rlimits=start.rlimits)
+            place = Place(start.sandbox, inside=container.init) if start.sandbox else None
 
         def ready(pid: int, listener: int | None, unreached: str) -> bool:
             self._commands[pid] = _Command(container, peer, launch, mark)
-            self._intercept(start, listener, unreached)
+            self._intercept(origin, listener, unreached)
             started.update(pid=pid)
             if container is None:
                 return False
@@ -404,30 +338,30 @@ class Containers:
 
         def done(error: str) -> None:
             self._launches.discard(launch)
-            _answer(peer, message, {"id": start.id, "error": error} if error else started)
+            _answer(peer, message, {"id": id, "error": error} if error else started)
             if peer.sock.fileno() < 0:
                 self.ended(peer)
 
-        started: Message = {"id": start.id}
+        started: Message = {"id": id}
         launch = Launch(self._timestamps.selector, ready, done)
-        program = Program(asked.argv, asked.env, asked.cwd, "", start.rlimits, asked.terminal, self._intercepts(start))
-        place = Place(start.sandbox, inside=container.init) if container is not None and start.sandbox else None
-        launch.start(program, stdio, place, None, self._in_child)
+        launch.start(replace(program, intercept=self._intercepts(origin)), stdio, place, None, self._in_child)
         self._launches.add(launch)
 
     # ── containers that run ──────────────────────────────────────────────────────────────────────────────────
 
     def _signal(self, peer: SelectorConnection, message: Message) -> Message:
-        container = self._running(message)
+        asked = SignalRequest.parse(message)
+        container = self._running(asked.id)
         try:
-            container.signal(int(message["signal"]))
+            container.signal(asked.signal)
         except FileNotFoundError:  # its keeper has reaped it
             raise OSError(errno.ESRCH, "it has ended", container.id) from None
         return {"id": container.id}
 
     def _limit(self, peer: SelectorConnection, message: Message) -> Message:
-        self._set_limit(self._running(message), int(message["memory"]))
-        return {"id": message["id"]}
+        asked = LimitRequest.parse(message)
+        self._set_limit(self._running(asked.id), asked.memory)
+        return {"id": asked.id}
 
     def _set_limit(self, container: ContainerProcess, memory: int) -> None:
         container.memory_limit = memory
@@ -459,38 +393,44 @@ class Containers:
         return GLANCE
 
     def _list(self, peer: SelectorConnection, message: Message) -> Message | None:
-        machine = message.get("machine", "")
+        asked = ListRequest.parse(message)
         for starting in self._starting.values():
             # A new kubelet removes the files of pods that it is not shown, also if the last one has just started them.
-            if starting.request.machine == machine and starting.peer is not peer:
+            if starting.request.machine == asked.machine and starting.peer is not peer:
                 starting.then.append((peer, message))
                 return None
-        found = [c for c in self._by_id.values() if not machine or c.machine == machine]
-        if message.get("processes"):
-            return {"containers": [{**c.to_data(), "processes": self._counted(c)} for c in found if c.exit is None]}
+        found = [c for c in self._by_id.values() if asked.machine in ("", c.machine)]
+        if asked.processes:
+            return {"containers": [c.to_data(self._counted(c)) for c in found if c.exit is None]}
         return {"containers": [c.to_data() for c in found]}
 
     def _forget(self, peer: SelectorConnection, message: Message) -> Message:
-        container = self._get(message)
+        container = self._get(ForgetRequest.parse(message).id)
         if container.exit is None:
             raise OSError(errno.EBUSY, "it is running", container.id)
         del self._by_id[container.id]
         return {"id": container.id}
 
     def _flush(self, peer: SelectorConnection, message: Message) -> Message:
-        container = self._get(message)
+        container = self._get(FlushRequest.parse(message).id)
         if container.exit is None:
             self._logs[container.pid].copy()
         return {"id": container.id}
 
-    def _get(self, message: Message) -> ContainerProcess:
-        try:
-            return self._by_id[str(message["id"])]
-        except KeyError:
-            raise OSError(errno.ESRCH, "no such container", str(message.get("id"))) from None
+    def _localhost(self, peer: SelectorConnection, message: Message) -> Message:
+        asked = LocalhostRequest.parse(message)
+        if self._interceptor is None:
+            return {"address": (asked.ip, asked.port)}
+        return {"address": self._interceptor.localhost_of(asked.ip, asked.port)}
 
-    def _running(self, message: Message) -> ContainerProcess:
-        container = self._get(message)
+    def _get(self, id: str) -> ContainerProcess:
+        try:
+            return self._by_id[id]
+        except KeyError:
+            raise OSError(errno.ESRCH, "no such container", id) from None
+
+    def _running(self, id: str) -> ContainerProcess:
+        container = self._get(id)
         if container.exit is not None:
             raise OSError(errno.ESRCH, "it has ended", container.id)
         return container
@@ -529,7 +469,7 @@ class Containers:
         if number == signal.SIGKILL and container.ended_by and not container.oom:
             number = container.ended_by
         code = 128 + number if number else code
-        container.exit = {"code": code, "signal": number, "at": time.time(), "oom": container.oom and code != 0}
+        container.exit = asdict(Exit(code, number, time.time(), container.oom and code != 0))
         if container.request is not None and container.request.transient:
             self._by_id.pop(container.id, None)
         event = {"event": "exited", "id": container.id, "machine": container.machine, **container.exit}

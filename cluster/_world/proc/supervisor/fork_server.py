@@ -105,8 +105,6 @@ class ForkServer:
                 self._interceptor.add(Origin(*origin), peer.fds.popleft() if peer.fds else None)
             case {"op": "announce-pods"}:
                 self._interceptor.announce_pods()
-            case {"op": "localhost", "ip": str(ip), "port": int(port)}:
-                peer.send({"req": message.get("req", 0), "address": self._interceptor.localhost_of(ip, port)})
             case _:
                 self._containers.handle(peer, message)
 
