@@ -376,7 +376,6 @@ REAL_BY_NATURE = (
     "cluster/_containers/images/trees.py",
     "cluster/_containers/images/build.py",
     "cluster/_containers/images/builder.py",
-    "cluster/_containers/images/dockerfile.py",
     "cluster/_containers/images/registry.py",
     "cluster/_course/labs/handins/tree.py",
     "cluster/_course/labs/handout.py",

@@ -24,10 +24,10 @@ class Kept:
     work: str = ""
     """The working directory of commands in the container, as the container names it."""
     typed: bool = False
-    """Whether it takes input from those who attach."""
+    """Whether it takes input from attached sessions."""
     tty: bool = False
     once: bool = False
-    """Whether its input ends when the first who has attached leaves (stdinOnce)."""
+    """Whether its input ends with the first attached session (stdinOnce)."""
     room: int = 0
     """The bytes for Capstan's own interpreter, if that runs in the container."""
     stop: int = 0
