@@ -3,6 +3,7 @@
 import ast
 import re
 import sys
+from graphlib import CycleError, TopologicalSorter
 from importlib.util import resolve_name
 from pathlib import Path
 
@@ -21,6 +22,15 @@ WINGS = (
     *(f"cluster._{name}" for name in "base world kubernetes containers experiments course entrances legacy".split()),
     *(f"nodes._{name}" for name in "kubelet runtime proxy network addons cloud".split()),
 )
+
+IN_CIRCLES = {
+    *(f"cluster._kubernetes.apiserver.{name}" for name in ("bus", "component")),
+    *(f"cluster._kubernetes.apiserver.rest.{name}" for name in ("handlers", "metrics", "request_metrics", "server")),
+    *(f"store.engines.eventual.{name}" for name in ("member", "replication", "service")),
+    *(f"store.engines.raftos.{name}" for name in ("member", "service")),
+    *(f"store.mvcc.{name}" for name in ("space", "transactions")),
+}
+"""In these, a part names the type of the whole that holds it. No other modules may import each other."""
 
 MAX_FILE, MAX_FUNCTION = 800, 100
 """Lines. Only the absurd is refused: a file has one job, and is split when it has two."""
@@ -92,6 +102,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._base.protobuf": (),
     "cluster._base.compiled": (),
     "cluster._base.durable": (),
+    "cluster._base.trees": ("cluster._base.durable",),
     "cluster._base.errors": (),
     "cluster._base.program": (),
     "cluster._base.framing": (),
@@ -129,6 +140,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._base.quantiles": (),
     "cluster._containers.images": (
+        "cluster._base.trees",
         "cluster._base.formats",
         "cluster._base.state_folder",
         "cluster._base.config",
@@ -199,6 +211,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *API,
     ),
     "cluster._experiments.execution": (
+        "cluster._base.durable",
+        "cluster._base.trees",
         "cluster._containers.simulated",
         "cluster._kubernetes.addons",
         "store.engines",
@@ -223,6 +237,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._experiments.execution.inspection": ("cluster._experiments.execution", *LIBRARY),
     "cluster._experiments.execution.nemesis.ambush": ("cluster._experiments.execution", *LIBRARY),
     "cluster._experiments.campaign": (
+        "cluster._base.durable",
         "cluster._experiments.hunt",
         "cluster._base.compiled",
         "cluster._experiments.execution",
@@ -356,6 +371,7 @@ REAL_BY_NATURE = (
     "cluster/_experiments/campaign/",
     "cluster/_base/compiled/",
     "cluster/_base/durable.py",
+    "cluster/_base/trees.py",
     "cluster/_base/program.py",  # asks PATH how the program is called
     "cluster/_experiments/execution/workloads/clients/",
     "cluster/_experiments/execution/workloads/http_real.py",
@@ -373,7 +389,6 @@ REAL_BY_NATURE = (
     "cluster/_containers/images/prune.py",
     "cluster/_containers/images/remote.py",
     "cluster/_containers/images/stack.py",
-    "cluster/_containers/images/trees.py",
     "cluster/_containers/images/build.py",
     "cluster/_containers/images/builder.py",
     "cluster/_containers/images/registry.py",
@@ -589,6 +604,27 @@ def private_imports(module):
     ]
 
 
+def in_circles(modules):
+    """The modules that import themselves by way of others, also inside functions or for type checkers only."""
+    by_name = {module.name: module for module in modules}
+    edges = {}
+    for name, module in by_name.items():
+        origins = {used if used in by_name else used.rpartition(".")[0] for used, _ in module.imports}
+        edges[name] = (origins & by_name.keys()) - {name}
+    found = set()
+    while True:
+        try:
+            TopologicalSorter(edges).prepare()
+            return found
+        except CycleError as error:
+            circle = set(error.args[1])
+        # The circle becomes one module, so that the next round finds the circles that pass through it.
+        found |= circle
+        whole = min(circle)
+        edges[whole] = set().union(*(edges.pop(name) for name in circle)) - circle
+        edges = {name: (used - circle) | {whole} if used & circle else used for name, used in edges.items()}
+
+
 def misplaced(paths):
     """The files with an underscore below the top, and those that lie outside the wings without being promised."""
     wrong = []
@@ -662,6 +698,12 @@ def test_code_lies_in_the_wings_and_is_plain_below_them(modules):
     assert misplaced(module.where for module in modules + read("bench")) == []
     wrong = ["cluster/new.py", "cluster/_new/x.py", "nodes/proxy/new.py", "cluster/_base/_new.py", "store/raft/_new.py"]
     assert misplaced([*wrong, "cluster/_base/new.py"]) == wrong
+
+
+def test_modules_do_not_import_each_other_in_a_circle(modules):
+    assert in_circles(modules) == IN_CIRCLES
+    late = planted("cluster/_base/errors.py", "def late():\n    from cluster._base.units import x")
+    assert in_circles([*modules, late]) - IN_CIRCLES == {"cluster._base.errors", "cluster._base.units"}
 
 
 def test_only_the_launcher_imports_the_command_line(modules):

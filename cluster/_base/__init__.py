@@ -6,7 +6,8 @@ cluster_names, name_ranges      the names of a federation's hosts, and ranges of
 units, quantiles, backoff       durations and sizes as people write them; percentiles; pauses between retries
 documents                       reads and writes YAML and JSON, with the place of each value
 protobuf                        writes the wire format of Protocol Buffers
-durable, framing, spool         files that survive a crash; records with checksums; sequences too long for memory
+durable, trees                  write files, and sync whole trees, so that they survive a loss of power
+framing, spool                  records with checksums; sequences too long for memory
 state_folder, formats           makes and guards `.capstan`; checks the version of what is stored
 compiled                        builds and finds the compiled cores
 """

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import os
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
+from typing import IO
 
 
 def sync_folder(folder: Path) -> None:
@@ -26,18 +28,26 @@ def make_folder(folder: Path) -> None:
 def replace_file(path: Path, data: bytes, mode: int = 0o644, *, sync: bool = True) -> None:
     """All or nothing, and at no time with other permissions than `mode`. `sync` False: for a file that is made again
     if a loss of power damages it."""
+    with replacing(path, mode, sync=sync) as file:
+        file.write(data)
+
+
+@contextmanager
+def replacing(path: Path, mode: int = 0o666, *, sync: bool = True) -> Iterator[IO[bytes]]:
+    """Yields a file that takes the place of `path` when it is complete and synced. Raises OSError, naming `path`."""
     aside = path.with_name(path.name + ".aside")
     try:
         aside.unlink(missing_ok=True)
         with open(os.open(aside, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, mode), "wb") as file:
-            file.write(data)
+            yield file
             if sync:
                 file.flush()
                 os.fsync(file.fileno())
         aside.replace(path)
     except OSError as error:
+        raise OSError(error.errno, error.strerror, str(path)) from None
+    finally:
         with suppress(OSError):
             aside.unlink()
-        raise OSError(error.errno, error.strerror, str(path)) from None
     if sync:
         sync_folder(path.parent)

@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import Literal
 
 from cluster._base.durable import make_folder, sync_folder
+from cluster._base.trees import sync_trees, walk
 from cluster._containers.images.stack import is_opaque
-from cluster._containers.images.trees import sync_trees, walk
 
 Condition = Literal["whole", "unrecorded", "damaged", "missing"]
 

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cluster._base.errors import UsageError
+from cluster._base.trees import walk
 from cluster._containers.images.leftovers import abandoned_stagings, leftovers
 from cluster._containers.images.registry import Registry
-from cluster._containers.images.trees import walk
 from cluster._world.proc.remove_tree import remove_tree
 
 

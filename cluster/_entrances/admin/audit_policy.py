@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.documents import reader
+from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.notices import notice
 from cluster._kubernetes.apiserver.audit.policy import DEFAULT_POLICY, parse_policy
@@ -38,7 +39,7 @@ def read(option: str) -> dict[str, Any] | None:
 def save_policy(where: Path, policy: dict[str, Any] | None) -> None:
     """Save the policy for this cluster; None keeps the one there is."""
     if policy is not None:
-        (where / KEPT).write_text(json.dumps(policy, indent=2) + "\n")
+        replace_file(where / KEPT, (json.dumps(policy, indent=2) + "\n").encode())
 
 
 def load_policy(where: Path) -> dict[str, Any] | None:

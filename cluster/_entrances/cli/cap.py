@@ -18,6 +18,7 @@ import click
 
 from cluster._base.addresses import machine_ip
 from cluster._base.config import ClusterSpec, Etcd
+from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.program import program
 from cluster._base.state_folder import CAP, make_output_folder
@@ -148,7 +149,7 @@ def _write(wanted: Comparison, reports: Sequence[CapReport], where: Path) -> lis
     for report in reports:
         files[where / f"history-{report.engine}.jsonl"] = to_text(report.history)
     for path, content in files.items():
-        path.write_text(content)
+        replace_file(path, content.encode())
     return list(files)
 
 

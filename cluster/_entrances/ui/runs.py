@@ -14,6 +14,7 @@ from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any
 
+from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.state_folder import RUNS
 from cluster._entrances.admin.run_folders import new_folder
@@ -129,7 +130,7 @@ class Runs:
                 raise UsageError("other runs are still going on", remedy="wait for them, or stop one")
             folder = new_folder(Path(STATE) / RUNS, f"{scenario.name}-{world}-{seed}")
             file = str(folder / run_directory.SCENARIO)
-            (folder / run_directory.SCENARIO).write_text(text, encoding="utf-8")
+            replace_file(folder / run_directory.SCENARIO, text.encode())
             words = ("run", file, "--world", world, f"--seed={seed}", "--out", str(folder), f"--on={on}")
             process = await asyncio.create_subprocess_exec(
                 sys.executable,
@@ -188,6 +189,6 @@ def _result(job: Job) -> dict[str, Any]:
     result["caveats"] = verdict.get("caveats", [])
     if job.parent is not None:
         first, second = load_run(job.parent.folder), load_run(job.folder)
-        (job.folder / COMPARISON).write_text(compare(*first[:2], *second[:2]), encoding="utf-8")
+        replace_file(job.folder / COMPARISON, compare(*first[:2], *second[:2]).encode())
         result["sameUntil"] = same_until(first[0], second[0])
     return result

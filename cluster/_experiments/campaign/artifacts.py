@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Protocol
 
+from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.state_folder import make_output_folder
 from cluster._experiments.campaign.job import A_BUG
@@ -78,7 +79,7 @@ def save_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> Minimal
     file = place / MINIMAL
     try:
         make_output_folder(place)
-        file.write_text(failing.scenario.text)
+        replace_file(file, failing.scenario.text.encode())
     except OSError as error:
         raise UsageError(str(error.strerror), place=str(file), remedy="another --out") from None
     replay = files.run_command(str(file), "sim", failing.seed, failing.schedule)

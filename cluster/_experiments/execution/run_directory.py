@@ -21,7 +21,7 @@ import json
 import platform
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import asdict, fields, replace
 from functools import cache
 from itertools import chain
@@ -29,8 +29,10 @@ from pathlib import Path
 from typing import IO, Any, Literal
 
 from cluster._base.cluster_names import check_member_name
+from cluster._base.durable import make_folder, replacing
 from cluster._base.errors import UsageError
 from cluster._base.state_folder import make_output_folder
+from cluster._base.trees import sync_trees
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.execution.source import source
 from cluster._experiments.history.record import NEVER, OF_RUNS, Operation, freeze, read_turns
@@ -70,7 +72,7 @@ def create(directory: Path, meta: Meta, scenario: str, place: str = "") -> None:
     except OSError as error:
         remedy = "choose another folder with --out"
         raise UsageError(f"cannot be created: {error.strerror}", place=str(directory), remedy=remedy) from None
-    (directory / SCENARIO).write_text(scenario)
+    _write_text(directory / SCENARIO, scenario)
     _write_summary(directory, Run(replace(meta, complete=False), scenario), place)
 
 
@@ -89,7 +91,7 @@ def write(run: Run, verdict: Verdict | None, directory: Path) -> None:
     """Write the run, replacing what `create` wrote. `write_reports` adds the reports."""
     make_output_folder(directory)
     place = scenario_path(directory) if (directory / SUMMARY).exists() else ""
-    (directory / SCENARIO).write_text(run.scenario)
+    _write_text(directory / SCENARIO, run.scenario)
     _write_summary(directory, replace(run, meta=replace(run.meta, complete=False)), place)
     _write_rows(directory / HISTORY, (_operation_row(o) for o in run.operations))
     _write_rows(directory / JOURNAL, run.records)
@@ -102,7 +104,7 @@ def write(run: Run, verdict: Verdict | None, directory: Path) -> None:
 
 
 def _write_observed(directory: Path, seen: Run | MemberRecord) -> None:
-    directory.mkdir(parents=True, exist_ok=True)
+    make_folder(directory)
     objects = (("object", e.time, e.kind, e.type, e.object, e.observer) for e in seen.events)
     watches = (("store", w.time, w.watcher, w.revision, w.key, w.type, w.value, w.mode) for w in seen.watches)
     _write_rows(directory / EVENTS, chain(objects, watches))
@@ -205,17 +207,12 @@ def _replace_text(path: Path, text: str) -> None:
 @contextmanager
 def _replacing(path: Path) -> Iterator[IO[bytes]]:
     """Yields a file that takes the place of `path` when it is complete. Raises UsageError if it cannot be written."""
-    temporary = path.with_name(path.name + ".aside")
     try:
-        with open(temporary, "wb") as file:
+        with replacing(path) as file:
             yield file
-        temporary.replace(path)
     except OSError as error:
         remedy = "free some space there, or choose another folder with --out"
         raise UsageError(f"cannot be written: {error.strerror}", place=str(path), remedy=remedy) from None
-    finally:
-        with suppress(OSError):
-            temporary.unlink()
 
 
 def _plain(value: Any) -> Any:
@@ -318,6 +315,9 @@ def _write_logs(directory: Path, logs: Iterable[ContainerLog]) -> None:
         path = folder / f"{log.container}{_PREVIOUS * log.previous}.log"
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes("".join(f"{time:.3f} {text}\n" for time, text in log.lines).encode())
+    # A run may have thousands of logs, so they are synced together, before run.json calls the run complete.
+    if (top := directory / Path(_POD_LOGS).parent).is_dir():
+        sync_trees([top])
 
 
 def _read_logs(directory: Path) -> tuple[ContainerLog, ...]:

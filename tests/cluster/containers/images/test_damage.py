@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._containers.images import trees
+from cluster._base import trees
 from cluster._containers.images.stack import OPAQUE
 from cluster._entrances.admin.doctor.shared_folders import check_images
 from cluster._entrances.cli.image import local_registry

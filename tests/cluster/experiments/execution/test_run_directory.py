@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from dataclasses import replace
 from pathlib import Path
 
@@ -11,7 +12,7 @@ import pytest
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
 from cluster._experiments.execution import run_directory
-from cluster._experiments.history.run import Meta, Run
+from cluster._experiments.history.run import ContainerLog, Meta, Run
 from tests.cluster.experiments.execution.scenarios import make_scenario, simulated, step
 
 CHECKS = (ManualCheckRequest("linearizable"), ManualCheckRequest("one-leader-per-term"))
@@ -72,6 +73,16 @@ def test_an_interrupted_write_leaves_an_incomplete_run(
         run_directory.write(run, None, tmp_path)
     again, _ = run_directory.load(tmp_path)
     assert not again.meta.complete
+
+
+def test_every_file_of_a_run_is_synced_before_the_run_counts_as_complete(run: Run, tmp_path: Path, monkeypatch) -> None:
+    synced = []
+    monkeypatch.setattr(os, "fsync", lambda fd: synced.append(Path(os.readlink(f"/proc/self/fd/{fd}"))))
+    logs = (ContainerLog("default/web", "app", False, ((0.5, "hello"),)),)
+    run_directory.write(replace(run, logs=logs), evaluate(run, CHECKS), tmp_path)
+    assert synced[-2:] == [tmp_path / "run.json.aside", tmp_path]
+    before = {str(path).removesuffix(".aside") for path in synced[:-2]}
+    assert {str(path) for path in tmp_path.rglob("*")} <= before
 
 
 def test_the_verdict_of_an_incomplete_run_is_unknown(run: Run, tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""Walks and syncs the trees of files that images consist of."""
+"""Walks and syncs whole trees of files, such as the layers of an image."""
 
 from __future__ import annotations
 
