@@ -501,7 +501,7 @@ def test_a_backup_under_load_becomes_a_new_cluster_whose_revisions_are_higher(se
             await world.start(name, name.replace("store", "master"), Spec("store.member:run", {**FAST, "members": []}))
             await world.crash(name)
             world.disk_state(name).files.clear()
-            world.disk_state(name).files.update(disk._state.files)
+            world.disk_state(name).files.update(disk.state.files)
         for name in disks:
             await world.restart(name)
         store, admin = await seats(world)
