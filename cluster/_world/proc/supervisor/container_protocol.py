@@ -21,7 +21,7 @@ from __future__ import annotations
 import os
 import resource
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, field, fields, is_dataclass
+from dataclasses import dataclass, field, fields, is_dataclass
 from typing import Any, ClassVar
 
 from cluster._world.proc.network.interceptor import Origin
@@ -39,7 +39,7 @@ class Request:
     OP: ClassVar[str]
 
     def to_message(self) -> Message:
-        return {"op": self.OP, **{each.name: _plain(getattr(self, each.name)) for each in fields(self)}}
+        return {"op": self.OP, **_fields_of(self)}
 
 
 @dataclass(frozen=True, slots=True)
@@ -282,8 +282,17 @@ def limit_number(name: str) -> int:
     return int(number)
 
 
+def _fields_of(instance: Any) -> Message:
+    """Returns a dataclass as plain data. `asdict` would also copy every text in it, which slows each start."""
+    return {each.name: _plain(getattr(instance, each.name)) for each in fields(instance)}
+
+
 def _plain(value: object) -> object:
-    return asdict(value) if is_dataclass(value) and not isinstance(value, type) else value
+    if isinstance(value, str | int | dict | None):
+        return value
+    if isinstance(value, tuple):
+        return [_plain(item) for item in value]
+    return _fields_of(value) if is_dataclass(value) else value
 
 
 def _argv(message: Mapping[str, Any], *, may_be_empty: bool = False) -> list[str]:
