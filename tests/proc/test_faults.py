@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import itertools
 import os
 import signal
@@ -338,6 +339,8 @@ def test_no_delivery_falls_into_a_cut_wherever_the_receiver_was_stopped(tmp_path
         assert all((time > changed) == heals for time in times), f"stopped before line {line}"
         counts.add(len(times))
     assert counts == {0, 1}
+    # Each host's mapped pages hold descriptors until they are collected, and `select` in later tests takes only 1024.
+    gc.collect()
 
 
 def test_a_fault_that_did_not_fit_into_the_socket_of_a_paused_process_is_waited_for(tmp_path, monkeypatch):
