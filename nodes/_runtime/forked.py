@@ -277,7 +277,7 @@ class ForkedRuntime(ABC):
         cwd = str(self._working_dir(key, kept))
         request = ExecRequest(key.id, list(argv), {"TERM": "xterm", **env} if tty else env, cwd, tty)
         try:
-            return await Command.start(self._socket, request.to_message(), stdin=stdin, terminal=terminal)
+            return await Command.start(self._socket, request, stdin=stdin, terminal=terminal)
         except CommandError as failure:
             if failure.reason == "Unreachable":
                 raise RuntimeFailure(failure.reason, failure.message) from None

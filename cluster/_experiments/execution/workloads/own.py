@@ -36,6 +36,7 @@ from cluster._experiments.history.run import ContainerLog
 from cluster._experiments.scenario.model import Workload
 from cluster._kubernetes.api import meta, views
 from cluster._world.faults import POD
+from cluster._world.proc.supervisor.container_protocol import ClientRequest
 from cluster._world.proc.supervisor.strays import MARK
 
 PAUSE = 0.25
@@ -279,7 +280,7 @@ class _Driver:
         if owner.program.pod is None:
             request = on_machine(owner.program, client.context.spec, client.site, env)
         else:
-            request = {"id": await self._container(), "argv": list(owner.program.command), "env": env}
+            request = ClientRequest(list(owner.program.command), env, id=await self._container())
         process = self._process = await ClientProcess.start(owner.socket, request, self.errors)
         self._starts += 1
         process.send(request_for("open"))

@@ -13,7 +13,6 @@ import sys
 from collections import deque
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from dataclasses import asdict
 from typing import Any
 
 from cluster._base.addresses import SEARCH_LIKE_A_POD, dns_ip, machine_ip
@@ -31,6 +30,7 @@ from cluster._experiments.scenario.model import OwnClient
 from cluster._experiments.scenario.ready_clients import READY_CLIENTS
 from cluster._world.proc.network.interceptor import Origin
 from cluster._world.proc.supervisor.command import Command, CommandError
+from cluster._world.proc.supervisor.container_protocol import ClientRequest, ListRequest
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message
 
 CHUNK = 64 * 1024
@@ -57,7 +57,7 @@ class ErrorLog:
         return text
 
 
-def on_machine(client: OwnClient, spec: ClusterSpec, machine: str, env: Mapping[str, str]) -> Message:
+def on_machine(client: OwnClient, spec: ClusterSpec, machine: str, env: Mapping[str, str]) -> ClientRequest:
     """Returns the fork server's request for a client on a machine of the cluster, or outside of it if that is ""."""
     ready = (sys.executable, "-P", "-m", f"{__package__}.clients.{client.use}_client")
     ip = machine_ip(spec.subnet, machine) if machine else "127.0.0.1"
@@ -68,7 +68,7 @@ def on_machine(client: OwnClient, spec: ClusterSpec, machine: str, env: Mapping[
     for name in (*READY_CLIENTS[client.use].variables, "PGHOSTADDR", "PGPORT", "PGSERVICE") if client.use else ():
         ours.pop(name, None)  # a REDIS_URL in the user's shell may name a server that matters
     env = {**ours, **names, "PWD": folder, **env}
-    return {"argv": list(client.command or ready), "env": env, "cwd": folder, "origin": asdict(origin)}
+    return ClientRequest(list(client.command or ready), env, cwd=folder, origin=origin)
 
 
 async def containers_of(socket: str, machine: str = "") -> list[Message]:
@@ -78,7 +78,7 @@ async def containers_of(socket: str, machine: str = "") -> list[Message]:
     connection = FrameProtocol(answers.put_nowait, lambda: answers.put_nowait({}))
     try:
         await loop.create_unix_connection(lambda: connection, socket)
-        connection.send({"op": "list", "machine": machine})
+        connection.send(ListRequest(machine).to_message())
         return list((await asyncio.wait_for(answers.get(), 2 * GONE_WITHIN))["containers"])
     except (OSError, KeyError):
         raise NoAnswer("the cluster did not list its containers") from None
@@ -100,16 +100,16 @@ class ClientProcess:
         self._draining = asyncio.get_running_loop().create_task(self._drain(log))
 
     @classmethod
-    async def start(cls, socket: str, request: Message, log: ErrorLog) -> ClientProcess:
+    async def start(cls, socket: str, request: ClientRequest, log: ErrorLog) -> ClientProcess:
         """Raises NoAnswer if the program cannot be started."""
         try:
-            return cls(await Command.start(socket, {**request, "op": "client"}, stdin=True), log)
+            return cls(await Command.start(socket, request, stdin=True), log)
         except CommandError as error:
             if error.reason == "ESRCH":
                 raise NoAnswer("the client's container does not run") from None
-            program = request["argv"][0]
+            program = request.argv[0]
             hint = "; a program in the scenario's folder needs ./ before its name"
-            is_local = "/" not in program and "cwd" in request and _is_file(request["cwd"], program)
+            is_local = "/" not in program and not request.id and _is_file(request.cwd, program)
             raise NoAnswer(f"the client cannot be started: {error.message}{hint if is_local else ''}") from None
 
     def send(self, request: Mapping[str, Any]) -> None:

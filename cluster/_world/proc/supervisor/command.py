@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from io import FileIO
 
+from cluster._world.proc.supervisor.container_protocol import ClientRequest, ExecRequest
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message, encode_frame
 
 KILLED = 128 + signal.SIGKILL
@@ -45,14 +46,15 @@ class Command:
         self._input = -1
 
     @classmethod
-    async def start(cls, path: str, request: Message, *, stdin: bool = False, terminal: int = -1) -> Command:
-        """Starts it with pipes, or on `terminal`. `request` is the message of an `ExecRequest` or a `ClientRequest`.
-        Raises CommandError."""
+    async def start(
+        cls, path: str, request: ExecRequest | ClientRequest, *, stdin: bool = False, terminal: int = -1
+    ) -> Command:
+        """Starts it with pipes, or on `terminal`. Raises CommandError."""
         command = cls()
         try:
             with ExitStack() as theirs:
                 stdio = [terminal] * 3 if terminal >= 0 else await command._open_pipes(theirs, stdin=stdin)
-                await command._ask(path, request, stdio)
+                await command._ask(path, request.to_message(), stdio)
             answer = await asyncio.wait_for(command._answer, TIMEOUT)
             if "error" in answer:
                 raise CommandError(*str(answer["error"]).split(": ", 1))

@@ -8,6 +8,7 @@ import pytest
 import uvloop
 
 from cluster._world.proc.supervisor import command
+from cluster._world.proc.supervisor.container_protocol import ClientRequest
 
 
 @pytest.mark.parametrize("run", [asyncio.run, uvloop.run], ids=["asyncio", "uvloop"])
@@ -24,7 +25,7 @@ def test_each_pipe_is_closed_once(run, tmp_path, monkeypatch):
 
     async def start():
         with pytest.raises(command.CommandError):
-            await command.Command.start(str(tmp_path / "absent"), {}, stdin=True)
+            await command.Command.start(str(tmp_path / "absent"), ClientRequest(["true"], {}), stdin=True)
         await asyncio.sleep(0)
 
     monkeypatch.setattr(command, "FileIO", Overtaken)
