@@ -108,4 +108,4 @@ def test_a_ready_client_does_not_inherit_its_variables(monkeypatch):
     for client, inherited in (("{use: redis}", None), ("{command: [x]}", "redis://production")):
         own = scenario(f"{{type: register, client: {client}}}")
         request = own_process.on_machine(own.workloads[0].client, cluster_spec(own, SIM), "", {"REDIS_MASTER": "a"})
-        assert (request["env"].get("REDIS_URL"), request["env"]["REDIS_MASTER"]) == (inherited, "a")
+        assert (request.env.get("REDIS_URL"), request.env["REDIS_MASTER"]) == (inherited, "a")
