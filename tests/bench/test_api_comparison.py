@@ -31,7 +31,7 @@ def test_a_bar_is_judged_by_the_median_of_the_rounds_ratios():
 @pytest.mark.proc
 def test_without_kubernetes_programs_there_is_no_peer_and_no_verdict(tmp_path, monkeypatch, small):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(api_comparison._kubernetes, "PROGRAMS", ("no-such-program",))
+    monkeypatch.setattr(api_comparison.kubernetes_peer, "PROGRAMS", ("no-such-program",))
     monkeypatch.setattr(api_comparison, "launch", forked_launch(harness.Shell(tmp_path, NAME), ("--no-dns",)))
     *rows, peer = api_comparison.compare(tmp_path, 1)
     assert peer.detail.startswith("there is no peer; not on PATH: no-such-program")

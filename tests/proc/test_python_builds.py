@@ -41,14 +41,14 @@ def test_the_source_uses_no_optional_name():
     assert used == [], "call it through cluster/_world/proc/syscalls.py"
 
 
-@pytest.mark.parametrize("kernel", ["", "_syscalls._CLOSE_RANGE = -1"], ids=["recent", "without close_range"])
+@pytest.mark.parametrize("kernel", ["", "syscalls._CLOSE_RANGE = -1"], ids=["recent", "without close_range"])
 def test_all_descriptors_are_closed_but_those_that_are_kept(kernel):
     code = f"""
-from cluster._world.proc import _syscalls
+from cluster._world.proc import syscalls
 {kernel}
 for fd in (3, 4, 5, 6, 100, 900):
     os.dup2(1, fd)
-_syscalls.close_all_but([100, 4, 5, 1])
+syscalls.close_all_but([100, 4, 5, 1])
 print([fd for fd in range(1000) if os.path.lexists(f"/proc/self/fd/{{fd}}")])
 """
     assert without_optional_names(code).stdout == "[0, 1, 2, 4, 5, 100]\n"

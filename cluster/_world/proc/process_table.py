@@ -10,6 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 FORK_SERVER, SUPERVISOR = "fork-server", "supervisor"
+_PROGRAMS = {str(__package__).encode(), b"cluster.world.proc"}
+"""The module that a cluster's first process runs. The second is that of a cluster which an earlier release started."""
 _DELETED = " (deleted)"
 _LISTEN = "0A"
 
@@ -43,7 +45,7 @@ def root_processes(folder: Path) -> list[RootProcess]:
             where = os.readlink(f"/proc/{pid}/cwd")
             if where not in (wanted, wanted + _DELETED) or (name := name_of(pid)) not in (FORK_SERVER, SUPERVISOR):
                 continue
-            ours = b"\0cluster.world.proc\0" in Path(f"/proc/{pid}/cmdline").read_bytes()
+            ours = not _PROGRAMS.isdisjoint(Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0"))
             # In another container the same path is another folder.
             if ours and os.path.samefile(f"/proc/{pid}/root", "/"):
                 found.append(RootProcess(pid, name, where != wanted))
