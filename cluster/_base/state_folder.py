@@ -48,13 +48,18 @@ def make_output_folder(folder: Path) -> None:
 def refuse_foreign(path: Path) -> None:
     """Raises UsageError if `path`, or what it links to, belongs to another account."""
     for look in (os.lstat, os.stat):
-        with suppress(FileNotFoundError, NotADirectoryError):
+        try:
             found = look(path)
-            if found.st_uid != os.geteuid():
-                what = "this link belongs" if stat.S_ISLNK(found.st_mode) else "it belongs"
-                text = f"{what} to another account (uid {found.st_uid}), which could read and change what is kept there"
-                remedy = "work as that account or in another folder, or move it away"
-                raise UsageError(text, place=str(path), remedy=remedy, status=1)
+        except (FileNotFoundError, NotADirectoryError):
+            continue
+        except PermissionError:
+            refuse_foreign(path.absolute().parent)  # another account's `.capstan` cannot be entered
+            raise
+        if found.st_uid != os.geteuid():
+            what = "this link belongs" if stat.S_ISLNK(found.st_mode) else "it belongs"
+            text = f"{what} to another account (uid {found.st_uid}), which could read and change what is kept there"
+            remedy = "work as that account or in another folder, or move it away"
+            raise UsageError(text, place=str(path), remedy=remedy, status=1)
 
 
 def guard(state: Path) -> None:

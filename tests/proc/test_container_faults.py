@@ -241,8 +241,9 @@ def test_stress_counts_as_the_containers_usage(shell, cluster):
         until(lambda: 0 < mebibytes() < 100)
 
 
-def test_small_applications_have_the_verdicts_that_the_simulator_is_held_to(cluster):
+def test_small_applications_have_the_verdicts_that_the_simulator_is_held_to(shell, cluster, monkeypatch):
     """tests/cluster/containers/simulated/test_applications.py demands these verdicts of the simulator, or unknown."""
+    monkeypatch.chdir(shell.folder)  # a scenario looks for images there, and the checkout's `.capstan` may be root's
     real, absent = table.FOLLOWED | table.GUESSED, table.PLACEHOLDER
     try:
         result = cluster.run(table.scenario(real, PATIENCE))

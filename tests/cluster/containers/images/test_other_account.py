@@ -61,6 +61,15 @@ def test_an_open_store_is_closed_by_the_next_load(other_account):
     assert reach(other_account, "app:1") == (False, False)
 
 
+def test_a_folder_that_another_account_has_closed_is_named_with_a_remedy(other_account, monkeypatch, capsys):
+    Path("shared").mkdir()
+    Path("shared").chmod(0o777)
+    monkeypatch.chdir("shared")
+    other_account(f"mkdir -m 700 {shlex.quote(str(Path('.capstan').absolute()))}")
+    assert main(["image", "ls"]) == 1
+    assert f"{Path('.capstan').absolute()}: it belongs to another account" in capsys.readouterr().err
+
+
 def test_the_same_attempts_succeed_in_an_open_store(other_account):
     registry = local_registry()
     script = registry.find(Reference.parse("app:1")).layers[-1] / "app/run.sh"
