@@ -1,4 +1,4 @@
-# make tour: the main job. make quick: the tests that fit into 90 s. make test: all tests. make soak: more seeds (docs/testing.md).
+# make tour: the main job. make quick: the tests that fit into 90 s. make test: what CI runs. make soak: more seeds and long experiments (docs/testing.md).
 # make cores: compile the store and the simulator, if there is a C compiler. make core-types: would they compile on every Python?
 # Everything is installed into .venv and nowhere else; needs Python >= 3.11 and a package registry.
 PYTHON ?= python3
@@ -12,7 +12,8 @@ PIP := $(BIN)/python -m pip install --disable-pip-version-check
 PYTEST := $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 10
 # Each lane leaves what its tests cost in build/durations. `make soak` has other options here.
 MORE = -p tests.record_durations
-SHARED = $(PYTEST) -n $(JOBS) --dist worksteal $(MORE)
+# A cluster uses CPU for as long as its test lasts, so the lanes without processes give way to those tests.
+SHARED = nice $(PYTEST) -n $(JOBS) --dist worksteal $(MORE)
 SIDE_BY_SIDE := --no-print-directory --keep-going --output-sync=recurse
 # Tests start hundreds of commands, and each would compile its modules anew.
 unexport PYTHONDONTWRITEBYTECODE
@@ -45,7 +46,7 @@ plain: $(VENV)/.installed
 
 soak: SEEDS = 10
 soak: MORE = --seeds $(SEEDS)
-soak: plain pure mutants differential
+soak: core-types plain pure proc mutants differential
 
 # Every mechanical change of every lab's reference (docs/teachers.md).
 mutants: bytecode
@@ -64,7 +65,7 @@ cores: $(VENV)/.installed
 	$(BIN)/python -m cluster._base.compiled.build
 
 core-types: $(VENV)/.installed
-	$(BIN)/python -m cluster._base.compiled.build --check
+	$(BIN)/python -m cluster._base.compiled.build --check $(PYTHONS)
 
 # Fills mypy's cache ahead of `make check`, which reports what mypy finds.
 mypy-cache: $(VENV)/.installed
@@ -89,7 +90,7 @@ sim: $(VENV)/.installed
 	$(BIN)/python -m pytest -n 2 --seeds $(SEEDS) tests/sim tests/scenarios
 
 proc: bytecode cores
-	$(PYTEST) -n 4 --dist loadfile --no-loadscope-reorder $(MORE) --lane proc
+	$(PYTEST) -n $$(($(JOBS) < 3 ? 3 : 4)) --dist loadfile --no-loadscope-reorder $(MORE) --lane proc
 
 bench: bytecode cores
 	$(BIN)/python launch.py bench all

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
-from tests import examples, lanes
+from tests import examples, lanes, soak
 
 pytest_plugins = ["tests.accounts", "tests.skips"]
 
@@ -52,10 +52,19 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     for item in items:
         if item.nodeid.startswith(lanes.PLAIN):
             item.add_marker("plain")
-        elif item.nodeid.startswith(lanes.CORE) and not (lanes.seed_of(item) or item.nodeid in lanes.FURTHER_SEEDS):
+        elif item.nodeid.startswith(lanes.CORE) and not (
+            lanes.seed_of(item) or item.nodeid.startswith(lanes.COMPILED_ONLY)
+        ):
             item.add_marker("core")
     if lane := config.getoption("--lane"):
         items[:] = _of_lane(lane, items)
+    if (lane or config.getoption("--until", None)) and not examples.is_soaking:
+        config.hook.pytest_deselected(items=[item for item in items if item.nodeid.startswith(soak.PREFIXES)])
+        items[:] = [item for item in items if not item.nodeid.startswith(soak.PREFIXES)]
+    if lane == "proc":
+        # Each worker takes whole files, so the long ones come first.
+        seconds = lanes.durations(proc=True)
+        items.sort(key=lambda item: -seconds.get(lanes.file_of(item), 1.0))
     if lane in ("plain", "pure"):
         # Files of long tests come first, so that no worker ends long after the others.
         seconds, count = lanes.durations(), Counter(map(lanes.file_of, items))

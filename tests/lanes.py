@@ -22,8 +22,12 @@ CORE = (
     "tests/cluster/world/test_wire",
 )
 """These test the cores, and so run on plain and on compiled ones. `make coverage` runs raft's tests on plain ones."""
-FURTHER_SEEDS = ("tests/store/proof/test_proof.py::test_the_runs_cover_rare_events",)
-"""These run further seeds of another test of the cores, and so on compiled ones only."""
+COMPILED_ONLY = (
+    "tests/store/proof/test_proof.py::test_the_runs_cover_rare_events",
+    "tests/store/test_stalls_sim.py::test_patience_spares",
+    "tests/store/test_storage_crashes.py::test_a_crash_at_every_step_keeps_what_was_acknowledged_and_invents_nothing[1",
+)
+"""These run further seeds or cases of another test of the cores, and so on compiled ones only."""
 ALL_PROC = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.proc\b", re.MULTILINE)
 
 
@@ -67,11 +71,11 @@ def lanes_of_file(file, root=ROOT):
     return lanes | set(re.findall(r"\bmark\.(proc|plain)\b", text))
 
 
-def durations():
-    """The CPU seconds that each file's tests without real processes took in one lane, as far as they are recorded."""
+def durations(proc=False):
+    """The CPU seconds that each file's tests took in one lane, either with real processes or without, as recorded."""
     seconds = {}
     for cpu, _, lane, file in _recorded():
-        if lane != "proc":
+        if (lane == "proc") == proc:
             seconds[file] = max(float(cpu), seconds.get(file, 0.0))
     return seconds
 

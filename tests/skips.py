@@ -15,10 +15,6 @@ ALLOWED = {
     "::test_recorded_histories_have_their_known_results": (
         "CAPSTAN_ETCD_HISTORIES names no folder of recorded histories"
     ),
-    # It tests a benchmark's peer, and nothing of the product.
-    "tests/bench/test_api_comparison.py::test_kubernetes_takes_the_same_load_and_a_refusal_ends_the_run": (
-        "starting Kubernetes takes 6 s of CPU; give --seeds to run it"
-    ),
 }
 """These tests may skip in CI, each for this reason and no other."""
 

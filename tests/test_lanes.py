@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from tests import lanes, quick, record_durations, skips
+from tests import lanes, quick, record_durations, skips, soak
 
 PASSES, FAILS = "def test_it():\n    assert 1 + 1 == 2\n", "def test_it():\n    assert 1 + 1 == 3\n"
 # The names of markers are put together here, so that this file is not taken for one that has them.
@@ -43,7 +43,11 @@ def recipes_of(target):
 
 
 def test_make_soak_runs_ten_seeds():
-    assert re.findall(r"--seeds (\d+) --lane (\w+)", recipes_of("soak")) == [("10", "plain"), ("10", "pure")]
+    assert re.findall(r"--seeds (\d+) --lane (\w+)", recipes_of("soak")) == [
+        ("10", "plain"),
+        ("10", "pure"),
+        ("10", "proc"),
+    ]
 
 
 def test_make_test_runs_every_lane_and_some_lane_imports_each_file():
@@ -66,6 +70,17 @@ def test_the_lanes_together_run_every_test(project):
         "pure": [("core", "it[0]"), ("core", "it[1]"), ("mixed", "it")],
         "proc": [("mixed", "marked")],
     }
+
+
+def test_what_is_left_to_make_soak_exists_and_runs_there(project):
+    for file, *names in soak.ROWS:
+        text = (lanes.ROOT / "tests" / file).read_text()
+        assert [name for name in names if f"def test_{name.partition('[')[0]}" not in text] == [], file
+    (project / "tests/bench").mkdir()
+    (project / "tests/bench/test_smoke.py").write_text(PASSES + "def test_raftos():\n    pass\n")
+    usual, soaking = (python(project, "pytest", "-q", "--lane", "pure", *more)[1] for more in ((), ("--seeds=2",)))
+    assert "1 passed, 1 deselected" in usual
+    assert "2 passed in" in soaking
 
 
 def test_a_test_that_its_lane_would_miss_stops_the_run(project):

@@ -6,7 +6,6 @@ from bench._harness import api_comparison
 from bench._harness.api_comparison import Measurement, rows_of
 from bench.boot import NAME
 from cluster._base.errors import UsageError
-from tests import examples
 from tests.bench.test_commands import forked_launch
 from tests.kubernetes_binaries import require_kubernetes
 from tests.proc import harness
@@ -41,7 +40,6 @@ def test_without_kubernetes_programs_there_is_no_peer_and_no_verdict(tmp_path, m
 
 
 @pytest.mark.proc
-@pytest.mark.skipif(not examples.is_soaking, reason="starting Kubernetes takes 6 s of CPU; give --seeds to run it")
 def test_kubernetes_takes_the_same_load_and_a_refusal_ends_the_run(tmp_path, small):
     require_kubernetes()
     with api_comparison.kubernetes(tmp_path) as side:

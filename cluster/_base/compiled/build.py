@@ -107,12 +107,13 @@ def main() -> None:
     """Compiles the cores, unless they are up to date.
 
     `--list` only prints the files of a library that is up to date. `--check` only type-checks the cores for each
-    supported Python.
+    supported Python, or for the versions that follow it.
     """
-    if sys.argv[1:] == ["--check"]:
-        if errors := "".join(map(_type_errors, _PYTHONS)):
+    if sys.argv[1:2] == ["--check"]:
+        pythons = sys.argv[2:] or _PYTHONS
+        if errors := "".join(map(_type_errors, pythons)):
             sys.exit(errors)
-        print(f"The cores type-check for Python {', '.join(_PYTHONS)}.")
+        print(f"The cores type-check for Python {', '.join(pythons)}.")
         return
     if os.environ.get(VARIABLE) == PLAIN:
         return
