@@ -32,6 +32,10 @@ IN_CIRCLES = {
 }
 """In these, a part names the type of the whole that holds it. No other modules may import each other."""
 
+DECISIONS = {ast.If, ast.IfExp, ast.For, ast.AsyncFor, ast.While, ast.ExceptHandler, ast.match_case}
+MAX_PATHS = 20
+"""A function with more paths decides two things. tests/intricate.txt names the old ones, and may only get shorter."""
+
 MAX_FILE, MAX_FUNCTION = 800, 100
 """Lines. Only the absurd is refused: a file has one job, and is split when it has two."""
 
@@ -495,7 +499,7 @@ class Module:
         self.docstring = ast.get_docstring(tree)
         self.name = where.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
         self.package = where.rpartition("/")[0].replace("/", ".")
-        self.imports, self.functions = [], []
+        self.imports, self.functions, self.intricate = [], [], []
         bound, attributes, calls = {"__import__": "importlib.import_module"}, [], []
         for node in walk(tree):
             kind = type(node)
@@ -516,6 +520,8 @@ class Module:
                     bound[alias.asname or alias.name] = f"{origin}.{alias.name}"
             elif kind is ast.FunctionDef or kind is ast.AsyncFunctionDef:
                 self.functions.append((node.name, node.lineno, node.end_lineno - node.lineno + 1))
+                if paths_through(node) > MAX_PATHS:
+                    self.intricate.append(f"{where} {node.name}")
         for call in calls:
             if dotted(call.func, bound) == "importlib.import_module":
                 self.imports.append((resolve_name(call.args[0].value, self.package), call.lineno))
@@ -533,6 +539,20 @@ def walk(tree):
             elif type(value) in BRANCHES:
                 nodes.append(value)
     return nodes
+
+
+def paths_through(function):
+    """The cyclomatic complexity: one, and one more for each branch, loop, handler, case, `and` and `or`."""
+    count = 1
+    for node in walk(function):
+        kind = type(node)
+        if kind is ast.BoolOp:
+            count += len(node.values) - 1
+        elif kind is ast.comprehension:
+            count += 1 + len(node.ifs)
+        else:
+            count += kind in DECISIONS
+    return count
 
 
 def dotted(node, bound):
@@ -822,6 +842,16 @@ def test_sizes(modules):
             wrong.append(f"{module.where} has {lines} lines")
         wrong += [f"{module.where}:{at} {name} has {n} lines" for name, at, n in module.functions if n > MAX_FUNCTION]
     assert not wrong, "\n".join(wrong)
+
+
+def test_no_new_function_has_too_many_paths(modules):
+    known = set((ROOT / "tests" / "intricate.txt").read_text().splitlines())
+    found = {function for module in modules for function in module.intricate}
+    assert found - known == set(), "split these functions"
+    assert known - found == set(), "take these out of tests/intricate.txt"
+    for terms, expected in ((MAX_PATHS, []), (MAX_PATHS + 1, ["cluster/_base/backoff.py new"])):
+        line = "def new(a): return " + " or ".join(["a"] * terms)
+        assert planted("cluster/_base/backoff.py", line).intricate == expected
 
 
 def test_every_module_says_its_job(modules):

@@ -109,12 +109,7 @@ def submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
         if wanted not in sources and len(copies) == 1:
             sources[wanted] = sources.pop(copies[0])
             notes.append(f"{copies[0]} was taken for {wanted}")
-    files, unreadable = {}, {}
-    for file_name, file in sources.items():
-        try:
-            files[file_name] = source_text(file.read(), file_name)
-        except UsageError as error:
-            unreadable[file_name] = str(error)
+    files, unreadable = _read_texts(sources)
     try:
         identity = parse_mapping(files.get(IDENTITY, ""), IDENTITY)
     except UsageError as error:
@@ -128,6 +123,17 @@ def submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
     named, student = str(identity.get("lab") or ""), one_line(str(identity.get("student") or ""))
     seen = list(sources) or [path[-1] for path in islice(hand_in.files, 5)]
     return Submission(place, files, named, student or name, "", unreadable, notes, inside, not student, ours, seen)
+
+
+def _read_texts(sources: Mapping[str, File]) -> tuple[dict[str, str], dict[str, str]]:
+    """Returns the texts of the files that can be read, and the reasons why the others cannot, both by name."""
+    files, unreadable = {}, {}
+    for name, file in sources.items():
+        try:
+            files[name] = source_text(file.read(), name)
+        except UsageError as error:
+            unreadable[name] = str(error)
+    return files, unreadable
 
 
 def _shown(folders: Sequence[Name]) -> str:
