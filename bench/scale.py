@@ -17,7 +17,6 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import Any
 
 from bench import sim
 from bench.boot import NAME, launch, memory
@@ -28,6 +27,7 @@ from cluster._entrances.admin.session import Session
 from cluster._experiments.checkers.failover_timeline import FailoverTimeline, last_renewal
 from cluster._experiments.report.failover_clocks import compare_to_prediction
 from cluster._kubernetes.api import meta, views
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.informer import InformerSet
 
@@ -42,7 +42,6 @@ TOLERATION = 5
 """Seconds that the pods stay on a lost node, in place of five minutes."""
 WITHIN, EVERY = 1200.0, 0.5
 
-Object = dict[str, Any]
 Figures = dict[tuple[str, str], list[tuple[float, str]]]
 """By what and unit: the value of each round, with its details."""
 

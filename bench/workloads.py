@@ -9,13 +9,13 @@ import asyncio
 import json
 import time
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Any
 
 from bench.boot import NAME, launch, memory
 from bench.processes import cpu
 from bench.rows import Options, Row, missing, row
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin.session import Session
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
 
 SET_PODS = 100
@@ -27,7 +27,6 @@ WITHIN = 300.0
 EVERY = 0.1
 LABEL = "bench"
 
-Object = dict[str, Any]
 Done = Callable[[], Awaitable[bool]]
 
 

@@ -18,7 +18,8 @@ from cluster._entrances.admin.running_cluster import TIMEOUT, RunningCluster, pl
 from cluster._entrances.admin.session import folder
 from cluster._entrances.testing.baseline import Baseline
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
-from cluster._kubernetes.client.client import Client, Object
+from cluster._kubernetes.api.meta import Object
+from cluster._kubernetes.client.client import Client
 from cluster._world.proc.world import ProcWorld
 
 CAPSTAN = (sys.executable, str(Path(__file__).resolve().parents[2] / "launch.py"))

@@ -10,9 +10,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster._kubernetes.api import meta, quantity
+from cluster._kubernetes.api.meta import Object
 from nodes._kubelet.config import Config
-
-Object = dict[str, Any]
 
 LEASE_NAMESPACE = "kube-node-lease"
 OWN_CONDITIONS = ("MemoryPressure", "DiskPressure", "PIDPressure", "Ready")

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError, UsageError
 from cluster._kubernetes.api import meta, network_policy, views
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.informer import InformerSet
 from cluster._world.host import Host
@@ -27,8 +28,6 @@ from nodes.proxy.table import Changes, ServiceTable
 
 if TYPE_CHECKING:
     from nodes._proxy.programmer import Programmer
-
-Object = dict[str, Any]
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,7 +24,7 @@ from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.execution.observer import leader_of
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._kubernetes.api.kinds import kind_key
-from cluster._kubernetes.client.client import Object
+from cluster._kubernetes.api.meta import Object
 from cluster._world.faults import to_data
 
 if TYPE_CHECKING:

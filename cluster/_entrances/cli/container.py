@@ -22,11 +22,10 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.image import local_registry, parse_pairs
 from cluster._entrances.cli.kubectl.pods import exec_command, logs_command
 from cluster._entrances.cli.kubectl.top import top_command
-from cluster._kubernetes.api.meta import name_of, uid_of
+from cluster._kubernetes.api.meta import Object, name_of, uid_of
 from cluster._kubernetes.api.printers import format_age
 from cluster._kubernetes.client.client import Client
 
-Object = dict[str, Any]
 NAMESPACE = "default"
 RESTART = {"no": "Never", "on-failure": "OnFailure", "always": "Always"}
 WAIT = 60.0

@@ -12,10 +12,9 @@ import click
 
 from cluster._base.errors import UsageError
 from cluster._kubernetes.api.kinds import KINDS, Kind
+from cluster._kubernetes.api.meta import Object
 
 FORMATS = ("", "wide", "yaml", "json", "name")
-
-Object = dict[str, Any]
 
 
 def check_format(output: str) -> None:

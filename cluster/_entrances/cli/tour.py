@@ -31,7 +31,7 @@ from cluster._entrances.cli.cap import ledger_table
 from cluster._experiments.checkers.failover_timeline import FailoverTimeline, last_renewal
 from cluster._experiments.execution.cap.experiment import CapSetup, run_cap
 from cluster._experiments.scenario.parse_context import MANIFESTS
-from cluster._kubernetes.api.meta import deleting, name_of, uid_of
+from cluster._kubernetes.api.meta import Object, deleting, name_of, uid_of
 from cluster._kubernetes.api.views import pod_node, pod_ready
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.informer import InformerSet
@@ -40,7 +40,6 @@ from cluster._world.proc.launch import down
 from cluster._world.proc.supervisor.registry import is_free
 from cluster._world.proc.world import ProcWorld
 
-Object = dict[str, Any]
 Listener = Callable[[str, str, Object], None]
 
 

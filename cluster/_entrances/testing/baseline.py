@@ -10,6 +10,7 @@ from cluster._entrances.admin.objects.access import DEFINITION, unless_missing
 from cluster._experiments.scenario.target import LEASES
 from cluster._kubernetes.api.kinds import KINDS, kind_key
 from cluster._kubernetes.api.meta import (
+    Object,
     controller_of,
     deleting,
     finalizers_of,
@@ -18,7 +19,7 @@ from cluster._kubernetes.api.meta import (
     revision_of,
     uid_of,
 )
-from cluster._kubernetes.client.client import Client, Object
+from cluster._kubernetes.client.client import Client
 
 Place = tuple[str, str, str]
 """Kind, name, namespace."""

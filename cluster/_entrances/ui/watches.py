@@ -11,8 +11,8 @@ from cluster._base.config import Timing
 from cluster._base.errors import StatusError
 from cluster._entrances.ui.objects import KEPT
 from cluster._entrances.ui.picture import HIDDEN, Picture
-from cluster._kubernetes.api.meta import parse_time
-from cluster._kubernetes.client.cache import Cache, Object
+from cluster._kubernetes.api.meta import Object, parse_time
+from cluster._kubernetes.client.cache import Cache
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.informer import Informer
 

@@ -13,8 +13,8 @@ from cluster._experiments.execution.cluster_hosts import READY_TIMEOUT, initial_
 from cluster._experiments.execution.context import RunContext, gather_all
 from cluster._kubernetes.addons.install import install
 from cluster._kubernetes.api.federation import names
-from cluster._kubernetes.api.meta import name_of
-from cluster._kubernetes.client.client import Client, Object
+from cluster._kubernetes.api.meta import Object, name_of
+from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import ClusterPaths, Placement, agent_hosts, placements, workers
 from cluster._world.interface import World
 from cluster._world.member_world import MemberWorld

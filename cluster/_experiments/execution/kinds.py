@@ -6,7 +6,8 @@ from collections.abc import Sequence
 
 from cluster._base.errors import UsageError
 from cluster._kubernetes.api.kinds import KINDS, Kind, index_by_name, lookup
-from cluster._kubernetes.client.client import Client, Object
+from cluster._kubernetes.api.meta import Object
+from cluster._kubernetes.client.client import Client
 
 
 def custom_kinds(definitions: Sequence[Object]) -> list[Kind]:

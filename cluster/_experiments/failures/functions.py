@@ -13,9 +13,9 @@ from cluster._base.errors import StatusError
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.failures.losses import WORKERS
 from cluster._kubernetes.api import meta, views
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
 
-Object = dict[str, Any]
 NAMESPACE = "default"
 FUNCTIONS = {
     "write": "A client that knows all apiservers changes an object.",

@@ -15,8 +15,8 @@ from cluster._containers.simulated.model import about, guesses
 from cluster._experiments.scenario.model import Scenario, Step
 from cluster._experiments.scenario.semantics import walk_steps
 from cluster._kubernetes.api import kinds, meta, patch
+from cluster._kubernetes.api.meta import Object
 
-Object = dict[str, Any]
 _Key = tuple[str, str, str]
 
 _TEMPLATES = ("Deployment", "ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job")

@@ -7,12 +7,11 @@ Idempotent: every apiserver does it when it starts, also several at once. Object
 from __future__ import annotations
 
 import asyncio
-from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.core.volume_views import IS_DEFAULT, LOCAL_DRIVER, NETWORK_DRIVER
 from cluster._kubernetes.api.kinds import KINDS
-from cluster._kubernetes.api.meta import dict_or_empty, key_of
+from cluster._kubernetes.api.meta import Object, dict_or_empty, key_of
 from cluster._kubernetes.api.pod_templates import TEMPLATES
 from cluster._kubernetes.apiserver.admission.priority import SYSTEM_PRIORITIES
 from cluster._kubernetes.apiserver.arguments import Arguments
@@ -20,8 +19,6 @@ from cluster._kubernetes.apiserver.call import Call
 from cluster._kubernetes.apiserver.registry.service_allocator import ServiceRanges
 from cluster._kubernetes.apiserver.registry.writes import WriteVerbs
 from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache
-
-Object = dict[str, Any]
 
 NAMESPACES = ("default", "kube-system", "kube-public", "kube-node-lease")
 PAUSE = 0.2

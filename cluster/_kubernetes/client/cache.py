@@ -19,11 +19,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from cluster._kubernetes.api.kinds import key_for
-from cluster._kubernetes.api.meta import deleting, finalizers_of, key_of, labels_of, owners_of, revision_of
+from cluster._kubernetes.api.meta import Object, deleting, finalizers_of, key_of, labels_of, owners_of, revision_of
 from cluster._kubernetes.api.selectors import EVERYTHING, FieldSelector, Selector
 from cluster._kubernetes.client import sharing
 
-Object = dict[str, Any]
 Objects = list[Object]
 Callback = Callable[[Object | None, Object | None], None]
 """(old, new): None for an object that did not exist before, or does not any more."""

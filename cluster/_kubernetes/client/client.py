@@ -22,12 +22,12 @@ from typing import Any, TypedDict, Unpack
 from cluster._base.backoff import Backoff
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.kinds import kind_key
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.events import EventRecorder
 from cluster._world.host import Address
 from cluster._world.rpc import Rpc, Stream
 from cluster._world.wire import MAX_OBJECT_DEPTH, nests_deeper, pack, unpack
 
-Object = dict[str, Any]
 Fence = Callable[[], str]
 
 FAILOVER_REASONS = frozenset({"Timeout", "StreamBroken", "ServiceUnavailable"})

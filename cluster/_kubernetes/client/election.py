@@ -25,12 +25,10 @@ from typing import Any
 
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError
-from cluster._kubernetes.api.meta import micro_timestamp
+from cluster._kubernetes.api.meta import Object, micro_timestamp
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.workload import Patience
 from cluster._world.host import Host
-
-Object = dict[str, Any]
 
 NAMESPACE = "kube-system"
 JITTER_FACTOR = 1.2

@@ -11,11 +11,18 @@ from typing import Any, Protocol
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import formats
-from cluster._kubernetes.api.meta import micro_timestamp, name_of, namespace_of, object_reference, timestamp, uid_of
+from cluster._kubernetes.api.meta import (
+    Object,
+    micro_timestamp,
+    name_of,
+    namespace_of,
+    object_reference,
+    timestamp,
+    uid_of,
+)
 from cluster._kubernetes.client.workload import deferral
 from cluster._world.host import Host
 
-Object = dict[str, Any]
 Key = tuple[str, ...]
 """What equal Events have in common."""
 

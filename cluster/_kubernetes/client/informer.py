@@ -6,9 +6,9 @@ import asyncio
 from collections.abc import Iterator, Sequence
 
 from cluster._base.config import Timing
-from cluster._kubernetes.api.meta import revision_of
+from cluster._kubernetes.api.meta import Object, revision_of
 from cluster._kubernetes.api.selectors import parse_field_selector, parse_label_selector
-from cluster._kubernetes.client.cache import Cache, Callback, Object, Scope
+from cluster._kubernetes.client.cache import Cache, Callback, Scope
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.metadata_informer import MetadataInformer
 from cluster._kubernetes.client.reflector import Reflector

@@ -6,8 +6,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from cluster._kubernetes.api.kinds import key_for
-from cluster._kubernetes.api.meta import revision_of
-from cluster._kubernetes.client.cache import Cache, Object, Scope
+from cluster._kubernetes.api.meta import Object, revision_of
+from cluster._kubernetes.client.cache import Cache, Scope
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.reflector import Reflector
 

@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any
 
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta, views
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.scheduler.infos import PodInfo
-
-Object = dict[str, Any]
 
 
 class Binder:

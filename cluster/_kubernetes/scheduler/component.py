@@ -15,6 +15,7 @@ from typing import Any
 from cluster._base.config import Timing
 from cluster._base.errors import UsageError
 from cluster._kubernetes.api import meta, views
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.scheduling.configuration import profiles_of
 from cluster._kubernetes.api.scheduling.profiles import Profile, scheduler_name
 from cluster._kubernetes.client.cache import Cache
@@ -34,8 +35,6 @@ from cluster._kubernetes.scheduler.snapshot import Snapshot, is_resized
 from cluster._kubernetes.scheduler.volume_binding import VolumeBinder
 from cluster._world.host import Host
 from cluster._world.rpc import Rpc
-
-Object = dict[str, Any]
 
 LEASE = "kube-scheduler"
 LIVE_PODS = "status.phase!=Succeeded,status.phase!=Failed"

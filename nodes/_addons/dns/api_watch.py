@@ -12,8 +12,8 @@ from random import Random
 import aiohttp
 
 from cluster._base.backoff import Backoff
-from cluster._kubernetes.api.meta import key_of
-from cluster._kubernetes.client.cache import Callback, Object
+from cluster._kubernetes.api.meta import Object, key_of
+from cluster._kubernetes.client.cache import Callback
 from nodes._network.ports import local_port
 
 ACCOUNT = "var/run/secrets/kubernetes.io/serviceaccount"

@@ -9,14 +9,13 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from ipaddress import IPv4Address, IPv6Address, ip_address
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from cluster._base.addresses import CLUSTER_DOMAIN
 from cluster._kubernetes.api.federation.names import CLUSTERSET_DOMAIN, IMPORTED_SERVICE, SOURCE_CLUSTER
-from cluster._kubernetes.api.meta import key_of, labels_of, name_of, namespace_of
+from cluster._kubernetes.api.meta import Object, key_of, labels_of, name_of, namespace_of
 from cluster._kubernetes.api.views import slice_ports
 
-Object = dict[str, Any]
 ZONE = f"{CLUSTER_DOMAIN}."
 CLUSTERSET_ZONE = f"{CLUSTERSET_DOMAIN}."
 TTL = 5

@@ -17,12 +17,13 @@ from aiohttp import web
 
 from cluster._kubernetes.addons.ingress import NAME, NETWORKING, OPTIONAL_KINDS
 from cluster._kubernetes.api import meta
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.networking.gateway import GROUP
 from nodes._addons.dns.api_watch import ApiWatch, api_session, api_url
 from nodes._addons.ingress.certificates import server_context
 from nodes._addons.ingress.entrances import OWNER, service_writes
 from nodes._addons.ingress.forward import Forwarder, backend_session
-from nodes._addons.ingress.routes import PORTS, Object
+from nodes._addons.ingress.routes import PORTS
 from nodes._addons.ingress.table import IngressTable
 from nodes._network.ports import local_port
 

@@ -7,15 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Any
 from zlib import crc32
 
 from cluster._kubernetes.addons.ingress import NAME
 from cluster._kubernetes.addons.workload import NAMESPACE
 from cluster._kubernetes.api import meta
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.networking.gateway import GROUP
 
-Object = dict[str, Any]
 OWNER, GENERATION = "capstan.dev/gateway", "capstan.dev/gateway-generation"
 """These annotations of a Service hold the key of its Gateway and the generation that it was made from."""
 _POD_PORTS = range(21_100, 29_100)

@@ -9,12 +9,13 @@ from cluster._base.errors import StatusError
 from cluster._kubernetes.addons.ingress import CONTROLLER, NAME
 from cluster._kubernetes.addons.workload import NAMESPACE
 from cluster._kubernetes.api import meta
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.networking.gateway import GROUP
 from cluster._kubernetes.api.selectors import from_label_selector
 from nodes._addons.ingress import http_routes, references
 from nodes._addons.ingress.entrances import Entrance, address_of, free_port, leads_to, service_for, service_name
 from nodes._addons.ingress.references import backend_problem, certificate_problem, entry_with, key_of
-from nodes._addons.ingress.routes import PORTS, Object, Objects, Routes, Rule, covers, oldest_first, specificity
+from nodes._addons.ingress.routes import PORTS, Objects, Routes, Rule, covers, oldest_first, specificity
 
 Problem = references.Problem
 FILTERS = http_routes.FILTERS

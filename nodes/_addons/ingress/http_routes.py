@@ -8,10 +8,11 @@ from collections.abc import Iterable, Iterator
 from cluster._base.errors import UsageError
 from cluster._base.units import parse_duration
 from cluster._kubernetes.api import meta
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.networking.gateway_schemas import FILTER_FIELDS
 from nodes._addons.ingress.paths import normalized
 from nodes._addons.ingress.references import backend_problem, key_of
-from nodes._addons.ingress.routes import EXACT, PREFIX, REGEX, Backend, Match, Object, Objects, Policy, Rule
+from nodes._addons.ingress.routes import EXACT, PREFIX, REGEX, Backend, Match, Objects, Policy, Rule
 
 FILTERS = {
     type: FILTER_FIELDS[type]

@@ -9,6 +9,7 @@ from dataclasses import replace
 from cluster._kubernetes.addons.ingress import CONTROLLER, DEFAULT_CLASS
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.addon_hints import ingress_class
+from cluster._kubernetes.api.meta import Object
 from nodes._addons.ingress.locations import SPECIFIC, Location, rules_of
 from nodes._addons.ingress.paths import as_bytes
 from nodes._addons.ingress.routes import (
@@ -17,7 +18,6 @@ from nodes._addons.ingress.routes import (
     SEARCH,
     Backend,
     Match,
-    Object,
     Objects,
     Policy,
     Routes,

@@ -10,8 +10,9 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from cluster._kubernetes.api import meta
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.networking.gateway import GROUP
-from nodes._addons.ingress.routes import Object, Objects
+from nodes._addons.ingress.routes import Objects
 
 Problem = tuple[str, str] | None
 """The reason and the message of a condition that is False."""

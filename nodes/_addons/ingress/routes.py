@@ -9,10 +9,10 @@ from typing import Any
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.apiextensions.structural_schema import pattern_of
+from cluster._kubernetes.api.meta import Object
 from nodes._addons.ingress import paths
 from nodes._addons.ingress.entrances import Entrance
 
-Object = dict[str, Any]
 Objects = Mapping[str, Mapping[str, Object]]
 """By kind, then by key."""
 PORTS = {"http": 80, "https": 443}

@@ -7,10 +7,11 @@ from collections import defaultdict
 from cluster._kubernetes.addons.ingress import NAME
 from cluster._kubernetes.addons.workload import NAMESPACE
 from cluster._kubernetes.api import meta, views
+from cluster._kubernetes.api.meta import Object
 from nodes._addons.ingress.entrances import address_of
 from nodes._addons.ingress.gateways import add_gateways
 from nodes._addons.ingress.ingresses import add_ingresses
-from nodes._addons.ingress.routes import Backend, Object, Routes
+from nodes._addons.ingress.routes import Backend, Routes
 from nodes.proxy.table import Endpoint, ServiceTable
 
 

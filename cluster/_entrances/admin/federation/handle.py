@@ -17,8 +17,7 @@ from cluster._entrances.admin.federation.status import MemberStatus, describe
 from cluster._entrances.admin.federation.worlds import Processes, Simulation
 from cluster._entrances.admin.handle import AsyncCluster
 from cluster._entrances.admin.running_cluster import PathLike, RunningCluster, place
-from cluster._kubernetes.api.meta import deleting
-from cluster._kubernetes.client.client import Object
+from cluster._kubernetes.api.meta import Object, deleting
 
 if TYPE_CHECKING:
     from cluster._world.sim import SimWorld

@@ -11,8 +11,8 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin.objects.access import unless_missing
 from cluster._experiments.execution import federation
 from cluster._kubernetes.api.federation import names
-from cluster._kubernetes.api.meta import labels_of, name_of, parse_time
-from cluster._kubernetes.client.client import Client, Object
+from cluster._kubernetes.api.meta import Object, labels_of, name_of, parse_time
+from cluster._kubernetes.client.client import Client
 
 KIND = names.CLUSTER
 LIMIT, PATIENCE = 60.0, 15.0

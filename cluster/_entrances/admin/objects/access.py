@@ -17,8 +17,8 @@ from cluster._entrances.admin.objects.kind_resolver import KindResolver, definit
 from cluster._entrances.admin.objects.kinds import resolve
 from cluster._entrances.admin.objects.manifests import Document, documents, parse
 from cluster._kubernetes.api.kinds import KINDS, key_for, kind_key
-from cluster._kubernetes.api.meta import condition, name_of, namespace_of
-from cluster._kubernetes.client.client import Client, Object, strict_validation
+from cluster._kubernetes.api.meta import Object, condition, name_of, namespace_of
+from cluster._kubernetes.client.client import Client, strict_validation
 
 T = TypeVar("T")
 Given = str | os.PathLike[str] | Mapping[str, Any] | Sequence[Any]

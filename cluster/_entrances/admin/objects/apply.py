@@ -9,8 +9,8 @@ from cluster._entrances.admin.objects.kinds import BUILT_IN, api_kind, with_type
 from cluster._entrances.admin.objects.last_applied import annotated, last_applied
 from cluster._entrances.admin.objects.three_way_merge import three_way
 from cluster._kubernetes.api.kinds import Kind
-from cluster._kubernetes.api.meta import deep_copy, name_of, namespace_of, revision_of
-from cluster._kubernetes.client.client import Client, Object, strict_validation
+from cluster._kubernetes.api.meta import Object, deep_copy, name_of, namespace_of, revision_of
+from cluster._kubernetes.client.client import Client, strict_validation
 
 if TYPE_CHECKING:
     pass

@@ -13,13 +13,12 @@ from cluster._base.backoff import Backoff
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.objects.kinds import BUILT_IN, DEFINITION, KindTable, may_be_custom, table_of
 from cluster._kubernetes.api.kinds import Kind
-from cluster._kubernetes.api.meta import name_of
+from cluster._kubernetes.api.meta import Object, name_of
 from cluster._kubernetes.client.client import Client
 
 if TYPE_CHECKING:
     from cluster._entrances.admin.objects.manifests import Document
 
-Object = dict[str, Any]
 ESTABLISHING = 5.0
 """Timeout, in seconds, for a definition to become Established."""
 PAUSE, LONGEST = 0.02, 0.25

@@ -15,9 +15,9 @@ from typing import Any
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.kinds import custom_kinds
 from cluster._kubernetes.api.kinds import KINDS, Kind, index_by_name, kind_for_object, lookup
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
 
-Object = dict[str, Any]
 DEFINITION = "CustomResourceDefinition"
 
 

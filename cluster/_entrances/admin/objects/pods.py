@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.notices import notice
-from cluster._kubernetes.api.meta import name_of
-from cluster._kubernetes.client.client import Object
+from cluster._kubernetes.api.meta import Object, name_of
 
 
 def kubelet_of(pod: Object) -> str:

@@ -10,6 +10,7 @@ from cluster._base.errors import StatusError
 from cluster._entrances.cli import output as out
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.meta import (
+    Object,
     annotations_of,
     labels_of,
     name_of,
@@ -22,7 +23,6 @@ from cluster._kubernetes.api.quantity import format_bytes, format_cpu, resources
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.controllers.rollout import find_new_replica_set
 
-Object = dict[str, Any]
 Section = tuple[str, str | tuple[str, ...] | Sequence[str]]
 """A title with a text, with lines beside it (a tuple), or with lines below it (a list)."""
 NONE = "<none>"

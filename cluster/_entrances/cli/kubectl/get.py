@@ -19,10 +19,8 @@ from cluster._entrances.cli.kubectl.objects import namespace_options, print_erro
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.traffic import explain_low_ports, explain_missing_addons
 from cluster._kubernetes.api.kinds import Kind
-from cluster._kubernetes.api.meta import labels_of, name_of, namespace_of, revision_of
+from cluster._kubernetes.api.meta import Object, labels_of, name_of, namespace_of, revision_of
 from cluster._kubernetes.client.client import Client, WatchOptions
-
-Object = dict[str, Any]
 
 # ── get ──────────────────────────────────────────────────────────────────────────────────────────────────────
 

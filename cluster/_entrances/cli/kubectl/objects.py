@@ -18,14 +18,12 @@ from cluster._entrances.admin.session import Session
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._kubernetes.api.kinds import Kind
-from cluster._kubernetes.api.meta import labels_of, name_of, namespace_of, uid_of
+from cluster._kubernetes.api.meta import Object, labels_of, name_of, namespace_of, uid_of
 from cluster._kubernetes.client.client import Client, strict_validation
 
 if TYPE_CHECKING:
     from cluster._entrances.admin.objects.kind_resolver import KindResolver
     from cluster._entrances.admin.objects.manifests import Document
-
-Object = dict[str, Any]
 
 
 def namespace_options(function: Callable[..., Any]) -> Callable[..., Any]:

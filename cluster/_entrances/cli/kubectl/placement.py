@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Any
 
 import click
 
@@ -13,14 +12,13 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.kubectl.objects import namespace_options
 from cluster._entrances.cli.kubectl.pods import find_pod
 from cluster._entrances.cli.session import command
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.scheduling.configuration import profiles_of
 from cluster._kubernetes.api.scheduling.profiles import DEFAULT, scheduler_name
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.scheduler.cycle import kinds_needed
 from cluster._kubernetes.scheduler.explain import Explanation, Listed, NodeExplanation, ahead, explain, snapshot_of
 from cluster._kubernetes.scheduler.infos import PodInfo
-
-Object = dict[str, Any]
 
 
 @click.command("placement")

@@ -17,10 +17,8 @@ from cluster._entrances.admin.session import Session, suggest
 from cluster._entrances.cli.component_logs import print_component_log
 from cluster._entrances.cli.kubectl.objects import namespace_options
 from cluster._entrances.cli.session import command
-from cluster._kubernetes.api.meta import name_of
+from cluster._kubernetes.api.meta import Object, name_of
 from cluster._kubernetes.client.client import Client
-
-Object = dict[str, Any]
 
 
 async def find_pods(client: Client, word: str, namespace: str) -> list[Object]:

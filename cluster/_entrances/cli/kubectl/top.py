@@ -14,11 +14,10 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.kubectl.get import print_none_found
 from cluster._entrances.cli.kubectl.objects import namespace_options
 from cluster._entrances.cli.session import command
-from cluster._kubernetes.api.meta import key_of, name_of, namespace_of
+from cluster._kubernetes.api.meta import Object, key_of, name_of, namespace_of
 from cluster._kubernetes.api.quantity import bytes_of, cpu_millis
 from cluster._kubernetes.client.client import Client
 
-Object = dict[str, Any]
 Figures = dict[str, int]
 """cpu in thousandths of a core, memory in bytes."""
 FIELDS = ("cpu", "memory")

@@ -17,12 +17,11 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.kubectl.objects import namespace_options, print_error, scope
 from cluster._entrances.cli.session import command
 from cluster._kubernetes.api.kinds import KINDS, Kind
-from cluster._kubernetes.api.meta import condition, generation_of, name_of, timestamp, uid_of
+from cluster._kubernetes.api.meta import Object, condition, generation_of, name_of, timestamp, uid_of
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.controllers import controller_revisions
 from cluster._kubernetes.controllers import rollout as rules
 
-Object = dict[str, Any]
 SCALABLE = tuple(kind.kind for kind in KINDS.values() if kind.scale)
 ROLLED = ("Deployment", "DaemonSet", "StatefulSet")
 

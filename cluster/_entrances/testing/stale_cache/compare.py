@@ -16,9 +16,8 @@ from typing import Any, Literal
 
 from cluster._experiments.checkers.numbers import counted
 from cluster._kubernetes.api.kinds import KINDS, kind_key
-from cluster._kubernetes.api.meta import key_of, namespace_of, uid_of
+from cluster._kubernetes.api.meta import Object, key_of, namespace_of, uid_of
 
-Object = dict[str, Any]
 Fields = Mapping[str, str]
 """By path: the value as JSON."""
 State = dict[tuple[str, str], list[str]]

@@ -23,7 +23,7 @@ from cluster._base.durable import replace_file
 from cluster._entrances.admin.certificates import ADMIN, PKI
 from cluster._entrances.admin.session import load_spec
 from cluster._entrances.testing.stale_cache.refusals import Attempt, Refusals, name_in
-from cluster._kubernetes.client.client import Object
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.pki.certificate_store import CA, CertificateStore
 from cluster._kubernetes.pki.kubeconfig import kubeconfig
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from cluster._base.documents import reader
 from cluster._base.errors import UsageError
-from cluster._kubernetes.client.client import Object
+from cluster._kubernetes.api.meta import Object
 
 MAX_STEPS = 50
 FORMS = "an object with apiVersion, kind and metadata.name; `delete: OBJECT`; or, after an object, `expect: FIELDS`"

@@ -14,8 +14,7 @@ from cluster._entrances.testing.stale_cache.compare import Reference, Trace, Wri
 from cluster._entrances.testing.stale_cache.proxy import BOOKKEEPING, Proxy
 from cluster._entrances.testing.stale_cache.steps import Step, contains
 from cluster._kubernetes.api.kinds import kind_key
-from cluster._kubernetes.api.meta import deleting, name_of, namespace_of, owners_of, uid_of
-from cluster._kubernetes.client.client import Object
+from cluster._kubernetes.api.meta import Object, deleting, name_of, namespace_of, owners_of, uid_of
 from cluster._world.proc.process_group import ProcessGroup, tail
 from cluster.testing.cluster import Cluster
 

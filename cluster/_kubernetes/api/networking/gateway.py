@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from cluster._kubernetes.api.apiextensions import built_in
 from cluster._kubernetes.api.apiextensions.custom_kinds import kinds_of
 from cluster._kubernetes.api.kind import Kind
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.networking import gateway_schemas as schemas
 
-Object = dict[str, Any]
 GROUP = schemas.GROUP
 _SHORT_NAMES = {"GatewayClass": "gc", "Gateway": "gtw", "ReferenceGrant": "refgrant"}
 

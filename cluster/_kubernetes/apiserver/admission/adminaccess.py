@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from cluster._kubernetes.api.field_errors import FieldError
-from cluster._kubernetes.api.meta import labels_of
+from cluster._kubernetes.api.meta import Object, labels_of
 from cluster._kubernetes.apiserver import errors
-from cluster._kubernetes.apiserver.admission.review import CREATE, UPDATE, Object, Plugin, Review, Sources
+from cluster._kubernetes.apiserver.admission.review import CREATE, UPDATE, Plugin, Review, Sources
 
 _LABEL = "resource.kubernetes.io/admin-access"
 

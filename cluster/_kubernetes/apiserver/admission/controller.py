@@ -16,7 +16,7 @@ from cluster._base.errors import StatusError
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.defaults import default
 from cluster._kubernetes.api.kinds import KINDS, Kind
-from cluster._kubernetes.api.meta import name_of, namespace_of
+from cluster._kubernetes.api.meta import Object, name_of, namespace_of
 from cluster._kubernetes.apiserver.admission import (
     deletion_protection,
     mutating_policies,
@@ -27,7 +27,7 @@ from cluster._kubernetes.apiserver.admission import (
 from cluster._kubernetes.apiserver.admission.chain import Chain
 from cluster._kubernetes.apiserver.admission.mutating_policies import BoundPolicy
 from cluster._kubernetes.apiserver.admission.quota_accessor import QuotaAccessor
-from cluster._kubernetes.apiserver.admission.review import APISERVER_USER, CREATE, Object, Plugin, Review, Sources
+from cluster._kubernetes.apiserver.admission.review import APISERVER_USER, CREATE, Plugin, Review, Sources
 from cluster._kubernetes.apiserver.admission.webhooks import MUTATING, VALIDATING, Webhook, WebhookEndpoint
 from cluster._kubernetes.apiserver.auth.attributes import Attributes, UserInfo
 from cluster._kubernetes.apiserver.auth.bus_users import user_of_host

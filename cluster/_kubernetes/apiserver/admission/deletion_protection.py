@@ -9,7 +9,8 @@ from collections.abc import Iterable
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation.names import BUILT_IN
-from cluster._kubernetes.apiserver.admission.review import DELETE, Object, Review, Sources
+from cluster._kubernetes.api.meta import Object
+from cluster._kubernetes.apiserver.admission.review import DELETE, Review, Sources
 
 LABEL, ALWAYS = "resourcetemplate.karmada.io/deletion-protected", "Always"
 _DEFINED_IN_A_HUB = "clusters.cluster.karmada.io"

@@ -11,9 +11,9 @@ from typing import Any
 
 from cluster._kubernetes.api import quantity
 from cluster._kubernetes.api.defaults import default
-from cluster._kubernetes.api.meta import annotations_of, name_of
+from cluster._kubernetes.api.meta import Object, annotations_of, name_of
 from cluster._kubernetes.api.views import pod_limits, pod_requests
-from cluster._kubernetes.apiserver.admission.review import CREATE, UPDATE, Object, Plugin, Review, Sources, maps
+from cluster._kubernetes.apiserver.admission.review import CREATE, UPDATE, Plugin, Review, Sources, maps
 
 ANNOTATION = "kubernetes.io/limit-ranger"
 Amounts = Mapping[str, Fraction]

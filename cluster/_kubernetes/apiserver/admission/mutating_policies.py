@@ -12,11 +12,11 @@ from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import field_sets, patch, strict_fields
-from cluster._kubernetes.api.meta import name_of
+from cluster._kubernetes.api.meta import Object, name_of
 from cluster._kubernetes.api.schema import REGISTRY
 from cluster._kubernetes.apiserver.admission import policies
 from cluster._kubernetes.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program
-from cluster._kubernetes.apiserver.admission.review import Object, Review, Sources
+from cluster._kubernetes.apiserver.admission.review import Review, Sources
 from cluster._kubernetes.apiserver.admission.rules import CelVariables, match_conditions_hold
 from cluster._kubernetes.apiserver.admission.webhooks import replace_object
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from cluster._kubernetes.api.kinds import KINDS, Kind
-from cluster._kubernetes.api.meta import deleting, name_of, namespace_of
+from cluster._kubernetes.api.meta import Object, deleting, name_of, namespace_of
 from cluster._kubernetes.apiserver import errors
-from cluster._kubernetes.apiserver.admission.review import DELETE, Object, Plugin, Review, Sources
+from cluster._kubernetes.apiserver.admission.review import DELETE, Plugin, Review, Sources
 
 PROTECTED_NAMESPACES = ("default", "kube-system", "kube-public")
 

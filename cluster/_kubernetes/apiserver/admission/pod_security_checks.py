@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from cluster._kubernetes.apiserver.admission.review import Object, maps
+from cluster._kubernetes.api.meta import Object
+from cluster._kubernetes.apiserver.admission.review import maps
 
 Found = tuple[str, str] | None
 Check = Callable[[Object, Object], Found]

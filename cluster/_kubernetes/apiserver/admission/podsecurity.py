@@ -10,11 +10,11 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from cluster._kubernetes.api.field_errors import FieldError
-from cluster._kubernetes.api.meta import labels_of, name_of
+from cluster._kubernetes.api.meta import Object, labels_of, name_of
 from cluster._kubernetes.api.pod_templates import TEMPLATES
 from cluster._kubernetes.api.validate import invalid_error
 from cluster._kubernetes.apiserver.admission import pod_security_checks
-from cluster._kubernetes.apiserver.admission.review import CREATE, UPDATE, Object, Plugin, Review, Sources
+from cluster._kubernetes.apiserver.admission.review import CREATE, UPDATE, Plugin, Review, Sources
 
 PREFIX = "pod-security.kubernetes.io/"
 MODES = ("enforce", "audit", "warn")

@@ -13,10 +13,10 @@ from typing import Any
 
 from cluster._base.errors import REASONS, StatusError
 from cluster._kubernetes.api.kinds import key_for
-from cluster._kubernetes.api.meta import labels_of, name_of
+from cluster._kubernetes.api.meta import Object, labels_of, name_of
 from cluster._kubernetes.api.selectors import from_label_selector
 from cluster._kubernetes.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program
-from cluster._kubernetes.apiserver.admission.review import Object, Review, Sources, maps
+from cluster._kubernetes.apiserver.admission.review import Review, Sources, maps
 from cluster._kubernetes.apiserver.admission.rules import CelVariables, match_conditions_hold, matches
 
 POLICY, BINDING = "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from cluster._kubernetes.api.meta import name_of
+from cluster._kubernetes.api.meta import Object, name_of
 from cluster._kubernetes.api.scheduling.validation import SYSTEM_VALUES
-from cluster._kubernetes.apiserver.admission.review import CREATE, DELETE, UPDATE, Object, Plugin, Review, Sources
+from cluster._kubernetes.apiserver.admission.review import CREATE, DELETE, UPDATE, Plugin, Review, Sources
 
 SYSTEM_PRIORITIES: Mapping[str, int] = SYSTEM_VALUES
 

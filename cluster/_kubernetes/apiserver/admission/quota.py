@@ -10,8 +10,8 @@ from collections.abc import Mapping, Sequence
 from fractions import Fraction
 
 from cluster._kubernetes.api import quota_usage
-from cluster._kubernetes.api.meta import name_of
-from cluster._kubernetes.apiserver.admission.review import CREATE, UPDATE, Object, Review
+from cluster._kubernetes.api.meta import Object, name_of
+from cluster._kubernetes.apiserver.admission.review import CREATE, UPDATE, Review
 
 HANDLED_ON_UPDATE = ("Service", "PersistentVolumeClaim")
 

@@ -8,10 +8,9 @@ from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.kinds import Kind
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.apiserver import errors
 from cluster._kubernetes.apiserver.auth.attributes import Attributes, UserInfo
-
-Object = dict[str, Any]
 
 CREATE, UPDATE, DELETE, CONNECT = "CREATE", "UPDATE", "DELETE", "CONNECT"
 APISERVER_USER = UserInfo("system:apiserver", ("system:masters",))

@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from cluster._kubernetes.api.meta import labels_of
+from cluster._kubernetes.api.meta import Object, labels_of
 from cluster._kubernetes.api.selectors import from_label_selector
 from cluster._kubernetes.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program
-from cluster._kubernetes.apiserver.admission.review import Object, Review, Sources, maps
+from cluster._kubernetes.apiserver.admission.review import Review, Sources, maps
 
 EXEMPT = (
     *("ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding", "MutatingAdmissionPolicy"),

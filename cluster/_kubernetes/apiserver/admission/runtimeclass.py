@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from cluster._kubernetes.api.meta import dict_or_empty
+from cluster._kubernetes.api.meta import Object, dict_or_empty
 from cluster._kubernetes.api.quantity import parse
-from cluster._kubernetes.apiserver.admission.review import CREATE, Object, Plugin, Review, Sources, maps
+from cluster._kubernetes.apiserver.admission.review import CREATE, Plugin, Review, Sources, maps
 
 
 def _class_of(review: Review, sources: Sources) -> Object:

@@ -6,14 +6,11 @@ Source: Kubernetes, "ServiceAccount admission controller" and "Bound service acc
 
 from __future__ import annotations
 
-from typing import Any
-
 from cluster._base.errors import StatusError
-from cluster._kubernetes.api.meta import safe_encode, uid_of
+from cluster._kubernetes.api.meta import Object, safe_encode, uid_of
 from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT, TOKEN_VOLUME_PREFIX
 from cluster._kubernetes.apiserver.admission.review import CREATE, Plugin, Review, Sources, maps
 
-Object = dict[str, Any]
 DEFAULT = "default"
 MIRROR = "kubernetes.io/config.mirror"
 PATH = SERVICE_ACCOUNT

@@ -15,11 +15,11 @@ from random import Random
 from typing import Any
 
 from cluster._base.errors import StatusError
-from cluster._kubernetes.api.meta import name_of, new_uid
+from cluster._kubernetes.api.meta import Object, name_of, new_uid
 from cluster._kubernetes.api.patch import apply
 from cluster._kubernetes.api.views import slice_ports
 from cluster._kubernetes.apiserver.admission.cel import CelError, CostBudget
-from cluster._kubernetes.apiserver.admission.review import Object, Review, Sources, maps
+from cluster._kubernetes.apiserver.admission.review import Review, Sources, maps
 from cluster._kubernetes.apiserver.admission.rules import (
     EXEMPT,
     CelVariables,

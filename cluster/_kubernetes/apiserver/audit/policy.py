@@ -10,10 +10,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._kubernetes.api.meta import micro_timestamp
+from cluster._kubernetes.api.meta import Object, micro_timestamp
 from cluster._kubernetes.apiserver.auth.attributes import UserInfo
-
-Object = dict[str, Any]
 
 LEVELS = ("None", "Metadata", "Request", "RequestResponse")
 RECEIVED, STARTED, COMPLETE, PANIC = "RequestReceived", "ResponseStarted", "ResponseComplete", "Panic"

@@ -14,10 +14,9 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._kubernetes.api.meta import deleting, parse_time
+from cluster._kubernetes.api.meta import Object, deleting, parse_time
 from cluster._kubernetes.apiserver.auth.attributes import ANONYMOUS, AUTHENTICATED, UserInfo
 
-Object = dict[str, Any]
 PROTOCOL = "base64url.bearer.authorization.k8s.io."
 BOOTSTRAP = re.compile(r"([a-z0-9]{6})\.([a-z0-9]{16})")
 BOOTSTRAP_TYPE, BOOTSTRAPPERS = "bootstrap.kubernetes.io/token", "system:bootstrappers"

@@ -10,10 +10,10 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._kubernetes.api.kinds import Kind
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.apiserver.auth import authentication, tokenrequest, tokens
 from cluster._kubernetes.apiserver.auth.attributes import (
     ANONYMOUS,
@@ -33,7 +33,6 @@ from cluster._kubernetes.apiserver.errors import bad_request, not_ready
 from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache
 from cluster._kubernetes.pki.token_keys import TokenKeys, UnverifiableToken
 
-Object = dict[str, Any]
 ALWAYS = GroupAuthorizer("", (PolicyRule(("get",), paths=("/healthz", "/livez", "/readyz")),))
 """Kubernetes: --authorization-always-allow-paths."""
 REFRESH_TIMEOUT = 1.0

@@ -11,13 +11,13 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.kinds import KINDS
-from cluster._kubernetes.api.meta import key_of
+from cluster._kubernetes.api.meta import Object, key_of
 from cluster._kubernetes.apiserver.auth.controllerroles import BINDINGS, CLUSTER_BINDINGS, CONTROLLERS, ROLES, account
 from cluster._kubernetes.apiserver.auth.controllerroles import controller_rules as _of_controller
 from cluster._kubernetes.apiserver.auth.defaultroles import AGGREGATE, AGGREGATED, CLUSTER_ROLES, LABELS, RBAC
 from cluster._kubernetes.apiserver.auth.escalation import uncovered_rules
 from cluster._kubernetes.apiserver.auth.rbac import parse_rule, rule_to_object, rules_of
-from cluster._kubernetes.apiserver.registry.strategy import Object, default_and_validate, prepare_create, prepare_update
+from cluster._kubernetes.apiserver.registry.strategy import default_and_validate, prepare_create, prepare_update
 from cluster._kubernetes.apiserver.storage.cacher import Cacher
 from cluster._kubernetes.apiserver.storage.objects import ObjectStorage, encode
 from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache

@@ -7,7 +7,6 @@ Authorization" (plugin/pkg/auth/authorizer/node).
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any
 
 from cluster._kubernetes.api.pod_references import objects_used_by as objects_used_by
 from cluster._kubernetes.api.selectors import FieldRequirement, FieldSelector
@@ -16,7 +15,6 @@ from cluster._kubernetes.apiserver.auth.defaultroles import NODE_RULES
 from cluster._kubernetes.apiserver.auth.rbac import ObjectSource, parse_rule
 from cluster._kubernetes.apiserver.storage.watch_cache import Selection, WatchCache
 
-Object = dict[str, Any]
 RULES = tuple(map(parse_rule, NODE_RULES))
 LEASES = "kube-node-lease"
 NO_RELATION = "no relationship found between node '{node}' and this object"

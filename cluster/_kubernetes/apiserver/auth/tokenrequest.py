@@ -11,7 +11,7 @@ from typing import Any
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.field_errors import FieldError
 from cluster._kubernetes.api.kinds import KINDS
-from cluster._kubernetes.api.meta import deleting, timestamp
+from cluster._kubernetes.api.meta import Object, deleting, timestamp
 from cluster._kubernetes.apiserver import errors
 from cluster._kubernetes.apiserver.auth.tokens import (
     DEFAULT_SECONDS,
@@ -22,7 +22,6 @@ from cluster._kubernetes.apiserver.auth.tokens import (
     TokenTerms,
 )
 
-Object = dict[str, Any]
 API_VERSION, KIND = "authentication.k8s.io/v1", "TokenRequest"
 BOUND_TO = {"Pod": "v1", "Secret": "v1", "Node": "v1"}
 

@@ -10,10 +10,9 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from cluster._kubernetes.api.meta import deleting
+from cluster._kubernetes.api.meta import Object, deleting
 from cluster._kubernetes.apiserver.auth.attributes import ACCOUNT, UserInfo, service_account_user
 
-Object = dict[str, Any]
 Find = Callable[[str, str], Object | None]
 """(kind, key) -> the object in the watch cache."""
 

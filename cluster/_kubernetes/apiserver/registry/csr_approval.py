@@ -11,12 +11,12 @@ from functools import partial
 
 from cluster._kubernetes.api import meta as m
 from cluster._kubernetes.api.kinds import Kind
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.patch import apply
 from cluster._kubernetes.apiserver import errors
 from cluster._kubernetes.apiserver.call import Call
 from cluster._kubernetes.apiserver.registry.decoder import require_well_formed
 from cluster._kubernetes.apiserver.registry.strategy import (
-    Object,
     PreparedWrite,
     check_preconditions,
     default_and_validate,

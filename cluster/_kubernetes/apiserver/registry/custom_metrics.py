@@ -15,17 +15,15 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
-from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import selectors
-from cluster._kubernetes.api.meta import annotations_of, labels_of, name_of
+from cluster._kubernetes.api.meta import Object, annotations_of, labels_of, name_of
 from cluster._kubernetes.apiserver.registry.metrics_api import KUBELET_TIMEOUT
 from cluster._kubernetes.apiserver.storage.watch_cache import Selection, WatchCache
 from cluster._world.host import Clock
 from cluster._world.rpc import Request, Rpc
 
-Object = dict[str, Any]
 PREFIX = "metrics.capstan.dev/"
 EXTERNAL = f"{PREFIX}external"
 

@@ -11,11 +11,10 @@ from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import selectors
-from cluster._kubernetes.api.meta import key_of, name_of, timestamp
+from cluster._kubernetes.api.meta import Object, key_of, name_of, timestamp
 from cluster._kubernetes.apiserver.storage.watch_cache import Selection, WatchCache
 from cluster._world.rpc import Rpc
 
-Object = dict[str, Any]
 VERSION = "metrics.k8s.io/v1beta1"
 KUBELET_TIMEOUT = 2.0
 """Seconds."""

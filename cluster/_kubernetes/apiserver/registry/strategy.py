@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from random import Random
-from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._kubernetes.api import meta as m
@@ -16,6 +15,7 @@ from cluster._kubernetes.api.apiextensions.defaults import store_version
 from cluster._kubernetes.api.defaults import default
 from cluster._kubernetes.api.field_errors import ROOT, UNDECODABLE, FieldError, ShapeErrors
 from cluster._kubernetes.api.kinds import Kind
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.schema import REGISTRY
 from cluster._kubernetes.api.validate import validate
 from cluster._kubernetes.api.views import pod_phase, qos_class
@@ -24,8 +24,6 @@ from cluster._kubernetes.api.wire.zero_values import without_zero_values
 from cluster._kubernetes.apiserver import errors as apiserver_errors
 from cluster._kubernetes.apiserver.apiextensions import strategy
 from cluster._kubernetes.apiserver.registry import late_validation, service_update
-
-Object = dict[str, Any]
 
 CLEANUP = "customresourcecleanup.apiextensions.k8s.io"
 FOREGROUND, ORPHAN = "foregroundDeletion", "orphan"

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta as m
 from cluster._kubernetes.api.core.pod_status_rules import status_update
 from cluster._kubernetes.api.field_errors import ROOT, UNDECODABLE, Errors, FieldError, at
 from cluster._kubernetes.api.kinds import Kind
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.schema import REGISTRY
 from cluster._kubernetes.api.selectors import from_workload_selector
 from cluster._kubernetes.api.wire.empty_values import without_empty
@@ -24,7 +24,6 @@ from cluster._kubernetes.apiserver.registry.strategy import (
     prepare_update,
 )
 
-Object = dict[str, Any]
 TOPOLOGY_LABELS = ("topology.kubernetes.io/zone", "topology.kubernetes.io/region")
 
 

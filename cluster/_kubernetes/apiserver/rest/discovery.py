@@ -7,20 +7,18 @@ from __future__ import annotations
 import base64
 import hashlib
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.apiextensions.custom_kinds import version_order
 from cluster._kubernetes.api.conversion import served_versions, storage_version
 from cluster._kubernetes.api.kinds import KINDS, Kind
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.schema import REGISTRY
 from cluster._kubernetes.apiserver.apiextensions.served_kinds import CustomKinds
 from cluster._kubernetes.apiserver.rest import openapi
 from cluster._kubernetes.apiserver.rest.request_info import BUILT_IN_KINDS, NOT_FOUND_MESSAGE, NonResourceInfo
 from cluster._kubernetes.apiserver.rest.review_kinds import BINDING, METRIC_VERSIONS, REVIEW_KINDS, ReviewKind
 from cluster._kubernetes.apiserver.rest.serialization.responses import json_bytes
-
-Object = dict[str, Any]
 
 VERBS = KINDS["Pod"].verbs
 """The verbs of an ordinary kind."""

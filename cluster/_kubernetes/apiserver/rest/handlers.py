@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from cluster._base.addresses import host_at
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.kinds import KINDS, Kind
-from cluster._kubernetes.api.meta import key_of, timestamp
+from cluster._kubernetes.api.meta import Object, key_of, timestamp
 from cluster._kubernetes.api.warnings import DEPRECATED_KINDS, ORPHANED_PODS, warnings_about
 from cluster._kubernetes.api.wire.empty_values import without_empty
 from cluster._kubernetes.api.wire.zero_values import as_answer_to_write
@@ -63,7 +63,6 @@ from cluster._kubernetes.apiserver.storage.watch_cache import VersionedObject
 if TYPE_CHECKING:
     from cluster._kubernetes.apiserver.component import Apiserver
 
-Object = dict[str, Any]
 
 MAX_FIELD_MANAGER_LENGTH = 128
 """Letters of a field manager's name."""

@@ -11,19 +11,17 @@ import hashlib
 import json
 from collections.abc import Iterable
 from functools import cache
-from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._base.protobuf import message_field
 from cluster._kubernetes.api.conversion import served_versions
 from cluster._kubernetes.api.kinds import Kind
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.schema import REGISTRY, Enum, ListOf, MapOf, Struct, Type
 from cluster._kubernetes.api.strategic_merge import is_replaced, merge_keys
 from cluster._kubernetes.api.version import RELEASE
 from cluster._kubernetes.apiserver.rest.request_info import NOT_FOUND_MESSAGE
 from cluster._kubernetes.apiserver.rest.serialization.responses import json_bytes
-
-Object = dict[str, Any]
 
 _FORMATS: dict[str, Object] = {
     "int-or-string": {"x-kubernetes-int-or-string": True, "oneOf": [{"type": "integer"}, {"type": "string"}]},

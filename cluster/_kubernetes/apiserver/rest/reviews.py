@@ -8,6 +8,7 @@ from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._kubernetes.api.kind import Kind
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.selectors import parse_field_selector, parse_label_selector
 from cluster._kubernetes.api.validate import invalid_error
 from cluster._kubernetes.apiserver.auth.attributes import MASTERS, Attributes, Authorizer, UserInfo
@@ -28,8 +29,6 @@ def user_info(user: UserInfo) -> dict[str, Any]:
         info["extra"] = {name: list(values) for name, values in user.extra}
     return info
 
-
-Object = dict[str, Any]
 
 _ATTRIBUTES = ("verb", "group", "resource", "subresource", "namespace", "name")
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.kinds import KINDS, Kind, key_for
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.apiserver import errors
 from cluster._kubernetes.apiserver.offload import LARGE
 from cluster._kubernetes.apiserver.registry.strategy import stored_metadata
@@ -17,8 +18,6 @@ from cluster._kubernetes.pki.encryption_at_rest import ENCRYPTED_PREFIX, Decrypt
 from cluster._world.wire import MAX_OBJECT_DEPTH, WireError, nests_deeper, pack, unpack
 from store.engines import KeySpace
 from store.mvcc.values import Compare, Delete, KeyValue, Op, Put, Range, RangeResult, prefix_end
-
-Object = dict[str, Any]
 
 REGISTRY = b"/registry/"
 MAX_SENT_BYTES = 4 << 20

@@ -16,15 +16,13 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 from operator import attrgetter
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
-from cluster._kubernetes.api.meta import labels_of
+from cluster._kubernetes.api.meta import Object, labels_of
 from cluster._kubernetes.api.selectors import EVERYTHING, FieldSelector, Selector
 from cluster._kubernetes.api.views import pod_node
 from cluster._kubernetes.apiserver.errors import bad_request, page_expired, too_old, unreadable
 from cluster._world.wire import pack, unpack
-
-Object = dict[str, Any]
 
 WINDOW_BYTES = 16 << 20
 _NUMEROUS_KINDS = frozenset({"Pod", "Event", "Node", "Lease"})

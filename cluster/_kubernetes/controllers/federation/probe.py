@@ -8,7 +8,8 @@ from contextlib import suppress
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta
-from cluster._kubernetes.client.client import Client, Object
+from cluster._kubernetes.api.meta import Object
+from cluster._kubernetes.client.client import Client
 
 READY, UNHEALTHY, UNREACHABLE = "ClusterReady", "ClusterNotReady", "ClusterNotReachable"
 """These are the results of a probe, and the reasons of the condition Ready."""

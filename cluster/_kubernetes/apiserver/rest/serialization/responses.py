@@ -16,6 +16,7 @@ from cluster._base.documents.dumper import Dumper
 from cluster._kubernetes.api import conversion
 from cluster._kubernetes.api.custom_model import CustomResourceSchema
 from cluster._kubernetes.api.kinds import Kind
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.printers import Printer, format_age
 from cluster._kubernetes.api.wire.zero_values import with_zero_values
 from cluster._kubernetes.apiserver.registry.reads import list_metadata
@@ -29,7 +30,6 @@ from cluster._kubernetes.apiserver.rest.serialization.negotiation import (
 from cluster._kubernetes.apiserver.storage.broadcaster import Codec, encode_item
 from cluster._kubernetes.apiserver.storage.watch_cache import ListPage, VersionedObject
 
-Object = dict[str, Any]
 Now = Callable[[], float]
 
 CHUNK_OBJECTS = 100

@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import Any
 
 from cluster._base.errors import StatusError
-from cluster._kubernetes.api.meta import name_of, namespace_of
+from cluster._kubernetes.api.meta import Object, name_of, namespace_of
 from cluster._kubernetes.apiserver.errors import bad_request
 from cluster._kubernetes.apiserver.rest import status as rest_status
 from cluster._kubernetes.apiserver.rest.http_messages import ChannelConnection
@@ -18,7 +18,6 @@ from cluster._kubernetes.apiserver.rest.streaming import websocket
 from cluster._kubernetes.apiserver.rest.streaming.logs import container_of, kubelet_of
 from cluster._world.rpc import Rpc
 
-Object = dict[str, Any]
 INPUT_TIMEOUT = 10.0
 """Seconds for the kubelet to accept one chunk of input."""
 MAX_INPUT_BYTES = 256 * 1024

@@ -7,12 +7,11 @@ from collections.abc import Mapping
 from typing import Any
 
 from cluster._base.errors import StatusError
-from cluster._kubernetes.api.meta import name_of, namespace_of, parse_time
+from cluster._kubernetes.api.meta import Object, name_of, namespace_of, parse_time
 from cluster._kubernetes.apiserver.errors import bad_request
 from cluster._kubernetes.apiserver.rest.requests import parse_bool_parameter, parse_int_parameter
 from cluster._world.rpc import Rpc, Stream
 
-Object = dict[str, Any]
 FIRST_CHUNK_TIMEOUT = 0.5
 """Seconds to wait for the first bytes of a followed log, or for the kubelet's error; then the response starts without
 them, because a quiet log may have none for hours."""
