@@ -73,19 +73,20 @@ def guard(state: Path) -> None:
 
 
 def is_open_to_git(state: Path) -> bool:
-    """Returns whether `.capstan` lacks its `.gitignore`. One that the user has edited counts as present."""
+    """Returns whether `.capstan` lacks a `.gitignore` with the rule `*`. Exceptions after that rule are the user's."""
     try:
-        is_missing = (state / _GITIGNORE).lstat().st_size == 0
+        is_missing = b"*" not in (state / _GITIGNORE).read_bytes().splitlines()
     except FileNotFoundError:
         is_missing = True
-    return is_missing and _is_only_capstans(state)
+    return is_missing and not (state / _GITIGNORE).is_symlink() and _is_only_capstans(state)
 
 
 def _ignore_all(file: Path) -> None:
-    # It is written in place, since several commands may do this at once. If it stays empty, the next one fills it.
+    # The rule is appended, since several commands may do this at once, and the user's own lines must stay.
     try:
-        with open(os.open(file, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600), "wb") as opened:
-            opened.write(b"*\n")
+        fd = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
+        with open(fd, "ab") as opened:
+            opened.write(b"\n*\n" if opened.tell() else b"*\n")
     except OSError as error:
         if error.errno not in (errno.ENOSPC, errno.EDQUOT):  # the commands that make room must work on a full disk
             raise

@@ -33,8 +33,8 @@ def test_new_folders_are_private():
     assert modes("project", "project/.capstan", "project/.capstan/runs") == [0o755, 0o700, 0o700]
 
 
-@pytest.mark.parametrize(("before", "after"), [("", "*\n"), ("dev/\n", "dev/\n")])
-def test_an_empty_gitignore_is_filled_and_an_edited_one_stays(before, after):
+@pytest.mark.parametrize(("before", "after"), [("", "*\n"), ("# mine", "# mine\n*\n"), ("*\n!runs/\n", "*\n!runs/\n")])
+def test_a_gitignore_gets_the_rule_that_it_lacks_and_keeps_its_lines(before, after):
     files(".capstan/.gitignore")
     Path(".capstan/.gitignore").write_text(before)
     make_private_folder(Path(".capstan/dev"))

@@ -26,7 +26,7 @@ def check_state_folder(where: Path) -> Iterator[Finding]:
     if shown := [str(path) for path in open_folders(state) if path != where]:  # `check_private` names that one
         yield Finding("warning", "folder", f"other users have permissions on {some(shown, 5)}", remedy, fix=fix)
     if is_open_to_git(state):
-        text = f"{state} has no .gitignore, so `git add` would take the keys in it"
+        text = f"{state} has no .gitignore with the rule *, so `git add` would take the keys in it"
         yield Finding("warning", "folder", text, remedy, fix=fix)
 
 
