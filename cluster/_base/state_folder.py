@@ -74,11 +74,13 @@ def guard(state: Path) -> None:
 
 def is_open_to_git(state: Path) -> bool:
     """Returns whether `.capstan` lacks a `.gitignore` with the rule `*`. Exceptions after that rule are the user's."""
+    if (state / _GITIGNORE).is_symlink():  # it may lead anywhere, so it is neither read nor written
+        return False
     try:
         is_missing = b"*" not in (state / _GITIGNORE).read_bytes().splitlines()
     except FileNotFoundError:
         is_missing = True
-    return is_missing and not (state / _GITIGNORE).is_symlink() and _is_only_capstans(state)
+    return is_missing and _is_only_capstans(state)
 
 
 def _ignore_all(file: Path) -> None:
