@@ -66,6 +66,32 @@ def test_a_protected_namespace_and_the_namespace_of_a_protected_object_stay_in_t
     simulate(main)
 
 
+def test_the_definition_of_a_protected_object_stays():
+    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
+    spec = {
+        "group": "x.test",
+        "scope": "Cluster",
+        "names": {"kind": "Thing", "plural": "things"},
+        "versions": [version],
+    }
+    definition = named("CustomResourceDefinition", "things.x.test") | {"apiVersion": "apiextensions.k8s.io/v1"}
+
+    async def main(federation):
+        hub = federation["hub"]
+        await ready(federation)
+        await hub.create(definition | {"spec": spec})
+        await asyncio.sleep(1)
+        await hub.create(named("Thing", "one", protection="Always") | {"apiVersion": "x.test/v1"})
+        assert "Thing one in it is protected" in await refusal(hub.delete("CustomResourceDefinition", "things.x.test"))
+
+    simulate(main)
+
+
+@pytest.mark.parametrize("strategy", [DYNAMIC, AGGREGATED])
+def test_a_divided_workload_without_requests_gets_no_further_copies_at_zero_replicas(strategy):
+    assert scheduling.schedule(binding(0, strategy, {"a": 1}), [cluster("a"), cluster("b")]).targets == {"a": 0}
+
+
 @pytest.mark.parametrize(("value", "warnings"), [("true", 1), ("Always", 0)])
 def test_a_value_that_protects_nothing_gets_a_warning(value, warnings):
     defined = {meta.name_of(each): each for each in definitions.of_hub()}

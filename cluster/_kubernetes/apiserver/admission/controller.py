@@ -85,7 +85,7 @@ class AdmissionController:
         operation, subresource = what
         about = obj if obj is not None else old or {"metadata": {}}
         is_handled = self._chain.handles(kind.key, operation, subresource) or self._has_dynamic_admission()
-        if not is_handled and not deletion_protection.is_labelled(about):
+        if not (is_handled or kind.key in deletion_protection.HOLDERS or deletion_protection.is_labelled(about)):
             return None
         namespace = namespace_of(about) if kind.namespaced else ""
         return Review(
@@ -121,7 +121,7 @@ class AdmissionController:
 
     async def validate(self, review: Review, call: Call) -> None:
         self._chain.validate(review)
-        if review.kind.key == "Namespace" or deletion_protection.is_labelled(review.current):
+        if review.kind.key in deletion_protection.HOLDERS or deletion_protection.is_labelled(review.current):
             deletion_protection.validate(review, self._chain.sources, self._cache.kinds())
         if not self._has_dynamic_admission():
             return

@@ -9,10 +9,13 @@ from collections.abc import Iterable
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.federation.names import BUILT_IN
+from cluster._kubernetes.api.kinds import key_for
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.apiserver.admission.review import DELETE, Review, Sources
 
 LABEL, ALWAYS = "resourcetemplate.karmada.io/deletion-protected", "Always"
+HOLDERS = ("Namespace", "CustomResourceDefinition")
+"""Deleting one of these deletes other objects."""
 _DEFINED_IN_A_HUB = "clusters.cluster.karmada.io"
 
 
@@ -21,7 +24,7 @@ def is_labelled(obj: Object) -> bool:
 
 
 def validate(review: Review, sources: Sources, kinds: Iterable[str]) -> None:
-    """Raises StatusError for the deletion of a protected object, or of a namespace that holds one of these kinds."""
+    """Raises StatusError for the deletion of a protected object, or of the namespace or definition that it needs."""
     if BUILT_IN not in meta.annotations_of(sources.find("CustomResourceDefinition", _DEFINED_IN_A_HUB) or {}):
         return
     if review.operation != DELETE:
@@ -29,12 +32,20 @@ def validate(review: Review, sources: Sources, kinds: Iterable[str]) -> None:
             review.warn(f"the label {LABEL} protects an object only if its value is {ALWAYS}")
     elif _is_protected(review.current):
         raise review.forbidden(f"it is protected from deletion; remove its label {LABEL} first")
-    elif review.kind.key == "Namespace":
-        # The object itself would outlast the deletion, but its binding would not, and its copies go with the binding.
-        inside = (obj for kind in kinds for obj in sources.in_namespace(kind, review.name))
-        if held := next((obj for obj in inside if _is_protected(obj)), None):
-            what = f"{held['kind']} {meta.name_of(held)}"
-            raise review.forbidden(f"{what} in it is protected from deletion; remove that object's label {LABEL} first")
+    elif held := next(filter(_is_protected, _deleted_with(review, sources, kinds)), None):
+        what = f"{held['kind']} {meta.name_of(held)}"
+        raise review.forbidden(f"{what} in it is protected from deletion; remove that object's label {LABEL} first")
+
+
+def _deleted_with(review: Review, sources: Sources, kinds: Iterable[str]) -> Iterable[Object]:
+    """Returns the objects in a namespace or of a definition. A protected one would outlast the deletion, but its
+    binding would not, and its copies go with the binding."""
+    if review.kind.key == "Namespace":
+        return (obj for kind in kinds for obj in sources.in_namespace(kind, review.name))
+    if review.kind.key == "CustomResourceDefinition":
+        spec = review.current["spec"]
+        return sources.all(key_for(spec["names"]["kind"], f"{spec['group']}/{spec['versions'][0]['name']}"))
+    return ()
 
 
 def _is_protected(obj: Object) -> bool:

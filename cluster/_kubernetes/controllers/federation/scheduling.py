@@ -112,6 +112,12 @@ def _keeps_empty_copies(binding: Object) -> bool:
     return has_claims or kind_key(spec["resource"]) == "StatefulSet" or _is_scaled_to_zero(spec)
 
 
+def _new_copies(spec: Object, strategy: str, given: dict[str, int], kept: dict[str, int]) -> dict[str, int]:
+    """Returns the shares to hand out. Without replicas and requests a workload looks like any other object, which
+    every member gets, but scaling a divided one to zero must not send its claims to further members."""
+    return {} if kept and strategy != DUPLICATED and _is_scaled_to_zero(spec) else given
+
+
 def _decide(
     binding: Object, group: Object, fitting: list[Object], refusals: dict[str, Refusal], afresh: bool
 ) -> Decision:
@@ -148,7 +154,7 @@ def _decide(
     refusals = refusals | {each.name: left_out for each in candidates if each not in chosen}
     kept = {each.name: 0 for each in holders if each in chosen} if _keeps_empty_copies(binding) else {}
     given = {cluster: count for cluster, count in targets.items() if count or not is_workload(spec)}
-    targets = dict(sorted((kept | given).items()))
+    targets = dict(sorted((kept | _new_copies(spec, strategy, given, kept)).items()))
     return Decision(SUCCESS, f"It goes to {describe_targets(targets)}", targets, refusals, weights, name)
 
 
