@@ -132,6 +132,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._kubernetes.api": ("cluster._base.errors",),
     "cluster._experiments.scenario": (
+        "cluster._base.formats",
         "cluster._base.cluster_names",
         "cluster._containers.simulated",
         "cluster._base.documents",
@@ -202,6 +203,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._kubernetes.scheduler": REACH,
     "cluster._experiments.report": (
+        "cluster._base.formats",
         "cluster._base.cluster_names",
         "cluster._base.spool",
         "cluster._base.documents",
@@ -215,6 +217,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *API,
     ),
     "cluster._experiments.execution": (
+        "cluster._base.formats",
         "cluster._base.durable",
         "cluster._base.trees",
         "cluster._containers.simulated",

@@ -94,6 +94,7 @@ def test_a_cluster_folder(tmp_path):
     for read in (layout.check_version, lambda: load_spec(tmp_path), lambda: boot.plan(tmp_path, {})):
         assert_refused(tmp_path, read)
     assert_refused(tmp_path, lambda: asyncio.run(examine(layout)))
+    assert_refused(tmp_path, lambda: boot.stop(tmp_path))
     layout.version.unlink()
     layout.check_version()
     assert load_spec(tmp_path) == ClusterSpec()

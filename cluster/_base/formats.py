@@ -6,6 +6,7 @@ from cluster._base.errors import UsageError
 
 FIELD = "format"
 """A mapping has its version under this key."""
+_NEWER = "it is left as it is: use a newer Capstan"
 
 
 def check_format(what: str, found: object, newest: int, place: str) -> None:
@@ -19,7 +20,12 @@ def check_format(what: str, found: object, newest: int, place: str) -> None:
         raise UsageError(f"{what} has {repr(found)[:40]} as its version", place=place, remedy=remedy, status=1)
     if found > newest:
         text = f"{what} has format {found}, and this Capstan reads formats up to {newest}"
-        raise UsageError(text, place=place, remedy="it is left as it is: use a newer Capstan", status=1)
+        raise UsageError(text, place=place, remedy=_NEWER, status=1)
+
+
+def remedy_for(found: object, newest: int, otherwise: str) -> str:
+    """Returns the remedy for a version that is refused, for the formats that must state their version."""
+    return _NEWER if type(found) is int and found > newest else otherwise
 
 
 def version_in(text: str) -> int | str:

@@ -179,6 +179,7 @@ def stop(where: Path, *, wipe: bool = False) -> None:
         if not _is_cluster(where):
             raise UsageError(f"there is no cluster {where.name!r} here", remedy="nothing to stop", status=1)
         if not wipe:
+            Layout.of(where).refuse_newer()
             clear_up(Layout.of(where))
             remedy = f"{suggest(where, 'down --wipe')} deletes its files"
             raise UsageError(f"cluster {where.name!r} is down already", remedy=remedy, status=1)

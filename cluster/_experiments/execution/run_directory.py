@@ -31,6 +31,7 @@ from typing import IO, Any, Literal
 from cluster._base.cluster_names import check_member_name
 from cluster._base.durable import make_folder, replacing
 from cluster._base.errors import UsageError
+from cluster._base.formats import remedy_for
 from cluster._base.state_folder import make_output_folder
 from cluster._base.trees import sync_trees
 from cluster._experiments.checkers.checker import Verdict
@@ -117,7 +118,8 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
     data = _read_json(place)
     if data.get("format") != FORMAT:
         text = f"this run has format {data.get('format')!r}, and this version reads format {FORMAT}"
-        raise UsageError(text, place=str(place), remedy="repeat the run with this version")
+        remedy = remedy_for(data.get("format"), FORMAT, "repeat the run with this version")
+        raise UsageError(text, place=str(place), remedy=remedy)
     try:
         meta = _meta(data["meta"])
         strikes = tuple(_strike(row) for row in data["strikes"])

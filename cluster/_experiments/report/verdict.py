@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.errors import UsageError
+from cluster._base.formats import remedy_for
 from cluster._base.program import command_line
 from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
 from cluster._experiments.checkers.grounds import COULD_NOT_START
@@ -103,7 +104,8 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
     A verdict "holds" whose checks do not have the expected outcomes is refused, so that an edited file cannot pass."""
     fields = _object(data, place, _VERDICT)
     if fields.get("format") != FORMAT:
-        raise UsageError(f"format {fields.get('format')!r} is not supported", place=place, remedy=f'"format": {FORMAT}')
+        remedy = remedy_for(fields.get("format"), FORMAT, f'"format": {FORMAT}')
+        raise UsageError(f"format {fields.get('format')!r} is not supported", place=place, remedy=remedy)
     outcome = _word(fields, "outcome", OUTCOMES, place)
     checks = fields.get("checks", [])
     if not isinstance(checks, list):

@@ -13,6 +13,7 @@ from typing import Any
 
 from cluster._base import units
 from cluster._base.errors import UsageError
+from cluster._base.formats import remedy_for, version_in
 from cluster._experiments.scenario import federation, fields, limits, semantics, timeline, yaml_source
 from cluster._experiments.scenario import nemesis as nemesis_section
 from cluster._experiments.scenario.actions import FieldSpec
@@ -87,7 +88,8 @@ def _format(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseContext
         reading.problems.add(part, "'capstan' is missing", f"begin with `capstan: {FORMAT}`, the version of the format")
     elif given["capstan"].text != str(FORMAT):
         said = given["capstan"].text
-        reading.problems.add(given["capstan"], f"format {said!r} is not known", f"capstan: {FORMAT}")
+        remedy = remedy_for(version_in(said or ""), FORMAT, f"capstan: {FORMAT}")
+        reading.problems.add(given["capstan"], f"format {said!r} is not known", remedy)
 
 
 def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseContext) -> Scenario:

@@ -97,7 +97,7 @@ def test_the_verdict_of_an_incomplete_run_is_unknown(run: Run, tmp_path: Path) -
         (run_directory.SUMMARY, None, "there is no run here"),
         (run_directory.SUMMARY, "{", "cannot be read"),
         (run_directory.SUMMARY, "[]", "not a JSON object"),
-        (run_directory.SUMMARY, '{"format": 9}', "this run has format 9, and this version reads format 1"),
+        (run_directory.SUMMARY, '{"format": 9}', "this run has format 9, and this version reads format 1; it is left"),
         (run_directory.SUMMARY, '{"format": 1, "meta": {}}', "a field is missing or wrong"),
         (run_directory.VERDICT, '{"format": 1, "outcome": "holds"}', "the checks do not"),
     ],

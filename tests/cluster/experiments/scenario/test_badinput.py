@@ -41,7 +41,11 @@ WRONG = [
         "checks: [one-leader-per-term]\n",
         "f.yaml:1: 'capstan' is missing; begin with `capstan: 1`, the version of the format",
     ),
-    ("capstan: 2\nchecks: [one-leader-per-term]\n", "f.yaml:1: capstan: format '2' is not known; capstan: 1"),
+    (
+        "capstan: 2\nchecks: [one-leader-per-term]\n",
+        "f.yaml:1: capstan: format '2' is not known; it is left as it is: use a newer Capstan",
+    ),
+    ("capstan: one\nchecks: [one-leader-per-term]\n", "f.yaml:1: capstan: format 'one' is not known; capstan: 1"),
     ("capstan: 1\n", f"f.yaml:1: nothing to check; checks: [linearizable], see `{program()} check --list`"),
     (
         "capstan: 1\nchecks: []\n",
