@@ -59,8 +59,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if lane := config.getoption("--lane"):
         items[:] = _of_lane(lane, items)
     if (lane or config.getoption("--until", None)) and not examples.is_soaking:
-        config.hook.pytest_deselected(items=[item for item in items if item.nodeid.startswith(soak.PREFIXES)])
-        items[:] = [item for item in items if not item.nodeid.startswith(soak.PREFIXES)]
+        long = {item: soak.is_long(item.nodeid) for item in items}
+        config.hook.pytest_deselected(items=[item for item in items if long[item]])
+        items[:] = [item for item in items if not long[item]]
     if lane == "proc":
         # Each worker takes whole files, so the long ones come first.
         seconds = lanes.durations(proc=True)

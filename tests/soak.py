@@ -1,50 +1,83 @@
-"""The long experiments and further cases that only `make soak` runs.
+"""The long experiments and further cases that only `make soak` runs. pytest runs them too if it is given no lane.
 
-pytest runs them too if it is given no lane. Each line is a file and the beginnings of the names of its tests, without
-`test_`. Above each group stands what `make test` runs in its place.
+Each line has a file, the beginning of a test's name without `test_`, and perhaps the beginnings of its cases. Above
+each group stands what `make test` runs in its place.
 """
 
 LONG = """
-# Of the shipped scenarios on real processes, retry-storm and its twin, names-of-yesterday and identity-forced stay.
-proc/test_twins.py a_scenario_holds[service-while a_scenario_holds[late a_scenario_holds[zones a_scenario_holds[rollout
-proc/test_twins.py a_twin_that_misses_does_not_hold[late a_twin_that_misses_does_not_hold[zones
-proc/test_twins.py a_twin_that_misses_does_not_hold[rollout a_twin_that_misses_does_not_hold[names
-proc/test_shipped_scenarios.py outcomes_on_real_processes_are_those_of_the_simulator[stale
-proc/test_installed.py a_scenario_has_the_simulators_outcomes_on_real_processes
+# The longest shipped scenarios. Their twins stay, and so do all other scenarios.
+scenarios/test_shipped_scenarios.py a_shipped_scenario 0-lease-renewals 0-blind-autoscaler 0-raftos-under 0-job-behind
+scenarios/test_shipped_scenarios.py a_shipped_scenario 0-two-writers 0-statefulset-on 0-api-overload 0-all-zones-lost
+scenarios/test_shipped_scenarios.py a_shipped_scenario 0-thundering 0-stays-terminating 0-scaled-while 0-job-counted
+scenarios/test_shipped_scenarios.py a_shipped_scenario 0-statefulset-out 0-split-brain] 0-missed-events 0-zone-lost
 
-# One experiment on each of Redis, PostgreSQL and etcd stays.
+# On real processes, retry-storm with its twin and names-of-yesterday stay.
+proc/test_twins.py a_scenario_holds service-while late zones rollout
+proc/test_twins.py a_twin_that_misses late zones rollout names
+proc/test_shipped_scenarios.py outcomes_on_real_processes
+proc/test_installed.py a_scenario_has_the_simulators_outcomes_on_real_processes
+proc/test_runs.py on_a_cluster_that_is_up_it_heals
+
+# One experiment on real Redis stays, and so do the tests of real applications and of etcd as the store.
 proc/test_real_redis.py min_replicas_to_write
 proc/test_real_postgres.py the_promoted_replica
+proc/test_real_postgres.py read_committed_has_read_skew
+proc/test_real_etcd.py a_leader_that_is_cut_off
 proc/test_etcd_bugs.py a_watch_loses_a_delete
+proc/test_etcd_cluster.py the_default_workload_while
+proc/test_upstream.py members_of_etcd_are_hosts
 
-# Load and random faults on real processes. The simulator has the same experiments, and shorter ones stay in each file.
+# Load and random faults. The simulator has such experiments too, and shorter ones stay beside them.
 proc/test_nemesis.py the_store_is_linearizable_under_faults
 proc/test_store_cli.py membership_changes_under_load
+proc/test_durability.py an_apiserver_that_is_killed
 proc/test_hostile_clients.py requests_made_from_the_openapi_over_the_wire
-proc/test_campaign_dask.py every_seed_has_one_result a_seed_that_kills_every_worker
+proc/test_hostile_clients.py an_impossible_pod
+proc/test_campaign_dask.py every_seed_has_one_result
+proc/test_campaign_dask.py a_seed_that_kills_every_worker
 proc/test_report_browser.py three_hundred_thousand_records
 proc/testing/test_controllers.py a_careful_operator_holds_under_every_fault
 kubectl/test_kills.py a_hundred_clients
-kubectl/test_images.py walk_through[autoscaling
+differential/test_sample.py every_difference_is_listed create
+scenarios/test_controlplane.py any_process_crashes_every_second
+
+# The long walks through pages of the manual. Run them when you change such a page. The README's and the tour stay.
+proc/test_tutorial.py the_shop_fails_for_the_reason_on_the_page
+proc/test_python_page.py example 0 5 6
+proc/test_strike.py an_experiment_runs_under_the_real_chaos_toolkit
+proc/test_gym.py a_round_from_the_unannounced_strike
+kubectl/test_images.py walk_through autoscaling
+kubectl/test_kubectl.py the_walk_throughs_of_the_documentation
+kubectl/test_volumes.py the_walk_through_of_the_documentation
+kubectl/test_lab_up.py kubectl_runs_on_solutions
+clients/test_kopf.py an_operator_outlives
 
 # Benchmarks are no part of the product. The tests of their arithmetic and the cheap benchmarks stay.
-bench/test_commands.py a_benchmark_gives_rows_with_figures[api a_benchmark_gives_rows_with_figures[federation
-bench/test_commands.py a_benchmark_gives_rows_with_figures[containers a_benchmark_gives_rows_with_figures[traffic
-bench/test_commands.py a_benchmark_gives_rows_with_figures[failover a_benchmark_gives_rows_with_figures[soak
+bench/test_commands.py a_benchmark_gives_rows api federation containers traffic failover soak
 bench/test_table.py a_part_is_measured_by_the_real_command
-bench/test_smoke.py loads_and_failovers raftos pysyncobj
-bench/test_sim.py failing_seeds_repeat the_memory_of_a_whole_command
+bench/test_smoke.py loads_and_failovers
+bench/test_smoke.py raftos
+bench/test_sim.py failing_seeds_repeat
+bench/test_sim.py the_memory_of_a_whole_command
 bench/test_hunt.py the_command_measures_a_named_bug
 bench/test_api_comparison.py kubernetes_takes_the_same_load
 
-# Every lab's reference is still graded, and the search and the mutants are tried on the cheaper labs.
-cluster/course/labs/test_mutation.py a_sample_of_mutants_loses_points[13 a_sample_of_mutants_loses_points[15
-cluster/course/labs/test_search.py the_search_alone_finds_a_mistake_within_its_default_bound[3-
+# Labs 1 to 12 are graded whole, and the search and the mutants are tried on the cheaper labs.
+cluster/course/labs/test_course.py the_lab_grades_fairly 13 14 15
+cluster/course/labs/test_mutation.py a_sample_of_mutants 13 14 15
+cluster/course/labs/test_search.py the_search_alone_finds_a_mistake 3-
 
-# Further cases of experiments in the simulator. The easy incidents and a cheaper shrinking stay.
-cluster/entrances/gym/test_incidents.py each_incident_shows_its_symptom_until_its_remedy[0-medium
-cluster/entrances/gym/test_incidents.py each_incident_shows_its_symptom_until_its_remedy[0-hard
+# Further cases in the simulator. The easy incidents, a cheaper shrinking and the divided workload stay.
+cluster/entrances/gym/test_incidents.py each_incident_shows_its_symptom 0-medium 0-hard
 cluster/experiments/campaign/test_shrink.py a_planted_bug_of_raft_is_found_and_shrunk
+federation/test_data_protection.py scaling_to_zero_and_back duplicated
 """
 ROWS = [line.split() for line in LONG.splitlines() if line and not line.startswith("#")]
-PREFIXES = tuple(f"tests/{file}::test_{name}" for file, *names in ROWS for name in names)
+
+
+def is_long(nodeid):
+    test, _, case = nodeid.partition("[")
+    return any(
+        test.startswith(f"tests/{file}::test_{name}") and (not cases or case.startswith(tuple(cases)))
+        for file, name, *cases in ROWS
+    )

@@ -73,9 +73,14 @@ def test_the_lanes_together_run_every_test(project):
 
 
 def test_what_is_left_to_make_soak_exists_and_runs_there(project):
-    for file, *names in soak.ROWS:
-        text = (lanes.ROOT / "tests" / file).read_text()
-        assert [name for name in names if f"def test_{name.partition('[')[0]}" not in text] == [], file
+    for file, name, *_ in soak.ROWS:
+        assert f"def test_{name}" in (lanes.ROOT / "tests" / file).read_text(), file
+    cases = ("[0]", "[1]", "_of_mine[1]")
+    assert [soak.is_long(f"tests/proc/test_python_page.py::test_example{case}") for case in cases] == [
+        True,
+        False,
+        False,
+    ]
     (project / "tests/bench").mkdir()
     (project / "tests/bench/test_smoke.py").write_text(PASSES + "def test_raftos():\n    pass\n")
     usual, soaking = (python(project, "pytest", "-q", "--lane", "pure", *more)[1] for more in ((), ("--seeds=2",)))
