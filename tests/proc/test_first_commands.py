@@ -11,7 +11,7 @@ pytestmark = pytest.mark.proc
 
 @pytest.mark.parametrize("fails", [False, True])
 def test_the_tour_leaves_its_folder_only_if_it_failed(fails, tmp_path, monkeypatch, capsys):
-    async def part(report, session):
+    async def part(report, *cluster_and_session):
         report.expect(not fails, "a part")
 
     for name in ("_deployment", "_cap", "_failover", "_daemonset"):
