@@ -352,14 +352,15 @@ def test_only_one_apiserver_compacts(single: EtcdServers) -> None:
 def test_the_leader_is_killed_and_the_others_go_on(three: EtcdServers) -> None:
     async def scenario(store: EtcdClient) -> None:
         leader = store.members.index(await settled(store))
-        await store.put(b"f", b"0")
+        first = await store.put(b"f", b"0")
         near = EtcdClient(host(), three.config, prefer=store.members[leader], timeout=PATIENCE)
         watched: list[int] = []
         broken: list[StatusError] = []
 
         async def listen() -> None:
             try:
-                async with near.watch(b"f", member=near.members[leader]) as batches:
+                # A watch from "now" would miss the next put whenever that reaches etcd first.
+                async with near.watch(b"f", revision=first.revision + 1, member=near.members[leader]) as batches:
                     async for batch in batches:
                         watched.append(batch.revision)
             except StatusError as error:
