@@ -32,14 +32,21 @@ def prune_all(registry: Registry) -> Pruned:
     kinds = [*root.glob("ids/*")], [*root.glob("layers/*"), *root.glob("replaced/*")], leftovers(root)
     sizes = {path: bytes_in([path]) for paths in kinds for path in paths}
     registry.prune()
-    registry.drop_downloads()
-    for folder in abandoned_stagings(root):
-        if folder in sizes and (errors := remove_tree(folder)):
-            text, remedy = f"it cannot be removed: {errors[0].strerror}", "remove it as its owner, or as root"
-            raise UsageError(text, place=errors[0].filename, remedy=remedy, status=1)
+    remove_leftovers(registry)
     gone = {path: size for path, size in sizes.items() if not os.path.lexists(path)}
     images, layers, left = (sum(path in gone for path in paths) for paths in kinds)
     return Pruned(images, layers, left, sum(gone.values()))
+
+
+def remove_leftovers(registry: Registry) -> None:
+    """Removes what killed commands have left, and no image or layer. Raises UsageError."""
+    registry.drop_unfinished()
+    registry.drop_downloads()
+    with registry.locked("lock"):  # else a folder that a load has just made, and not yet locked, would look abandoned
+        for folder in abandoned_stagings(registry.root):
+            if errors := remove_tree(folder):
+                text, remedy = f"it cannot be removed: {errors[0].strerror}", "remove it as its owner, or as root"
+                raise UsageError(text, place=errors[0].filename, remedy=remedy, status=1)
 
 
 def bytes_in(paths: Iterable[Path]) -> int:

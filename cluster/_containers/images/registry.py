@@ -140,6 +140,11 @@ class Registry:
                 mounted = {name for image in images if image.folder.name in held for name in image.config.layers}
                 LayerStore(self.root).discard(work, used=used, mounted=mounted)
 
+    def drop_unfinished(self) -> None:
+        """Removes the folders that killed commands have left, as far as they can be removed."""
+        with self._changing():
+            pass  # every change begins with that
+
     def drop_downloads(self) -> None:
         """Removes unfinished downloads, unless a pull is running."""
         with suppress(BlockingIOError), self.locked("layers.lock", fcntl.LOCK_EX | fcntl.LOCK_NB):

@@ -9,7 +9,7 @@ from pathlib import Path
 from cluster._base.state_folder import IMAGES, RUNS, STATE, guard, is_open_to_git, open_folders, refuse_foreign
 from cluster._containers.images.damage import AGAIN, damaged_images
 from cluster._containers.images.leftovers import leftovers
-from cluster._containers.images.prune import bytes_in, prune_all
+from cluster._containers.images.prune import bytes_in, remove_leftovers
 from cluster._containers.images.registry import Registry
 from cluster._entrances.admin.doctor.finding import Finding, some
 from cluster._entrances.admin.session import suggest
@@ -38,4 +38,4 @@ def check_images(where: Path) -> Iterator[Finding]:
     if left := leftovers(registry.root):
         text = f"an unfinished load, pull or build has left {bytes_in(left) / 1e6:.0f} MB in {registry.root}"
         remedy = f"{suggest(where, 'doctor --fix')} or `image prune` removes that"
-        yield Finding("warning", "leftovers", text, remedy, fix=partial(prune_all, registry))
+        yield Finding("warning", "leftovers", text, remedy, fix=partial(remove_leftovers, registry))

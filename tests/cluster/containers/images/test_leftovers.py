@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from cluster._containers.images.staging import staging
+from cluster._entrances.admin.doctor.shared_folders import check_images
 from cluster._entrances.cli.image import local_registry
 from cluster._entrances.cli.main import main
 from tests.cluster.containers.images.test_damage import archive, problems
@@ -58,6 +59,21 @@ def test_the_next_change_removes_leftovers_even_if_it_fails_and_spares_a_running
         assert len(problems()) == 1
         assert load(b"no archive") == 1
         assert (staged(), problems()) == ([running.folder / "mine"], [])
+
+
+def test_doctor_removes_leftovers_and_keeps_an_image_without_a_tag():
+    load(archive())
+    root = local_registry().root
+    os.unlink(root / "tags/app:1")
+    stored = sorted([*root.glob("ids/*"), *root.glob("layers/*")])
+    for left in ("downloads", "staging/killed", "work"):
+        (root / left).mkdir(parents=True)
+        (root / left / "file").touch()
+    (finding,) = check_images(root.parent / "default")
+    finding.fix()
+    assert problems() == []
+    assert len(stored) == 3
+    assert sorted([*root.glob("ids/*"), *root.glob("layers/*")]) == stored
 
 
 def test_prune_counts_images_layers_and_downloads(capsys):
