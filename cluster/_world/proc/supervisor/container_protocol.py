@@ -30,6 +30,7 @@ from cluster._world.proc.sandbox.spec import Sandbox
 from cluster._world.proc.supervisor.control_protocol import Message
 
 _LIMIT_NAMES = {getattr(resource, name): name for name in dir(resource) if name.startswith("RLIMIT_")}
+_LIMIT_NAMES[resource.RLIMIT_NOFILE] = "RLIMIT_NOFILE"  # its old alias RLIMIT_OFILE has the same number
 
 
 @dataclass(frozen=True, slots=True)

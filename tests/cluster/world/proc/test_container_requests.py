@@ -50,3 +50,8 @@ def test_a_listed_container_arrives_whole():
         "u/a/0", "m", 7, 1.5, protocol.Exit(137, 9, 2.5, True), True, ("a:b", "c"), (7, 8)
     )
     assert protocol.ListedContainer.parse(unpack(pack(listed.to_data()))) == listed
+
+
+def test_the_limit_of_open_files_travels_under_its_usual_name():
+    request = protocol.StartRequest("u/main/0", "worker-0", ["sh"], rlimits={resource.RLIMIT_NOFILE: (64, 64)})
+    assert list(request.to_message()["rlimits"]) == ["RLIMIT_NOFILE"]
