@@ -3,7 +3,7 @@
 A manifest's command runs with the rights of the user who started the cluster. `container_files.py` explains volumes.
 
 One allocation far beyond a container's memory limit fails (RLIMIT_DATA). A container has no core dumps, and 1024 open
-files. The environment has only PATH, HOME, HOSTNAME, LANG, POD_IP and what the manifest sets.
+files. Its environment has Capstan's own variables and those of its image and its manifest, but none of the user's.
 """
 
 from __future__ import annotations

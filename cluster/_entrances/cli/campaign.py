@@ -1,6 +1,7 @@
-"""`capstan run FILE --seeds ... [--shrink]`: a campaign from the command line's words to its exit status.
+"""Carries out `capstan run FILE --seeds ... [--shrink]`: checks the options, runs the campaign, and prints it.
 
-Exit status: 0 all hold, 1 one is violated or does not repeat, 2 unknown, 130 Ctrl-C.
+The exit status is 0 if all seeds hold, and 1 if one is violated or does not repeat. It is 2 if the outcome is unknown,
+and 130 after Ctrl-C.
 """
 
 from __future__ import annotations

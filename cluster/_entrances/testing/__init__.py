@@ -1,1 +1,4 @@
-"""Tools for people's own controllers: the fixture's reset, and the check on stale caches (docs/controllers.md)."""
+"""This package helps people to test their own controllers (docs/controllers.md).
+
+`baseline.py` resets the cluster of the pytest fixture, and `stale_cache` checks an operator on a stale cache.
+"""

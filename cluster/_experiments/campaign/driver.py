@@ -35,7 +35,7 @@ MOST_SHRUNK = 10
 @dataclass(frozen=True, slots=True)
 class CampaignOptions:
     """What was asked for. `file`: as it was named. `jobs`: worker processes. `on`: a Dask scheduler, "" for this
-    machine. `write_failures`: folder for the runs that fail, "" for none; `out`: folder for the smallest one."""
+    machine. `keep`: folder for the runs that fail, "" for none; `out`: folder for the smallest one."""
 
     file: str
     seeds: range
