@@ -36,7 +36,8 @@ from cluster._base.state_folder import make_output_folder
 from cluster._base.trees import sync_trees
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.execution.source import source
-from cluster._experiments.history.record import NEVER, OF_RUNS, Operation, freeze, read_turns
+from cluster._experiments.history.old_failures import failure_from_words
+from cluster._experiments.history.record import NEVER, OF_RUNS, Operation, freeze, read_failure, read_turns
 from cluster._experiments.history.run import (
     EVENT_SPOOLING,
     ContainerLog,
@@ -277,18 +278,23 @@ def _operation_row(operation: Operation) -> tuple[Any, ...]:
     row = [getattr(operation, name) for name in _OPERATION_FIELDS]
     row[_OPERATION_FIELDS.index("end")] = None if operation.end == NEVER else operation.end
     row[_OPERATION_FIELDS.index("turns")] = operation.turns and tuple(operation.turns)
+    row[_OPERATION_FIELDS.index("failure")] = operation.failure and tuple(operation.failure)
     return tuple(row)
 
 
 def _operation(row: tuple[Any, ...], path: Path) -> Operation:
     """Rows of earlier releases lack the last fields."""
-    if len(row) not in (len(_OPERATION_FIELDS) - lacking for lacking in (0, 1, len(OF_RUNS))):
+    if len(row) not in (len(_OPERATION_FIELDS) - lacking for lacking in (0, 1, 2, len(OF_RUNS))):
         text = f"an operation has {len(row)} fields, and this version reads {len(_OPERATION_FIELDS)}"
         raise UsageError(text, place=str(path), remedy="repeat the run with this version")
     values = dict(zip(_OPERATION_FIELDS, row, strict=False))
     values["turns"] = read_turns(values.get("turns"), str(path))
     values["end"] = NEVER if values["end"] is None else values["end"]
-    return Operation(**{**values, "value": freeze(values["value"]), "result": freeze(values["result"])})
+    values["failure"] = read_failure(values.get("failure"), str(path))
+    operation = Operation(**{**values, "value": freeze(values["value"]), "result": freeze(values["result"])})
+    if operation.error and len(row) < len(_OPERATION_FIELDS):
+        return replace(operation, failure=failure_from_words(operation))
+    return operation
 
 
 def _events(path: Path) -> tuple[Sequence[ObjectEvent], tuple[StoreWatchEvent, ...]]:

@@ -62,6 +62,19 @@ class Turns(NamedTuple):
     expired: int = 0
 
 
+FailureKind = Literal["connection", "timeout", "status", "text", "other"]
+"""The connection was refused or broken; no answer came in time; the answer had a wrong status; it lacked the expected
+text; or anything else."""
+
+
+class Failure(NamedTuple):
+    """How an operation went wrong. At `time` its client stopped waiting. `status` is that of an HTTP answer, or 0."""
+
+    time: float
+    kind: FailureKind = "other"
+    status: int = 0
+
+
 @dataclass(frozen=True, slots=True)
 class Operation:
     """One operation of one client, from call to return, in seconds on one clock for all clients.
@@ -93,7 +106,7 @@ class Operation:
 
     A run also records the name of the `workload`, the `service` ("namespace/name") that an HTTP request was for, and in
     `turns` when the operation was due. `start` is always the true time of the call. In a federation, `answered_by`
-    is the member whose pod answered an HTTP request.
+    is the member whose pod answered an HTTP request. `failure` has what `error` says, as values.
     """
 
     client: str
@@ -113,6 +126,7 @@ class Operation:
     service: str = ""
     turns: Turns | None = None
     answered_by: str = ""
+    failure: Failure | None = None
 
     @property
     def is_http(self) -> bool:
@@ -185,9 +199,10 @@ class _Call:
     service: str
     turns: Turns | None = None
     answered_by: str = ""
+    failure: Failure | None = None
 
     def ended(self, outcome: Outcome, end: float, result: Any = None, error: str = "", revision: int = 0) -> Operation:
-        of_run = (self.workload, self.service, self.turns, self.answered_by)
+        of_run = (self.workload, self.service, self.turns, self.answered_by, self.failure)
         return Operation(*self.head, end, outcome, result, self.mode, self.site, error, revision, *of_run)
 
 
@@ -247,6 +262,10 @@ class Recorder:
     def answered_by(self, number: int, member: str) -> None:
         """Notes which member of a federation has answered an open operation."""
         self._open[number].answered_by = member
+
+    def went_wrong(self, number: int, failure: Failure) -> None:
+        """Notes how an open operation has gone wrong, before `failed` ends it."""
+        self._open[number].failure = failure
 
     def fail(self, number: int, now: float, error: str = "") -> None:
         """It certainly had no effect."""
@@ -339,7 +358,8 @@ def operation_to_dict(operation: Operation) -> dict[str, Any]:
     """Plain data; `end` is None for an unknown outcome. The fields that only runs record are left out if empty."""
     data = {name: getattr(operation, name) for name in _NAMES}
     data["end"] = None if operation.end == NEVER else operation.end
-    of_run = (operation.workload, operation.service, list(operation.turns or ()), operation.answered_by)
+    turns, failure = list(operation.turns or ()), list(operation.failure or ())
+    of_run = (operation.workload, operation.service, turns, operation.answered_by, failure)
     return data | {name: value for name, value in zip(OF_RUNS, of_run, strict=True) if value}
 
 
@@ -357,7 +377,8 @@ def _object(line: str, place: str) -> dict[str, Any]:
     return data
 
 
-OF_RUNS = ("workload", "service", "turns", "answered_by")
+OF_RUNS = ("workload", "service", "turns", "answered_by", "failure")
+_TEXTS_OF_RUNS = ("workload", "service", "answered_by")
 _NAMES = tuple(field.name for field in fields(Operation) if field.name not in OF_RUNS)
 _FIELDS = frozenset((*_NAMES, *OF_RUNS))
 _NEEDED = ("client", "process", "kind", "key", "start", "outcome")
@@ -370,7 +391,7 @@ _PLAIN = frozenset({int, str, bool, type(None)})
 _NUMBERS = (float, int)
 _LISTS = (list, tuple)
 _Draft = make_dataclass(
-    "_Draft", [*_NAMES, *((name, Any, None if name == "turns" else "") for name in OF_RUNS)], slots=True
+    "_Draft", [*_NAMES, *((name, Any, "" if name in _TEXTS_OF_RUNS else None) for name in OF_RUNS)], slots=True
 )
 """An `Operation` before it is frozen: to fill a frozen dataclass takes as long as to parse its line."""
 MAX_SHARED = 4_000
@@ -385,10 +406,11 @@ class OperationBuilder:
         self._shared: dict[Any, Any] = {}
 
     def from_dict(self, data: Mapping[str, Any], place: str) -> Operation:
-        if "workload" in data or "service" in data or "turns" in data or "answered_by" in data:
+        if "workload" in data or "service" in data or "turns" in data or "answered_by" in data or "failure" in data:
             plain = self.from_dict({name: value for name, value in data.items() if name not in OF_RUNS}, place)
-            texts: dict[str, Any] = {name: str(data.get(name) or "") for name in OF_RUNS if name != "turns"}
-            return replace(plain, **texts, turns=read_turns(data.get("turns"), place))
+            texts: dict[str, Any] = {name: str(data.get(name) or "") for name in _TEXTS_OF_RUNS}
+            turns, failure = read_turns(data.get("turns"), place), read_failure(data.get("failure"), place)
+            return replace(plain, **texts, turns=turns, failure=failure)
         whole = data if len(data) == len(_NAMES) else {**_DEFAULTS, **data}
         try:
             values = _in_order(whole)
@@ -475,6 +497,16 @@ def read_turns(given: Any, place: str) -> Turns | None:
             return Turns(due, number, interval, expired)
     remedy = "[due, number, interval, expired] as a run has written it, or leave it out"
     raise UsageError(f"invalid turns {given!r}", place=place, remedy=remedy)
+
+
+def read_failure(given: Any, place: str) -> Failure | None:
+    match given:
+        case None:
+            return None
+        case [int() | float() as time, kind, int(status)] if math.isfinite(time) and kind in get_args(FailureKind):
+            return Failure(time, kind, status)
+    remedy = "[time, kind, status] as a run has written it, or leave it out"
+    raise UsageError(f"invalid failure {given!r}", place=place, remedy=remedy)
 
 
 def _invalid_word(o: Operation, place: str) -> UsageError:

@@ -22,7 +22,7 @@ from cluster._base.cluster_names import HUB
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.workloads.client import OperationResult, Turn, WorkloadClient, WorkloadType
 from cluster._experiments.execution.workloads.http_backends import service_behind
-from cluster._experiments.execution.workloads.http_request import HttpRequest, Network, failure
+from cluster._experiments.execution.workloads.http_request import HttpRequest, Network, failure, wrong_answer
 from cluster._experiments.execution.workloads.http_simulated import SimulatedNetwork
 from cluster._experiments.scenario.sections import WORKLOADS
 from cluster._experiments.scenario.semantics import walk_steps
@@ -192,9 +192,9 @@ async def get(workload_client: WorkloadClient, client: Any, service: str) -> Ope
         text = f"the built-in {answer.guessed_by} answered {target.request.path}, a path that the real image lacks"
         workload_client.rpc.host.note("guess", {"image": answer.guessed_by, "text": text})
     if answer.status not in target.request.statuses:
-        raise failure(f"HTTP {answer.status}", FAILURES.get(answer.status, "InternalError"), definite=True)
+        raise wrong_answer(answer.status, FAILURES.get(answer.status, "InternalError"))
     if not answer.has_text:
-        raise failure(f"HTTP {answer.status} without the expected text", "InternalError", definite=True)
+        raise wrong_answer(answer.status, "InternalError", lacks_text=True)
     return OperationResult(answer.status, answered_by=answer.member)
 
 

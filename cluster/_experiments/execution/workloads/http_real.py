@@ -14,6 +14,7 @@ from aiohttp.http import HttpProcessingError
 
 from cluster._base.addresses import machine_ip
 from cluster._experiments.execution.workloads.http_request import (
+    CLOSED,
     INCOMPLETE,
     NOT_HTTP,
     RESET,
@@ -96,7 +97,7 @@ async def exchange(sock: socket.socket, host: str, request: HttpRequest, longest
     except HttpProcessingError:
         raise failure(NOT_HTTP if head is None else INCOMPLETE) from None
     except ServerDisconnectedError:
-        raise failure("connection closed without an answer" if head is None else INCOMPLETE) from None
+        raise failure(CLOSED if head is None else INCOMPLETE) from None
     except ClientError:
         raise failure(RESET if head is None else INCOMPLETE) from None
     finally:

@@ -11,11 +11,20 @@ from cluster._experiments.scenario.http_options import expected_statuses, guesse
 
 REFUSED, RESET, INCOMPLETE, NOT_HTTP = "connection refused", "connection reset", "incomplete answer", "not HTTP"
 """Causes of failed requests, as `Operation.error` has them."""
+CLOSED = "connection closed without an answer"
 
 
 def failure(cause: str, reason: str = "StreamBroken", *, definite: bool = False) -> StatusError:
     """Returns the error of a request. `definite`: it was refused, or its whole answer was not the expected one."""
-    return StatusError(reason, cause, {"seen": cause}, definite=definite)
+    kind = {"failure": "connection"} if cause in (REFUSED, RESET, CLOSED) else {}
+    return StatusError(reason, cause, {"seen": cause, **kind}, definite=definite)
+
+
+def wrong_answer(status: int, reason: str, *, lacks_text: bool = False) -> StatusError:
+    """Returns the error of a request whose whole answer had another status than expected, or lacked the text."""
+    cause = f"HTTP {status}{' without the expected text' if lacks_text else ''}"
+    details = {"seen": cause, "failure": "text" if lacks_text else "status", "status": status}
+    return StatusError(reason, cause, details, definite=True)
 
 
 def refused() -> StatusError:
