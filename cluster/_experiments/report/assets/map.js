@@ -24,6 +24,7 @@ class ClusterMap {
     this.links = [];
     this.dots = [];
     this.colours = {};
+    this.room = Infinity; // pixels of height that a ring of up to six machines should not exceed
     this.observer = new ResizeObserver(([entry]) => requestAnimationFrame(() => {
       this.width = Math.floor(entry.contentRect.width);
       this.show(this.machines, this.links, this.dots);
@@ -81,7 +82,7 @@ class ClusterMap {
   // A ring; if it cannot hold all machines, those with a member of the store, and the others in rows below.
   arrange() {
     const { width, machines } = this;
-    const key = `${width} ${machines.map((machine) => machine.name + !machine.role)}`;
+    const key = `${width} ${this.room} ${machines.map((machine) => machine.name + !machine.role)}`;
     if (key === this.arranged) return;
     this.arranged = key;
     const narrow = width < 640;
@@ -90,7 +91,8 @@ class ClusterMap {
     const members = machines.filter((machine) => machine.role).slice(0, most);
     const ring = machines.length > most ? members : [...members, ...machines.filter((machine) => !machine.role).reverse()];
     const rest = machines.filter((machine) => !ring.includes(machine));
-    const ringHeight = ring.length < 3 ? h + 16 : ring.length < 4 ? 2.9 * h : ring.length > 6 || (narrow && ring.length > 5) ? 6.2 * h : 5.1 * h;
+    const ringHeight = ring.length < 3 ? h + 16 : ring.length < 4 ? 2.9 * h : ring.length > 6 || (narrow && ring.length > 5) ? 6.2 * h
+      : Math.min(5.1 * h, Math.max(narrow ? Infinity : 4.1 * h, this.room));
     const first = ring.length === 2 ? 0.5 : Math.floor(Math.max(0, members.length - 1) / 2);
     const angles = ring.map((_, n) => (2 * Math.PI * (n - first)) / ring.length);
     const spread = (values, size, whole) => {
