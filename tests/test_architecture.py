@@ -444,7 +444,7 @@ SHELLS_BY_FOLDER = {
     "cluster/_experiments/execution": "container_logs federation injector membership pod_answers cluster_setup "
     "cluster_hosts conditions context final_state observer register runner timeline",
     "cluster/_experiments/execution/cap": "clients experiment pacelc",
-    "cluster/_experiments/execution/nemesis": "store clock disk machine process",
+    "cluster/_experiments/execution/nemesis": "store clock disk evictions machine process",
     "cluster/_experiments/execution/nemesis/ambush": "action elections logs members reads scene",
     "cluster/_experiments/execution/inspection": "inspector member recovery",
     "cluster/_experiments/execution/workloads": "mixed own past client http lock objects runner watch",

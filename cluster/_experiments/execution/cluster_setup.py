@@ -34,7 +34,7 @@ from store.engines import engine
 
 CONTROL_ACTIONS = ("wait", "await", "heal", "parallel", "sequence", "say")
 """Actions that the timeline carries out itself."""
-WORKER_ACTIONS = ("join", "leave", "cordon", "drain")
+WORKER_ACTIONS = ("join", "leave", "cordon", "drain", "evict")
 """Actions on worker machines, which a cluster of the store alone does not have."""
 RESHAPING_ACTIONS = ("grow", "shrink", "replaceMember", "join", "leave")
 

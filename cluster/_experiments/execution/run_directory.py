@@ -41,6 +41,7 @@ from cluster._experiments.history.record import NEVER, OF_RUNS, Operation, freez
 from cluster._experiments.history.run import (
     EVENT_SPOOLING,
     ContainerLog,
+    Eviction,
     Gap,
     InjectedFault,
     LinkCount,
@@ -246,6 +247,7 @@ def _meta(data: dict[str, Any]) -> Meta:
 
 def _strike(data: dict[str, Any]) -> InjectedFault:
     rest = {name: tuple(data[name]) for name in ("targets", "rules")}
+    rest["evictions"] = tuple(Eviction(**row | {"budgets": tuple(row["budgets"])}) for row in data.get("evictions", ()))
     groups = tuple(tuple(group) for group in data["groups"])
     return InjectedFault(
         **{**data, **rest, "groups": groups, "links": tuple(LinkCount(**row) for row in data["links"])}

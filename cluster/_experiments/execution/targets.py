@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import difflib
 import math
-from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from collections import Counter
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from random import Random
 from typing import Any, Literal
 
@@ -18,9 +19,9 @@ from cluster._base.name_ranges import listed
 from cluster._experiments.execution import pod_answers
 from cluster._experiments.execution.observer import Observer, leader_of
 from cluster._experiments.scenario.model import PodQuery, Target, TargetTerm
-from cluster._experiments.scenario.target import LEASES, describe, or_pod, parse
+from cluster._experiments.scenario.target import LEASES, describe, is_selector, or_pod, parse
 from cluster._kubernetes.api.coordination.holder import holder_of
-from cluster._kubernetes.api.meta import labels_of, name_of, namespace_of
+from cluster._kubernetes.api.meta import deleting, labels_of, name_of, namespace_of
 from cluster._kubernetes.api.pod_selectors import parse_pods, split_namespace
 from cluster._kubernetes.topology import upstream_programs
 from cluster._world.faults import POD
@@ -34,8 +35,8 @@ Lookup = Callable[["TargetResolver", str], Awaitable[Sequence[str]]]
 """Finds the hosts or machines that have a role. The text is what follows the colon, as in `zone:a`."""
 Drawn = dict[tuple[str, bool], Sequence[str]]
 """What targets have meant, by their text and by whether they were the far end of a link."""
-_POD_ROLES = {"node-of": "pod", "zone-of": "pod", "nodes-of": "pods"}
-"""The role that finds the pods for each role that finds machines by pods."""
+_BY_MOST_PODS = ("node-of", "zone-of")
+"""The roles that mean the one node or zone with most of the pods that they name."""
 _SETS = {"kind": "", "members": "store", "masters": "master", "workers": "worker"}
 """The roles that mean all hosts or machines of a kind, with that kind unless it follows the colon."""
 
@@ -174,7 +175,7 @@ class TargetResolver:
 
     async def _asked(self, term: TargetTerm, query: PodQuery) -> Sequence[str]:
         """Returns what a term means if only the pods that print the query's line count, and logs those pods."""
-        role = _POD_ROLES.get(term.role, term.role)
+        role = _pod_role(term)
         names = sorted(filter(None, await LOOKUPS[role](self, term.arg)))
         pods = [pod for name in names if (pod := self.observer.object("Pod", name.removeprefix(POD)))]
         if not pods:
@@ -189,8 +190,9 @@ class TargetResolver:
             raise UsageError(text, place=describe(term), remedy=remedy, status=1)
         places = ", ".join(f"{name} on {self.machine(name)}" for name in chosen)
         self.context.log.add_timeline_event(f"{describe(term)}: found {places}")
-        if term.role == "zone-of":
-            return await self.zone_of(term.arg)
+        if term.role in _BY_MOST_PODS:
+            nodes = [self.machine(name) for name in chosen]
+            return await self._fullest_zone(nodes) if term.role == "zone-of" else [_most_frequent(nodes)]
         return chosen if role == term.role else list(dict.fromkeys(map(self.machine, chosen)))
 
     def _reject_external_etcd(self, target: Target, names: Sequence[str]) -> None:
@@ -311,17 +313,25 @@ class TargetResolver:
         await self.observer.load("Lease")
         return [holder_of(self.observer.object("Lease", lease, "kube-system"))]
 
-    async def node_of(self, pod: str) -> Sequence[str]:
-        await self.observer.load("Pod")
-        found = self.observer.object("Pod", pod)
-        return [str((found or {}).get("spec", {}).get("nodeName") or "")]
+    async def node_of(self, pods: str) -> Sequence[str]:
+        return [_most_frequent(await self._node_of_each(pods))]
 
-    async def zone_of(self, pod: str) -> Sequence[str]:
-        [node] = await self.node_of(pod)
-        for zone in self.context.spec.zones:
-            if node in (workers := await self.zone(zone)):
-                return workers
-        return []
+    async def zone_of(self, pods: str) -> Sequence[str]:
+        return await self._fullest_zone(await self._node_of_each(pods))
+
+    async def _node_of_each(self, text: str) -> list[str]:
+        """Returns the node of the pod with this name, or of each pod with these labels that is not being deleted."""
+        await self.observer.load("Pod")
+        if is_selector(text):
+            pods = [pod for pod in filter(parse_pods(text).matches, self.observer.objects("Pod")) if not deleting(pod)]
+        else:
+            pods = [self.observer.object("Pod", text) or {}]
+        return [str(pod.get("spec", {}).get("nodeName") or "") for pod in pods]
+
+    async def _fullest_zone(self, nodes: Iterable[str]) -> Sequence[str]:
+        """Returns the workers of the zone that most of these nodes are in. A node counts as often as it is given."""
+        workers = {zone: await self.zone(zone) for zone in self.context.spec.zones}
+        return workers.get(_most_frequent(zone for node in nodes for zone in workers if node in workers[zone]), [])
 
     async def nodes_of(self, pair: str) -> Sequence[str]:
         await self.observer.load("Pod")
@@ -363,7 +373,22 @@ class TargetResolver:
         return [await self.context.world.latest_peer(host, pattern)]
 
 
+def _pod_role(term: TargetTerm) -> str:
+    """Returns the role that finds the pods which a term names, also if the term itself means their machines."""
+    if term.role in _BY_MOST_PODS:
+        return "pods" if is_selector(term.arg) else "pod"
+    return "pods" if term.role == "nodes-of" else term.role
+
+
+def _most_frequent(names: Iterable[str]) -> str:
+    """Returns the name that occurs most often, and of several such names the first in the alphabet, or "" for none."""
+    counts = Counter(filter(None, names))
+    return min(counts, key=lambda name: (-counts[name], name), default="")
+
+
 def _why_none(term: TargetTerm) -> str:
+    if term.role in _BY_MOST_PODS and is_selector(term.arg):
+        return NONE_FOUND[term.role].format("with these labels")
     if term.role == "leader" and term.arg in LEASES:
         return f"no {term.arg} holds the Lease {LEASES[term.arg]} now"
     return NONE_FOUND.get(term.role, "the cluster has none").format(term.arg)

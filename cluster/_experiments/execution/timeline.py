@@ -27,7 +27,7 @@ from cluster._experiments.scenario.semantics import walk_steps
 
 NON_FAULT_GROUPS = ("objects", "control")
 """Groups of actions that are not faults: the run records them as events of the timeline. `delete` is a fault."""
-BACKGROUND_ACTIONS = ("grow", "shrink", "replaceMember", "join", "leave", "drain", "alarm", "ambush")
+BACKGROUND_ACTIONS = ("grow", "shrink", "replaceMember", "join", "leave", "drain", "evict", "alarm", "ambush")
 """Slow actions: the next entry begins while they are still going on."""
 
 
@@ -241,6 +241,7 @@ class Timeline:
                 links=tuple(LinkCount(*row) for row in result.hits),
                 error=error,
                 may_miss=id(step) in self._may_miss,
+                evictions=result.evictions,
             )
         )
         self.results[number] = result

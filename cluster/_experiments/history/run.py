@@ -76,6 +76,17 @@ class LinkCount:
 
 
 @dataclass(frozen=True, slots=True)
+class Eviction:
+    """What came of the eviction of one pod, which is named NAMESPACE/NAME. If the API has refused it until the end,
+    `budgets` has the names of the PodDisruptionBudgets that cover the pod."""
+
+    pod: str
+    node: str
+    evicted: bool
+    budgets: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class InjectedFault:
     """One fault of the timeline. `id`: unique in the run ("s3"). `until`: None if it lasted to the end. `targets`:
     hosts or machines, resolved. `groups`: the sides of a partition. `args`: the action's resolved arguments. `rules`:
@@ -102,6 +113,8 @@ class InjectedFault:
     """Seconds after `since` and before `until` in which its rules were in force in some processes only."""
     may_miss: bool = False
     """Its entry has `mayMiss`, so that a miss leaves the run unknown only if no fault has hit."""
+    evictions: tuple[Eviction, ...] = ()
+    """The pods that a `drain` or an `evict` has tried to evict."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -401,7 +401,7 @@ def _time_to_recover(stage: Stage) -> float:
 _ALWAYS = """one-incarnation addresses-distinct own-status created-once bound-once no-overcommit status-apart
 one-holder-per-lease steady-state ready-again garbage-collected scheduled-if-it-fits""".split()
 _LOSE_NODES = {"poweroff", "isolate", "partition"}
-_END_PODS = {"delete", "drain", "scale", "patch"}
+_END_PODS = {"delete", "drain", "evict", "scale", "patch"}
 _BY_KIND = {
     "one-running-pod-per-identity": ("StatefulSet",),
     "cronjob-runs-once": ("CronJob",),

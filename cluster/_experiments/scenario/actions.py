@@ -81,6 +81,8 @@ class ActionSpec:
     worlds: tuple[WorldName, ...] = WORLDS
     world_reason: str = ""
     """Why not in both worlds."""
+    gives_up: bool = False
+    """It tries for a limited time, which its entry's `within` may set."""
 
 
 def _targets_field(doc: str) -> FieldSpec:
@@ -354,7 +356,18 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "Mark nodes as unschedulable.", "machine", {"targets": _targets_field("workers")}, reversible=True
     ),
     "drain": ActionSpec(
-        "Cordon nodes, then evict their pods.", "machine", {"targets": _targets_field("workers")}, reversible=True
+        "Cordon nodes, then evict their pods, node by node. It gives up on a node after `within`, by default 30s.",
+        "machine",
+        {"targets": _targets_field("workers")},
+        reversible=True,
+        gives_up=True,
+    ),
+    "evict": ActionSpec(
+        "Evict pods all at once, as drains of several nodes do. Evictions that a disruption budget refuses are "
+        "repeated until `within` is over, by default 60s.",
+        "machine",
+        {"targets": _targets_field("pods")},
+        gives_up=True,
     ),
     # ── clocks ──
     "clockJump": ActionSpec(

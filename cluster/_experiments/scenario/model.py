@@ -117,6 +117,8 @@ class Step:
     """The member of a federation in which it is carried out. It is empty for the hub."""
     may_miss: bool = False
     """It and the entries inside it may hit nothing, as long as some fault of the run hits."""
+    time_limit: float | None = None
+    """The `within` that limits the action itself, as that of a `drain` does. With None the action has its default."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -28,7 +28,7 @@ from cluster._experiments.scenario.sections import CHECK_WORKLOADS, WORKLOADS
 from cluster._experiments.scenario.upstream import programs_of
 from cluster._experiments.scenario.yaml_source import YamlPart, suggest
 
-OBJECTS = ("api", "apply", "delete", "scale", "patch", "setImage", "cordon", "drain", "join", "leave")
+OBJECTS = ("api", "apply", "delete", "scale", "patch", "setImage", "cordon", "drain", "evict", "join", "leave")
 """Actions that need apiservers or workers."""
 POD_ADDONS = ("dns", "ingress")
 """Programs in pods, which the simulator does not run."""

@@ -92,9 +92,19 @@ ROLES: Mapping[str, Role] = {
     "store-of": Role(
         "the member of the store that an apiserver talks to", "store-of:apiserver-1", "HOST", needs="links"
     ),
-    "node-of": Role("the machine that a pod runs on", "node-of:web-0", "POD", gives="machines", needs="pods"),
+    "node-of": Role(
+        "the machine that a pod runs on; with labels as after `pods:`, the one machine that has most of those pods",
+        "node-of:web-0",
+        "POD",
+        gives="machines",
+        needs="pods",
+    ),
     "zone-of": Role(
-        "the worker machines of the zone that a pod runs in", "zone-of:db-0", "POD", gives="machines", needs="pods"
+        "the worker machines of the zone that a pod runs in; with labels, of the one zone that has most of those pods",
+        "zone-of:db-0",
+        "POD",
+        gives="machines",
+        needs="pods",
     ),
     "nodes-of": Role(
         "the machines that run pods with labels ([NAMESPACE/]KEY=VALUE[+KEY=VALUE])",
@@ -297,7 +307,7 @@ def _argument(role: str, spec: Role, arg: str) -> str:
         return describe(_atom(arg, arg))
     fits = {"nodes-of": _UNION, "pods": _UNION, "label": _LABEL}.get(role, _NAME)
     if spec.argument in ("POD", "LEASE"):
-        fits = _POD
+        fits = _UNION if role in ("node-of", "zone-of") and is_selector(arg) else _POD
     if role == "pods-on":
         fits = _PODS if "=" in arg else _POD
     if role == "zone":
@@ -305,6 +315,11 @@ def _argument(role: str, spec: Role, arg: str) -> str:
     if not fits.fullmatch(arg):
         raise UsageError(f"{arg!r} is not what stands after {role}:", remedy=f"such as {spec.example}")
     return arg
+
+
+def is_selector(text: str) -> bool:
+    """Returns whether the text selects pods by labels or by their namespace, and is not the name of one pod."""
+    return "=" in text or text.endswith("/")
 
 
 def selector(text: str) -> tuple[str, dict[str, str]]:

@@ -42,6 +42,7 @@ MIN_SHAPE_SIZES = {
 }
 """Ways to divide a set: the fewest that they divide."""
 ON_WORKERS = ("leave", "cordon", "drain")
+ONLY_ON_PODS = ("dns", "http", "evict")
 ON_MEMBERS = {"shrink": "targets", "replaceMember": "targets", "moveLeader": "to", "loseDisk": "targets"}
 LEADERLESS = ("eventual",)
 _NUMBERED = re.compile(rf"({'|'.join(COMPONENTS)}|master|worker)-(\d+)", re.ASCII)
@@ -345,7 +346,7 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     if step.action == "partition":
         yield from _partition(step, extent)
     yield from _containers(step)
-    if step.action in ("dns", "http"):
+    if step.action in ONLY_ON_PODS:
         if not all(is_pod(term) for target in step.args.get("targets") or () for term in target.included):
             yield "this action is for pods", "targets such as pod:web-0 or pods:app=web"
         yield from _http(step.args) if step.action == "http" else ()
@@ -361,6 +362,8 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
         yield "this cluster has no cloud", "cluster.addons: [cloud], or `up --cloud`"
     if step.action == "delete":
         yield from _delete(step)
+    if step.time_limit == 0:
+        yield "within 0s leaves it no time", "such as within: 30s"
     at_least = {"n": 1, "members": 1, "workers": 1, "replicas": 0, "thenEvery": 0, "rate": 1e-9}
     for name, low in at_least.items():
         value = step.args.get(name)
@@ -442,7 +445,7 @@ def _containers(step: Step) -> Iterator[Problem]:
     """Checks that what is for pods is said of pods, and what is for hosts of hosts."""
     args = step.args
     pods = [is_pod(term) for target in args.get("targets") or () for term in target.included]
-    if not pods or ACTIONS[step.action].group == "network" or step.action == "delete":
+    if not pods or ACTIONS[step.action].group == "network" or step.action in ("delete", "evict"):
         return
     if not any(pods):
         given = [name for name in ("containers", "volume", "calls", "errno", "mode") if args.get(name)]

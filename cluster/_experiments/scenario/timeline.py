@@ -88,6 +88,7 @@ def _entry(name: str, given: Mapping[str, YamlPart], part: YamlPart, reading: Pa
         same_targets=read.get("sameTargets", False),
         cluster=reading.cluster,
         may_miss=read.get("mayMiss", False),
+        time_limit=read.get("within") if action.gives_up and "when" not in read else None,
     )
     _agree(step, common, action, reading)
     reading.steps.append((step, part))
@@ -185,7 +186,7 @@ def _agree(step: Step, common: Mapping[str, YamlPart], action: ActionSpec, readi
         lasting = ", ".join(name for name, a in ACTIONS.items() if a.reversible and a.group == action.group)
         remedy = f"it is over at once; what lasts: {lasting}" if lasting else "leave it out"
         reading.problems.add(common["for"], f"{step.action} cannot last", remedy)
-    if "within" in common and step.when is None and step.action != "await":
+    if "within" in common and step.when is None and step.action != "await" and not action.gives_up:
         reading.problems.add(common["within"], "within without `when`", "it is how long `when` or `await` waits")
     if "repeat" in common and step.repeat < 1:
         reading.problems.add(common["repeat"], f"{step.repeat} times is never", "1 or more")

@@ -124,7 +124,8 @@ def step_to_dict(entry: Step) -> dict[str, Any]:
         whole = list(args) == [short] and not isinstance(args[short], dict)
         result[entry.action] = args[short] if whole else args or None
     values = {name: getattr(entry, STEP_NAMES.get(name, name)) for name in STEP}
-    return result | _fields(STEP, values)
+    limit = {} if entry.time_limit is None else {"within": format_duration(entry.time_limit)}
+    return result | _fields(STEP, values) | limit
 
 
 def _inner_step(entry: Step, outer_cluster: str) -> dict[str, Any]:

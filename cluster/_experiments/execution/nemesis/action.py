@@ -13,10 +13,12 @@ from cluster._experiments.execution.context import COMMANDS, RunContext
 from cluster._experiments.execution.nemesis.programs import Hit, Reach
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.targets import Drawn, TargetKind, TargetResolver
+from cluster._experiments.history.run import Eviction
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Condition, Step, Target
+from cluster._kubernetes.api.meta import deleting, key_of
 from cluster._kubernetes.topology import upstream_programs
-from cluster._world.faults import Rule
+from cluster._world.faults import POD, Rule
 
 Found = TypeVar("Found")
 Undo = Callable[[], Awaitable[None]]
@@ -39,6 +41,7 @@ class ActionResult:
     evidence: EvidenceKind = "rules"
     undo: Undo | None = None
     revision: int = 0
+    evictions: tuple[Eviction, ...] = ()
     installed: dict[str, Rule] = field(default_factory=dict, init=False, repr=False, compare=False)
 
 
@@ -77,6 +80,17 @@ class ActionContext:
         """The argument's value in the scenario, or its default."""
         default = ACTIONS[self.step.action].fields[name].default
         return self.step.args.get(name, default)
+
+    def time_limit(self, default: float) -> float:
+        """Returns the seconds after which the action gives up."""
+        return default if self.step.time_limit is None else self.step.time_limit
+
+    async def pods_to_remove(self) -> tuple[str, ...]:
+        """Resolves targets that are pods. A random choice prefers those whose deletion has not begun."""
+        await self.observer.load("Pod")
+        leaving = {POD + key_of(pod) for pod in self.observer.objects("Pod") if deleting(pod)}
+        found = await self.resolver.resolve(self.arg("targets"), self.rng, "ends", drawn=self.drawn, avoid=leaving)
+        return self.mark_resolved(found)
 
     async def targets(self, want: TargetKind, name: str = "targets") -> tuple[str, ...]:
         given = _as_tuple(self.arg(name))

@@ -7,12 +7,13 @@ import asyncio
 from cluster._base.errors import StatusError
 from cluster._experiments.execution import membership
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, Undo, change, join_names
+from cluster._experiments.execution.nemesis.evictions import Evictor
 from cluster._experiments.execution.nemesis.process import restart_stopped
-from cluster._kubernetes.api.meta import controller_of, name_of, namespace_of
-from cluster._kubernetes.client.client import Client
+from cluster._experiments.history.run import Eviction
+from cluster._kubernetes.api.meta import controller_of, uid_of
 
 EVICTION_TIMEOUT = 30.0
-"""Seconds after which a drain gives up on pods that are still there."""
+"""Seconds after which a drain gives up on pods that are still there, unless its entry has `within`."""
 POLL_INTERVAL = 0.1
 
 
@@ -126,36 +127,30 @@ async def drain(act: ActionContext) -> ActionResult:
     """Cordon the machine and evict its pods, except those of DaemonSets, which would be created there again."""
     machines, client = await act.targets("machines"), await act.context.client()
     await _cordon(act, machines)
-    hits = []
+    hits, evictions = [], list[Eviction]()
     for machine in machines:
-        gone, left, refusal = await _evict(act, client, machine)
-        kept = f"kept its pods ({refusal})" if refusal else "kept its pods"
-        effect = "lost a pod" if gone else kept if left else "had no pod to evict"
-        hits.append((machine, effect, gone, left))
-    name = f"drain {join_names(machines)}"
-    return ActionResult(name, machines, (), act.plain_args(), hits=hits, evidence="done", undo=_uncordon(act, machines))
+        evictor = Evictor(client)
+        left = await _empty(act, evictor, machine)
+        gone = len(evictor.accepted - left)
+        kept = f"kept its pods ({evictor.refusal})" if evictor.refusal else "kept its pods"
+        hits.append((machine, "lost a pod" if gone else kept if left else "had no pod to evict", gone, len(left)))
+        evictions += await evictor.outcomes()
+    name, undo = f"drain {join_names(machines)}", _uncordon(act, machines)
+    return ActionResult(
+        name, machines, (), act.plain_args(), hits=hits, evidence="done", undo=undo, evictions=tuple(evictions)
+    )
 
 
-async def _evict(act: ActionContext, client: Client, machine: str) -> tuple[int, int, str]:
-    """Evicts the pods of a machine. Returns how many have gone, how many are left after EVICTION_TIMEOUT, and the
-    reason of the last refusal, which names the budget."""
-    loop = asyncio.get_running_loop()
-    end, seen, refusal = loop.time() + EVICTION_TIMEOUT, dict[str, None](), ""
+async def _empty(act: ActionContext, evictor: Evictor, machine: str) -> set[str]:
+    """Evicts the pods of a machine, and returns the uids of those that are still there at the time limit."""
+    loop, client = asyncio.get_running_loop(), await act.context.client()
+    end = loop.time() + act.time_limit(EVICTION_TIMEOUT)
     while True:
         pods = (await client.list("Pod", fields=f"spec.nodeName={machine}"))["items"]
         pods = [p for p in pods if (controller_of(p) or {}).get("kind") != "DaemonSet"]
+        evictor.keep_only(pods)
         if not pods or loop.time() >= end:
-            return len(seen.keys() - {str(pod["metadata"]["uid"]) for pod in pods}), len(pods), refusal
+            return set(map(uid_of, pods))
         for pod in pods:
-            uid = str(pod["metadata"]["uid"])
-            if uid not in seen:
-                try:
-                    await client.evict(namespace_of(pod), name_of(pod))
-                    seen[uid] = None
-                except StatusError as error:
-                    if error.reason == "NotFound":
-                        seen[uid] = None
-                    else:
-                        causes = error.details.get("causes")
-                        refusal = causes[0].get("message", error.message) if causes else error.message
+            await evictor.ask(pod)
         await act.observer.wait_change(POLL_INTERVAL)

@@ -94,13 +94,10 @@ async def apply(act: ActionContext) -> ActionResult:
 
 
 async def _delete_pods(act: ActionContext) -> ActionResult:
-    """Deletes the pods that the targets mean. A random choice prefers those whose deletion has not begun."""
     client, grace, writes = await act.context.client(), act.arg("grace"), []
-    await act.observer.load("Pod")
+    chosen = await act.pods_to_remove()
     pods = {POD + key_of(pod): pod for pod in act.observer.objects("Pod")}
-    leaving = {name for name, pod in pods.items() if deleting(pod)}
-    chosen = await act.resolver.resolve(act.arg("targets"), act.rng, "ends", drawn=act.drawn, avoid=leaving)
-    for name in act.mark_resolved(chosen):
+    for name in chosen:
         namespace, _, bare = name.removeprefix(POD).partition("/")
         try:
             before = pods.get(name) or await client.get("Pod", bare, namespace)

@@ -53,7 +53,7 @@ def _targets(action: str, name: str) -> st.SearchStrategy[Any]:
         words: tuple[str, ...] = ("worker-1", "workers", "zone:a", "one of workers", "node-of:web-0")
     elif action in ON_MEMBERS:
         words = ("store-1", "members", "leader:store", "one of members")
-    elif action in ("stress", "dns", "http", "delete"):
+    elif action in ("stress", "dns", "http", "delete", "evict"):
         words = ("pod:web-0", "one of pods:app=web", "pods-on:worker-1")
     elif action == "api":
         words = ("apiserver-0", "kind:apiserver", "apiserver-of:kubelet-1")

@@ -1,0 +1,105 @@
+"""Evictions through the Eviction API, which disruption budgets may refuse: the action `evict`, and those of `drain`."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from typing import Any
+
+from cluster._base.errors import StatusError
+from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, join_names
+from cluster._experiments.history.run import Eviction
+from cluster._kubernetes.api.meta import deleting, key_of, name_of, namespace_of, uid_of
+from cluster._kubernetes.api.policy.disruption import matches_pod
+from cluster._kubernetes.client.client import Client
+from cluster._world.faults import POD
+
+Object = Mapping[str, Any]
+TIMEOUT = 60.0
+"""Seconds after which `evict` gives up, unless its entry has `within`."""
+RETRY_INTERVAL = 0.5
+"""Seconds until `evict` repeats a refused eviction. A longer time would miss the moments in which a budget has room."""
+
+
+class Evictor:
+    """Asks for the evictions of pods, and remembers how each has ended."""
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+        self._pods: dict[str, Object] = {}
+        self._refusals: dict[str, StatusError] = {}
+        self.accepted: set[str] = set()
+        """The uids of the pods that were evicted, or were gone when it was asked for."""
+        self.refusal = ""
+        """The reason that the API gave for its latest refusal."""
+
+    async def ask(self, pod: Object) -> None:
+        """Asks once for the eviction of a pod, unless that has been accepted."""
+        if (uid := uid_of(pod)) in self.accepted:
+            return
+        self._pods[uid] = pod
+        try:
+            await self._client.evict(namespace_of(pod), name_of(pod))
+        except StatusError as error:
+            if error.reason != "NotFound":
+                causes = error.details.get("causes")
+                self.refusal = causes[0].get("message", error.message) if causes else error.message
+                self._refusals[uid] = error
+                return
+        self.accepted.add(uid)
+        self._refusals.pop(uid, None)
+
+    def keep_only(self, existing: Iterable[Object]) -> None:
+        """Forgets the refusals for pods that are not among these, because something else has removed them."""
+        for uid in self._refusals.keys() - set(map(uid_of, existing)):
+            del self._refusals[uid], self._pods[uid]
+
+    def refused(self) -> list[Object]:
+        return [pod for uid, pod in self._pods.items() if uid in self._refusals]
+
+    async def outcomes(self) -> list[Eviction]:
+        """Returns what came of each pod. The API names a budget only in a sentence, so the budgets are looked up."""
+        budgets: list[Any] = []
+        if self._refusals:
+            with suppress(StatusError):  # an API that is away has refused for that reason
+                budgets = (await self._client.list("PodDisruptionBudget"))["items"]
+        return [
+            Eviction(key_of(pod), pod["spec"].get("nodeName", ""), uid in self.accepted, self._keepers(pod, budgets))
+            for uid, pod in self._pods.items()
+        ]
+
+    def _keepers(self, pod: Object, budgets: Iterable[Any]) -> tuple[str, ...]:
+        error = self._refusals.get(uid_of(pod))
+        covering = tuple(name_of(budget) for budget in budgets if error and matches_pod(budget, dict(pod)))
+        by_budget = error is not None and (error.reason == "TooManyRequests" or len(covering) > 1)
+        return covering if by_budget else ()
+
+
+async def evict(act: ActionContext) -> ActionResult:
+    """Evicts the pods that the targets mean now, and none of their successors."""
+    loop, evictor = asyncio.get_running_loop(), Evictor(await act.context.client())
+    chosen = await act.pods_to_remove()
+    end = loop.time() + act.time_limit(TIMEOUT)
+    known = {POD + key_of(pod): pod for pod in act.observer.objects("Pod")}
+    waiting = [known[name] for name in chosen if name in known and not deleting(known[name])]
+    while waiting:
+        await asyncio.gather(*map(evictor.ask, waiting))
+        if not evictor.refused() or loop.time() >= end:
+            break
+        await asyncio.sleep(min(RETRY_INTERVAL, end - loop.time()))
+        evictor.keep_only(act.observer.objects("Pod"))  # a StatefulSet's next pod has the same name
+        waiting = evictor.refused()
+    evictions = tuple(await evictor.outcomes())
+    by_name = {POD + each.pod: each for each in evictions}
+    hits = [(name, *_evidence(by_name.get(name), evictor.refusal)) for name in chosen]
+    name = f"evict {join_names(chosen)}"
+    return ActionResult(name, chosen, (), act.plain_args(), hits=hits, evidence="done", evictions=evictions)
+
+
+def _evidence(eviction: Eviction | None, refusal: str) -> tuple[str, int, int]:
+    if eviction is None:
+        return "was deleted otherwise", 0, 0
+    if eviction.evicted:
+        return "evicted", 1, 0
+    return f"kept by the budget {' and '.join(eviction.budgets)}" if eviction.budgets else f"kept ({refusal})", 0, 1
