@@ -10,6 +10,11 @@ from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
 
 CheckOutcome = Literal["ok", "violated", "unknown"]
+About = Literal["store", "cluster", "application"]
+"""The kind of subject that a check judges: Capstan's store, the rest of the cluster, or an application in its pods."""
+Ground = Literal["start", "end", "fault", "history", "real", "client", "data", "reach", "touch", "strength", ""]
+"""What a check rests on besides the run's data. `grounds.py` explains each."""
+STORE, CLUSTER = "Capstan's store", "the cluster"
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,7 +26,11 @@ class Finding:
     until 12.4 s and on worker-2 from 9.1 s", "worker-1 was cut off from 5.0 s on"). `evidence`: plain data from which
     reports draw: {"operations": [numbers in Run.operations], "records": [numbers in Run.records], "objects": [[kind,
     namespace/name, resourceVersion]], "cycle": [...]}. `figures`: measured values ({"answered": 0.93, "p99":
-    0.021}). `revision`: the newest of the store in what the check has read; 0 if that has none."""
+    0.021}). `revision`: the newest of the store in what the check has read; 0 if that has none.
+
+    `subject` says in a few words whom it has judged, such as "application web", and `about` which kind of subject that
+    is. Both are empty for a history that stands alone. `missing` is the ground without which it is unknown, and
+    `stand_in` the image for which something else ran, if that is the reason."""
 
     check: str
     outcome: CheckOutcome
@@ -31,6 +40,10 @@ class Finding:
     evidence: Mapping[str, Any] = field(default_factory=dict)
     figures: Mapping[str, float] = field(default_factory=dict)
     revision: int = 0
+    subject: str = ""
+    about: About | Literal[""] = ""
+    missing: Ground = ""
+    stand_in: str = ""
 
     @property
     def proof(self) -> str:
@@ -95,6 +108,15 @@ class Verdict:
     """The runtime under which pods ran, `container` or `process`. It is empty if no real pod ran."""
     caveats: tuple[str, ...] = ()
     """A sentence for each placeholder, guess of the simulator or policy that was not enforced."""
+    subject: str = ""
+    about: About | Literal[""] = ""
+    """Whom the verdict is about, as in a `Finding`: the subject of the check that decided it, or else the application
+    if one was judged."""
+    missing: Ground = ""
+    stand_in: str = ""
+    """The ground without which it is unknown, and the image that is to blame, as in a `Finding`."""
+    untested: tuple[str, ...] = ()
+    """A clause for each thing that the run seems to test and did not, such as "no pod was touched"."""
 
     @property
     def status(self) -> int:

@@ -1,7 +1,7 @@
 """Writes a run to its folder and loads it again. The folder holds:
 
     scenario.yaml        the scenario, as it was run
-    run.json             meta, faults, events of the timeline, final state, and the number of rows in each other file
+    run.json             meta, faults, events of the timeline, contacts, final state, and the other files' lengths
     history.msgpack      operations of the clients
     journal.msgpack      messages and events of the hosts
     events.msgpack       changes that the observers saw
@@ -40,6 +40,8 @@ from cluster._experiments.history.old_failures import failure_from_words
 from cluster._experiments.history.record import NEVER, OF_RUNS, Operation, freeze, read_failure, read_turns
 from cluster._experiments.history.run import (
     EVENT_SPOOLING,
+    AskedCondition,
+    Contact,
     ContainerLog,
     Eviction,
     Gap,
@@ -125,7 +127,8 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
     try:
         meta = _meta(data["meta"])
         strikes = tuple(_strike(row) for row in data["strikes"])
-        moments = tuple(TimelineEvent(**row) for row in data["moments"])
+        moments = tuple(_moment(row) for row in data["moments"])
+        contacts = tuple(Contact(**row) for row in data.get("contacts", ()))
         gaps = tuple(Gap(**row) for row in data.get("gaps", ()))
         members = {name: _member(directory, name, row) for name, row in data.get(_MEMBERS, {}).items()}
     except (AttributeError, KeyError, TypeError) as error:
@@ -145,6 +148,7 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
         gaps,
         _read_logs(directory),
         members,
+        contacts=contacts,
     )
     return run, _verdict(directory / VERDICT)
 
@@ -191,6 +195,7 @@ def _write_summary(directory: Path, run: Run, place: str) -> None:
         "moments": [asdict(moment) for moment in run.moments],
         "finals": dict(run.finals),
         "gaps": [asdict(gap) for gap in run.gaps],
+        "contacts": [asdict(contact) for contact in run.contacts],
         "counts": {**counts, "watches": len(run.watches)},
     }
     if run.members:
@@ -248,10 +253,16 @@ def _meta(data: dict[str, Any]) -> Meta:
 def _strike(data: dict[str, Any]) -> InjectedFault:
     rest = {name: tuple(data[name]) for name in ("targets", "rules")}
     rest["evictions"] = tuple(Eviction(**row | {"budgets": tuple(row["budgets"])}) for row in data.get("evictions", ()))
+    rest["objects"] = tuple(map(tuple, data.get("objects", ())))
     groups = tuple(tuple(group) for group in data["groups"])
     return InjectedFault(
         **{**data, **rest, "groups": groups, "links": tuple(LinkCount(**row) for row in data["links"])}
     )
+
+
+def _moment(data: dict[str, Any]) -> TimelineEvent:
+    condition = AskedCondition(**data["condition"]) if data.get("condition") else None
+    return TimelineEvent(**{**data, "condition": condition, "objects": tuple(map(tuple, data.get("objects", ())))})
 
 
 # ── rows ─────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from cluster._base.spool import Spool
+from cluster._experiments.execution.contacts import ContactRecorder
 from cluster._experiments.history.record import Recorder
 from cluster._experiments.history.run import (
     EVENT_SPOOLING,
@@ -33,6 +34,7 @@ class RunLog:
     def __init__(self, now: Callable[[], float], on_progress: ProgressCallback = ignore_progress) -> None:
         self.now = now
         self.recorder = Recorder()
+        self.traffic = ContactRecorder()
         self.faults: list[InjectedFault] = []
         self.timeline_events: list[TimelineEvent] = []
         self.events = Spool(EVENT_SPOOLING)

@@ -97,6 +97,7 @@ class Runner:
             await cluster_setup.boot(self.context)
         else:
             self.context.initial_states = {name: s.state for name, s in (await self.world.host_statuses()).items()}
+        await self.log.traffic.begin(self.context.environment.folders)
         await self._record_machines()
         await self._observer.start(whole_history=True)
         await cluster_setup.wait_ready(self.context, self._observer)
@@ -176,6 +177,8 @@ class Runner:
             await self._timeline.undo_all()
             await cluster_setup.restore_cluster(self.context)
         self.log.start_phase("")
+        pods = {each.cluster: each.log.events.with_keys(("Pod",)) for each in self.context.clusters()}
+        await self.log.traffic.collect(self.context.environment.folders, self.log.now, pods)
         await self._keep_container_logs()
         if self.context.environment.spec is not None:
             try:
@@ -232,6 +235,7 @@ class Runner:
             logs=(*self.workloads.logs(), *self._container_logs.get(self.context.cluster, ())),
             members={name: self._member_record(name) for name in self.context.member_names},
             marks=self._marks(),
+            contacts=log.traffic.contacts,
         )
 
     def _marks(self) -> Marks:
@@ -286,6 +290,8 @@ class Runner:
             programs=upstream_programs(context.spec),
             scheduler_config=context.spec.scheduler_config,
             federation=self._federation(),
+            traced=self.log.traffic.traced,
+            untraced=self.log.traffic.untraced,
         )
 
 

@@ -62,6 +62,10 @@ class Meta:
     federation: Mapping[str, Any] = field(default_factory=dict)
     """It is empty for a single cluster. A federation has its "members" by name, "failover", its controllers'
     "settings", and as "clients" the member of each workload client that is not the hub's."""
+    traced: bool = False
+    """Whether the run has recorded its `contacts`. Earlier releases did not."""
+    untraced: str = ""
+    """Why some connections of pods are missing from the `contacts` all the same."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +77,8 @@ class LinkCount:
     dst: str
     hit: int
     passed: int
+    out_of_reach: str = ""
+    """Why the fault cannot be applied to `src`. No hit elsewhere confirms such a fault."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,6 +121,31 @@ class InjectedFault:
     """Its entry has `mayMiss`, so that a miss leaves the run unknown only if no fault has hit."""
     evictions: tuple[Eviction, ...] = ()
     """The pods that a `drain` or an `evict` has tried to evict."""
+    objects: tuple[tuple[str, str], ...] = ()
+    """The kind and the name, with its namespace, of each object that a `delete` has deleted."""
+    healed_at_once: bool = False
+    """It was undone the moment it was in force."""
+    planned: float = 0.0
+    """The seconds of its entry's `for`."""
+
+
+Role = Literal["steady", "steady again", "await", "trigger", "change", ""]
+"""What an event is in its timeline: a condition of the steady state before the faults or after healing, the condition
+of an `await`, that of a `when` or an `until`, a write that has changed objects, or none of these."""
+
+
+@dataclass(frozen=True, slots=True)
+class AskedCondition:
+    """A condition as it was parsed, with the fields of the scenario's `Condition`. With `never` it must not hold."""
+
+    subject: str
+    name: str = ""
+    predicate: str = ""
+    operator: str = ""
+    value: Any = None
+    negated: bool = False
+    where: str = ""
+    never: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,6 +166,33 @@ class TimelineEvent:
     """Seconds for which a condition was looked for and never held."""
     cluster: str = ""
     """The member of a federation in which a condition was judged, or "members" for all. It is empty for the hub."""
+    role: Role = ""
+    condition: AskedCondition | None = None
+    objects: tuple[tuple[str, str], ...] = ()
+    """The kind and the name, with its namespace, of each object that a write has changed."""
+    ended_run: bool = False
+    """The timeline was stopped here, because the condition failed before the first fault."""
+
+
+@dataclass(frozen=True, slots=True)
+class Contact:
+    """One way on which a pod, or a client of the run, has tried to reach something in the cluster.
+
+    `source` is the pod, as NAMESPACE/NAME, or "" for a client of `workload`. It has dialled `address` ("ip:port"),
+    which is one of `service` or else a pod's or a machine's own, and was routed to `pod`, if to any. In a member of a
+    federation these names begin with the member's, as in "east.default/web". A client that runs in a pod has a contact
+    with that pod and no address.
+
+    `since` and `until` are the times of the first and the last attempt, and 0.0 for a connection that was open when the
+    run began. If a pod's own address was dialled before and after the pod had lost it, that moment divides the two."""
+
+    source: str
+    workload: str
+    service: str
+    pod: str
+    address: str
+    since: float
+    until: float
 
 
 @dataclass(frozen=True, slots=True)
@@ -250,6 +308,8 @@ class Run:
     operations are those of all clusters."""
     marks: Marks = field(default_factory=Marks, compare=False)
     """The rare states that the run reached. Only campaigns use them, so a run's folder does not keep them."""
+    contacts: tuple[Contact, ...] = ()
+    """Who has reached whom, as the data path or the simulator saw it. The probes of kubelets are not among them."""
 
     def __repr__(self) -> str:
         """Returns a short text, because `asyncio.run` of Python 3.11 formats its result twice and discards that."""

@@ -3,9 +3,10 @@
     program {node, mode, revision, whole, set, removed, objects, lab?, cluster?}    from a proxy (programmer.py)
     balancers {balancers}                                           from the cloud (nodes/_cloud/balancers.py)
     pods {pods: [origin]}   poweroff {machine}   unreached {why}    from the interceptor
-    open {protocol, from: ip, to: [ip, port], port?} -> {port, handshake, ip?} to connect to, or {errno}
+    open {protocol, from: ip, to: [ip, port], port?, workload?} -> {port, handshake, ip?} to connect to, or {errno}
     trace {protocol, from, to} -> see trace.py                      status {} -> {connections, unreached, ...}
     member {from: [ip, port], to: ip} -> {member} of a federation in which that recent TCP connection ended
+    contacts {} -> see contacts.py                                  forget-contacts {}    when a run begins
 
 A proxy or the interceptor has the supervisor start it whenever none runs. It is no target of faults.
 """
@@ -29,6 +30,7 @@ from cluster._world.proc.network import seccomp
 from cluster._world.proc.network.client import has_started
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message, encode_frame, error_body
 from cluster._world.protocol_rules import PROTOCOL_RULES
+from nodes._network.datapath.contacts import ContactBook
 from nodes._network.datapath.datagrams import Datagrams
 from nodes._network.datapath.first_queries import FirstQueries
 from nodes._network.datapath.relay import Readers
@@ -99,6 +101,8 @@ class DataPath:
             "trace": self._trace,
             "member": lambda message: {"member": self._streams.members.get((*message["from"], message["to"]), "")},
             "status": self._status,
+            "contacts": self._contacts,
+            "forget-contacts": self._forget_contacts,
         }
         self._network.on_rules(self._rules_changed)
         self._network.on_peers(self._peer_changed)
@@ -295,6 +299,8 @@ class DataPath:
         own = to.ip == source.ip and not self._router.is_service(to)
         if reply or own or (leaves and self._router.may_leave(source, to)):
             return {"port": local_port(to.port)}
+        if workload := message.get("workload"):
+            self._router.contacts.note_client(workload, source.machine, f"{to.ip}:{to.port}")
         try:
             if to.protocol == "TCP":
                 listener, handshake = self._streams.open(source, to)
@@ -312,6 +318,17 @@ class DataPath:
 
     def _trace(self, message: Message) -> Message:
         return trace(self._router, self._faults, *self._ends(message), asyncio.get_running_loop().time())
+
+    def _contacts(self, message: Message) -> Message:
+        book = self._router.contacts.to_data(asyncio.get_running_loop().time())
+        return {**book, "unreached": min(self._unreached, default="")}
+
+    def _forget_contacts(self, message: Message) -> None:
+        """Begins a new book with the connections that are open: a pool keeps its own for longer than a run takes."""
+        self._router.contacts, now = ContactBook(), asyncio.get_running_loop().time()
+        for route in (*self._streams.relays.values(), *self._datagrams.routes()):
+            to = route.rule.key if route.rule else ServiceAddress(route.hops[-1].ip, route.port, route.protocol)
+            self._router.note_contact(route.hops[0], to, route, now)
 
     def _status(self, message: Message) -> Message:
         return {

@@ -54,6 +54,9 @@ class Datagrams:
         address: SocketAddress = self._sink.getsockname()
         return address
 
+    def routes(self) -> list[Route]:
+        return [session.route for session in self._sessions.values()]
+
     def rules_changed(self) -> None:
         for session in self._sessions.values():
             session.flow.rules_changed()

@@ -18,6 +18,7 @@ from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from, sp
 from cluster._kubernetes.api.network_policy import Decision, Direction, Peer, PolicySet
 from cluster._world.faults import OUTSIDE, POD
 from cluster._world.host import Bus
+from nodes._network.datapath.contacts import ContactBook, Way
 from nodes._proxy.balance import EndpointBalancer
 from nodes.proxy.table import Endpoint, ForwardingRule, ServiceAddress
 
@@ -103,6 +104,7 @@ class Router:
         self.balancers: dict[ServiceAddress, LoadBalancer] = {}
         self.awaited: set[str] = set()
         """Nodes whose proxies have yet to tell this process their policies. Nothing reaches or leaves their pods."""
+        self.contacts = ContactBook()
         self._rng = rng
         self.bus: Bus | None = None
         """The bus over which a proxy is stopped when a student's balancer has made a mistake."""
@@ -153,7 +155,24 @@ class Router:
         return self.decide(Route((source, End(to.ip, OUTSIDE)), source, to.port, to.protocol), "Egress").allowed
 
     def route(self, source: End, to: ServiceAddress, now: float, *, peek: bool = False) -> Route | NoRoute:
-        """`peek`: the choice of an endpoint has no effect on later ones."""
+        """`peek`: the choice of an endpoint has no effect on later ones, and is no contact."""
+        found = self._route(source, to, now, peek)
+        if not peek:
+            self.note_contact(source, to, found, now)
+        return found
+
+    def note_contact(self, source: End, to: ServiceAddress, found: Route | NoRoute, now: float) -> None:
+        if isinstance(found, Route):
+            service, pod = self._service_at(found.rule.key) if found.rule else "", found.hops[-1].pod
+        else:
+            service, pod = self._service_at(to), ""
+        self.contacts.note(Way(source.machine, source.pod, f"{to.ip}:{to.port}", service, pod), now)
+
+    def _service_at(self, to: ServiceAddress) -> str:
+        node = next((node for node in self.nodes.values() if to in node.rules), None)
+        return in_world(cluster_of(node.name), node.rules[to].service) if node else ""
+
+    def _route(self, source: End, to: ServiceAddress, now: float, peek: bool) -> Route | NoRoute:
         if balancer := self.balancers.get(to):
             if not balancer.admits(source.ip):
                 return NoRoute(f"{source.ip} is not in the loadBalancerSourceRanges of {to.ip}", False)
@@ -179,7 +198,7 @@ class Router:
         if not (nodes := [ip for ip in balancer.nodes if ip in self.machines]):
             return NoRoute(f"the load balancer {to.ip} has no healthy node", True)
         ip = nodes[crc32(source.ip.encode()) % len(nodes)] if balancer.sticky else self._rng.choice(nodes)
-        route = self.route(source, ServiceAddress(ip, balancer.node_port, to.protocol), now, peek=peek)
+        route = self._route(source, ServiceAddress(ip, balancer.node_port, to.protocol), now, peek)
         choice = f"{to.ip}:{to.port} -> {ip}:{balancer.node_port} (1 of {len(nodes)} healthy)"
         return replace(route, balancer=choice) if isinstance(route, Route) else route
 

@@ -278,7 +278,7 @@ class _Driver:
             MARK: next(owner.marks),
         }
         if owner.program.pod is None:
-            request = on_machine(owner.program, client.context.spec, client.site, env)
+            request = on_machine(owner.program, client.context.spec, client.site, env, owner.label)
         else:
             request = ClientRequest(list(owner.program.command), env, id=await self._container())
         process = self._process = await ClientProcess.start(owner.socket, request, self.errors)
@@ -329,6 +329,7 @@ class _Driver:
         for each in await containers_of(owner.socket, machine) if pod else ():
             if each["id"].startswith(f"{meta.uid_of(pod)}/{wanted}/") and each["exit"] is None:
                 client.site = views.pod_node(pod)
+                client.context.log.traffic.runs_in(owner.workload, meta.key_of(pod), client.context.log.now())
                 return str(each["id"])
         raise _NoContainerYet(f"the client's container does not run in pod {namespace}/{name}")
 

@@ -53,7 +53,8 @@ _KERNELS_ERRORS = (errno.EFAULT, errno.EBADF, errno.ENOTSOCK)
 @dataclass(frozen=True, slots=True)
 class Origin:
     """Where a program is. `pod`: "namespace/name", or "" for a program of the machine itself. `unreached`: why its
-    calls are not intercepted. `contained`: it runs in the namespaces of a container, without any privilege here."""
+    calls are not intercepted. `contained`: it runs in the namespaces of a container, without any privilege here.
+    `workload`: that of a run, if the program is one of its clients."""
 
     ip: str
     machine: str
@@ -61,6 +62,7 @@ class Origin:
     nameserver: str = ""
     unreached: str = ""
     contained: bool = False
+    workload: str = ""
 
 
 @dataclass(slots=True)
@@ -305,6 +307,8 @@ class Interceptor:
             return _Target(self._beyond_pod(sock, ip, port, caller, connects))
         leaves = not ip.startswith("127.") or ip.startswith(_OF_THE_MACHINE)
         request: Message = {"op": "open", "protocol": _PROTOCOLS[sock.proto], "from": origin.ip, "to": [ip, port]}
+        if origin.workload:
+            request["workload"] = origin.workload
         if not leaves:
             _bind_client(sock, origin, connects)
             if (own := own_address(sock))[0] != origin.ip:

@@ -1,0 +1,226 @@
+"""Finds the application that a run's clients have asked, and the faults that touched it.
+
+An application is the pods that its clients reached and all that these connected to, each with its replicas and the pods
+that replaced it. The Ingress controller and kube-dns belong to it if its traffic passed them. All names are the world's
+(cluster/_base/cluster_names.py).
+
+If the run has not seen all connections, as in the folders of earlier releases, any pod may belong to the application.
+It then consists of all pods, and `unseen` says why.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import Literal
+
+from cluster._base.cluster_names import in_world, split
+from cluster._experiments.checkers.clients.requests import workload_of
+from cluster._experiments.checkers.fault_windows import fault_end, machine_of
+from cluster._experiments.checkers.inventory import Inventory, ObjectName, SeenPod
+from cluster._experiments.history.members import cluster_of_client
+from cluster._experiments.history.run import Contact, InjectedFault, Run, TimelineEvent
+from cluster._kubernetes.api import meta
+from cluster._world.faults import POD
+from cluster._world.ruleset import is_traffic
+
+Touch = Literal["pods", "nodes", ""]
+"""What a fault has met of an application. "pods": its containers, connections, volumes or objects. "nodes": only the
+machines under it or its clients, with their kubelets and proxies, while the containers ran on."""
+NOT_RECORDED = "an earlier release has recorded the run"
+_INGRESS, _DNS = "kube-system/kube-ingress", "kube-system/kube-dns"
+_END_PODS = ("poweroff", "drain", "leave")
+"""These actions on a machine end the containers on it."""
+_OWNED = frozenset(
+    "Pod Deployment ReplicaSet ReplicationController StatefulSet DaemonSet Job CronJob Service ConfigMap Secret "
+    "PersistentVolumeClaim Node Namespace".split()
+)
+"""The pods tell which objects of these kinds are the application's. An object of another kind, such as a NetworkPolicy
+or a custom resource, may act on it if it is in one of its namespaces or in none."""
+_MOST_NAMED = 3
+
+
+@dataclass(frozen=True, slots=True)
+class Application:
+    """The pods, Services, nodes and claims (`volumes`) of an application, by name. `name` is short, such as "web".
+
+    `reached` is False if it is certain that no client has reached a pod. `sites` are the machines of its clients."""
+
+    name: str
+    workloads: tuple[str, ...] = ()
+    pods: frozenset[str] = frozenset()
+    services: frozenset[str] = frozenset()
+    nodes: frozenset[str] = frozenset()
+    volumes: frozenset[str] = frozenset()
+    sites: frozenset[str] = frozenset()
+    reached: bool = True
+    unseen: str = ""
+    members: tuple[SeenPod, ...] = field(default=(), repr=False, compare=False)
+
+    @property
+    def title(self) -> str:
+        """What a line of a verdict calls it."""
+        if self.name:
+            return f"application {self.name}"
+        return f"the application of {', '.join(self.workloads)}" if self.workloads else "the application"
+
+
+def workloads_of_pods(run: Run) -> tuple[str, ...]:
+    """Returns the names of the workloads whose operations are meant for pods."""
+    asking = (workload_of(o) for o in run.operations if o.asks_service)
+    return tuple(dict.fromkeys((*run.meta.own_clients, *asking, *(c.workload for c in run.contacts if c.workload))))
+
+
+def application_of(run: Run, workloads: Sequence[str] = (), inventory: Inventory | None = None) -> Application:
+    """Returns the application of these workloads, or of all that ask pods. `inventory` is the run's, if at hand."""
+    inventory, names = inventory or Inventory(run), tuple(workloads or workloads_of_pods(run))
+    operations = [o for o in run.operations if workload_of(o) in names]
+    places = {(cluster_of_client(run, o.client), o.service, o.site) for o in operations}
+    asked = {in_world(cluster, service) for cluster, service, _ in places if service}
+    first = [each for each in run.contacts if each.workload in names]
+    # The Ingress controller connects to the pods of every Ingress, and the requests say which of those they were for.
+    is_routed = all(service and service != _INGRESS for _, service, _ in places)
+    members, services = connected(run, inventory, asked, first, (_INGRESS,) if is_routed else ())
+    direct = [each for each in first if split(each.service)[1] != _DNS]
+    answered = any(o.asks_service and o.outcome == "ok" for o in operations)
+    reached = answered or any(each.pod for each in direct)
+    if unseen := why_unseen(run, members if reached else inventory.pods):
+        members = inventory.pods
+    return Application(
+        _name(inventory, asked, direct),
+        names,
+        frozenset(pod.name for pod in members),
+        frozenset(services),
+        frozenset(pod.node for pod in members if pod.node),
+        frozenset(in_world(pod.cluster, key) for pod in members for key in _claims(pod)),
+        frozenset(in_world(cluster, site) for cluster, _, site in places if site),
+        reached or bool(unseen),
+        unseen,
+        tuple(members),
+    )
+
+
+def why_unseen(run: Run, pods: Iterable[SeenPod]) -> str:
+    """Returns why the run's contacts may lack connections of these pods, or "" if they have all."""
+    if not (run.meta.traced or run.contacts):
+        return NOT_RECORDED
+    shared = next((pod.name for pod in pods if pod.object["spec"].get("hostNetwork") and run.meta.runtime), "")
+    return run.meta.untraced or (shared and f"pod {shared} has the address of its node")
+
+
+def connected(
+    run: Run, inventory: Inventory, services: Iterable[str], first: Iterable[Contact], last: Collection[str] = ()
+) -> tuple[list[SeenPod], set[str]]:
+    """Returns the pods and Services that these Services and contacts lead to. It goes no further than the pods of the
+    Services in `last`."""
+    onward: dict[str, list[Contact]] = {}
+    for contact in run.contacts:
+        onward.setdefault(contact.source, []).append(contact)
+    groups: dict[object, list[SeenPod]] = {}
+    by_name: dict[str, list[SeenPod]] = {}
+    for pod in inventory.pods:
+        groups.setdefault(pod.group, []).append(pod)
+        by_name.setdefault(pod.name, []).append(pod)
+    waiting = [*((service, "") for service in sorted(services)), *((each.service, each.pod) for each in first)]
+    found: list[SeenPod] = []
+    known = {""}
+    while waiting:
+        service, name = waiting.pop()
+        met = [*by_name.get(name, ()), *(() if service in known else inventory.behind(service))]
+        known.add(service)
+        new = [replica for pod in met for replica in groups.pop(pod.group, ())]
+        found += new
+        if split(service)[1] not in last:
+            waiting += [(each.service, each.pod) for pod in new for each in onward.get(pod.name, ())]
+    return found, known - {""}
+
+
+def _name(inventory: Inventory, asked: Collection[str], direct: Sequence[Contact]) -> str:
+    """Returns the names of the Services that the clients asked, or else of the workloads whose pods they dialled."""
+    names = {inventory.short_name(service) for service in asked or {each.service for each in direct} if service}
+    dialled = {each.pod for each in direct}
+    names = names or {pod.group[1][1].removeprefix("default/") for pod in inventory.pods if pod.name in dialled}
+    more = f" and {len(names) - _MOST_NAMED} more" if len(names) > _MOST_NAMED else ""
+    return ", ".join(sorted(names)[:_MOST_NAMED]) + more
+
+
+def _claims(pod: SeenPod) -> Iterator[str]:
+    for volume in pod.object["spec"].get("volumes") or ():
+        if claim := volume.get("persistentVolumeClaim"):
+            yield f"{meta.namespace_of(pod.object)}/{claim['claimName']}"
+        elif "ephemeral" in volume:
+            yield f"{meta.key_of(pod.object)}-{volume['name']}"
+
+
+# ── what touched it ──────────────────────────────────────────────────────────────────────────────────────────
+
+
+def faults_touching(run: Run, application: Application) -> tuple[InjectedFault, ...]:
+    """Returns the faults that met the application's pods, connections, objects or nodes, in their order."""
+    return tuple(fault for fault in run.strikes if touch_of(run, application, fault))
+
+
+def changes_touching(run: Run, application: Application) -> tuple[TimelineEvent, ...]:
+    """Returns the writes of the timeline, such as a `setImage`, that changed objects of the application."""
+    changes = (each for each in run.moments if each.role == "change")
+    return tuple(each for each in changes if application.unseen or _owns_any(application, each.objects))
+
+
+def touch_of(run: Run, application: Application, fault: InjectedFault) -> Touch:
+    if fault.error or fault.proof == "nothing to hit":
+        return ""
+    under = pods_under(run, application.members, fault)
+    if _meets_pods(application, fault) or (under and fault.action in _END_PODS):
+        return "pods"
+    return "nodes" if under or not application.sites.isdisjoint(machines_of(run, fault)) else ""
+
+
+def machines_of(run: Run, fault: InjectedFault) -> set[str]:
+    """Returns the machines that a fault names, and those of the hosts that it names."""
+    return {machine_of(run, name) for name in fault.targets if not name.startswith(POD)}
+
+
+def pods_under(run: Run, pods: Iterable[SeenPod], fault: InjectedFault) -> list[SeenPod]:
+    """Returns those of the pods that were on a machine of the fault while it lasted."""
+    machines = machines_of(run, fault)
+    return [pod for pod in pods if pod.was_on(machines, fault.since, fault_end(fault, run))]
+
+
+def _meets_pods(application: Application, fault: InjectedFault) -> bool:
+    if fault.objects:
+        return _owns_any(application, fault.objects)
+    # A rule on the network may name many pods, and its counts say whose connections it has really hit.
+    ends = [end for link in fault.links if link.hit for end in (link.src, link.dst.partition(":")[2])]
+    named = () if any(is_traffic(link.dst) for link in fault.links) else fault.targets
+    if application.unseen and (fault.action == "delete" or any(name.startswith(POD) for name in (*ends, *named))):
+        return True
+    return any(name.startswith(POD) and name.removeprefix(POD) in application.pods for name in (*ends, *named))
+
+
+def _owns_any(application: Application, objects: Iterable[ObjectName]) -> bool:
+    own = {name for pod in application.members for name in _objects_of(pod)}
+    own |= {("Service", split(service)[1]) for service in application.services}
+    spaces = {name for kind, name in own if kind == "Namespace"}
+    return any(
+        (kind, name) in own if kind in _OWNED else name.rpartition("/")[0] in ("", *spaces) for kind, name in objects
+    )
+
+
+def _objects_of(pod: SeenPod) -> Iterator[ObjectName]:
+    namespace = meta.namespace_of(pod.object)
+    yield from (("Pod", meta.key_of(pod.object)), ("Namespace", namespace), ("Node", split(pod.node)[1]), *pod.owners)
+    yield from (("PersistentVolumeClaim", claim) for claim in _claims(pod))
+    yield from ((kind, f"{namespace}/{name}") for kind, name in _references(pod.object["spec"]))
+
+
+def _references(part: object) -> Iterator[tuple[str, str]]:
+    """Yields the ConfigMaps and Secrets that a part of a pod's spec names, in volumes or in variables."""
+    if isinstance(part, dict):
+        for key, value in part.items():
+            if isinstance(value, dict) and key.startswith(("configMap", "secret")):
+                name = value.get("name") or value.get("secretName", "")
+                yield "Secret" if key.startswith("secret") else "ConfigMap", name
+            yield from _references(value)
+    elif isinstance(part, list | tuple):
+        for item in part:
+            yield from _references(item)
