@@ -21,6 +21,8 @@ MOVED: dict[str, tuple[str, str]] = {
     "cluster.controllers": ("", ""),
     "cluster.controllers.controller": ("cluster._kubernetes.controllers.view", ""),
     "cluster.experiments.cluster_setup": ("cluster._experiments.execution.cluster_hosts", ""),
+    "cluster.experiments.workloads.http": ("cluster._experiments.execution.workloads.services", ""),
+    "cluster.experiments.workloads.http_real": ("cluster._experiments.execution.workloads.http_request", ""),
     "cluster.history.jepsen": ("", "from_edn=@unused_checks"),
     "cluster.history.record": ("", "operation_from_dict=@unused_checks"),
     "cluster.images.build": ("cluster._containers.images.builder cluster._containers.images.dockerfile", ""),

@@ -247,7 +247,7 @@ class SimulatedRuntime:
             except RuntimeFailure as failure:
                 return ProbeResult(False, failure.message)
             return ProbeResult(done.exit_code == 0, (done.stdout + done.stderr).decode(errors="replace"))
-        if record.faults.paused:
+        if record.faults.paused and "tcpSocket" not in action:  # the kernel accepts a connection for a stopped process
             await asyncio.sleep(timeout)
             return ProbeResult(False, f"no answer within {timeout:g} s")
         ((kind, detail),) = action.items()

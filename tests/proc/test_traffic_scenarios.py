@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from cluster._experiments.execution import run_directory
 from tests.proc.harness import Shell, running
 
 pytestmark = pytest.mark.proc
@@ -66,3 +67,32 @@ def test_without_seccomp_the_commands_say_what_is_missed(tmp_path, monkeypatch):
         assert f"not real: NetworkPolicies were not enforced on {missed}" in said
         assert missed in shell.run("delay", "1ms")
         assert "faults cannot reach a command here" in shell.run("run-on", "worker-0", "true", status=1)
+
+
+def test_a_connection_counts_as_answered_only_if_it_has_reached_a_server(tmp_path):
+    head = SCENARIO.partition("workload:")[0].replace("[{port: 80}]", "[{name: a, port: 80}, {name: b, port: 81}]")
+    options = {"open": "port: a", "deaf": "port: b", "asking": 'send: "GET / HTTP/1.0\\r\\n\\r\\n"'}
+    clients = "".join(
+        f"- {{type: tcp, name: {name}, clients: 1, rate: 10, timeout: 500ms, options: {{service: web, {more}}}}}\n"
+        for name, more in options.items()
+    )
+    timeline = """
+- await: operations of asking answering >= 2
+- pause: pod:web
+- await: operations of asking failing >= 2
+- await: operations of open answering >= 2
+- heal
+- isolate: pod:web
+- await: operations of open failing >= 2
+- heal
+- await: operations of open answering >= 2
+"""
+    rest = "steadyState: [endpoints web = 1]\nduration: 0s\nsettle: 0s\nchecks: [faults-hit]\n"
+    (tmp_path / "s.yaml").write_text(f"{head}workloads:\n{clients}{rest}timeline:{timeline}")
+    Shell(tmp_path).run("run", "s.yaml", "--no-report", "--out", "run", status=2)  # one workload is never answered
+    run, _ = run_directory.load(tmp_path / "run")
+    assert [each.outcome for each in run.moments if each.about == "operations"] == ["ok"] * 5
+    assert {o.result for o in run.operations if o.workload != "deaf"} == {"connected", "replied", None}
+    assert {o.error for o in run.operations if o.workload == "deaf" and o.outcome != "unknown"} == {
+        "connection refused"
+    }

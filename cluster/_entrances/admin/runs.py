@@ -220,15 +220,15 @@ async def _prepare_members(world: ProcWorld, hub: ClusterSpec, images: Path) -> 
 def world_for(scenario: Scenario, wanted: str, option: str) -> str:
     """Returns the world that is wanted, or else the first in which the scenario can run.
 
-    HTTP clients get real processes if they can, because only there do the pods' own programs answer. A nemesis gets
-    the simulator, because only there does a seed repeat its run."""
+    Clients of Services get real processes if they can, because only there do the pods' own programs answer. A nemesis
+    gets the simulator, because only there does a seed repeat its run."""
     if wanted and wanted not in WORLDS:
         raise UsageError(f"unknown world {wanted!r}", place=option, remedy=f"one of {', '.join(WORLDS)}")
     worlds = possible_worlds(scenario) or scenario.worlds
-    http = any(workload.type == "http" for workload in scenario.workloads)
+    asks = any(workload.asks_service for workload in scenario.workloads)
     if scenario.nemesis is not None and "sim" in worlds:
         return wanted or "sim"
-    return wanted or ("proc" if http and "proc" in worlds else worlds[0])
+    return wanted or ("proc" if asks and "proc" in worlds else worlds[0])
 
 
 def drawn(scenario: Scenario, seed: int | None, world: str, *, running: bool = False) -> Scenario:

@@ -208,7 +208,7 @@ class Grounds:
         return self._recorded.meta.asks_pods and only not in others
 
     def _of_pods(self, operation: Operation) -> bool:
-        return operation.is_http or operation.workload in self._recorded.meta.own_clients
+        return operation.asks_service or operation.workload in self._recorded.meta.own_clients
 
     def _never_answered(self, only: str) -> str:
         """Returns a sentence if a workload failed before the first fault and was never answered. `only` names one."""

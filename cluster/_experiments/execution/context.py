@@ -196,7 +196,7 @@ class RunContext:
         return replace(placed, spec=configured(placed.spec, simulated_path=True))
 
     def may_get_requests(self) -> bool:
-        return any(each.type == "http" for each in self.scenario.workloads)
+        return any(each.asks_service for each in self.scenario.workloads)
 
     def wrote(self, kind: str, answer: Mapping[str, Any]) -> None:
         self.written[kind] = max(self.written.get(kind, 0), revision_of(answer))

@@ -133,6 +133,17 @@ class Operation:
         """Whether it is a request of the workload `http`. Its result is then the status, and no value of a register."""
         return self.kind == "read" and self.key.startswith("http/")
 
+    @property
+    def asks_service(self) -> bool:
+        """Whether it is a request of the workload `http` or `tcp`, which a pod answers and not the store."""
+        return self.kind == "read" and self.key.startswith(("http/", "tcp/"))
+
+    @property
+    def answer(self) -> str:
+        """What came back for an answered request to a Service, such as "HTTP 200" or "connected"."""
+        member = f" from {self.answered_by}" if self.answered_by else ""
+        return f"{'HTTP ' if self.is_http else ''}{self.result}{member}"
+
     def sentence(self) -> str:
         """The operation as text: 'write of 3 to "r" by c0 (1.200 to 1.310 s)'."""
         until = f"to {self.end:.3f} s" if self.end < NEVER else "s on, outcome unknown"
@@ -149,10 +160,9 @@ class Operation:
             return f'{self.kind} of {self.value!r} to "{self.key}" at {self.site} {by}'
         if self.kind in ("txn", "rw-txn"):
             return f"transaction {format_micro_operations(self.result if self.outcome == 'ok' else self.value)} {by}"
-        if self.is_http:
-            answer = f"HTTP {self.result}" if self.outcome == "ok" else self.error or "no answer"
-            answer += f" from {self.answered_by}" if self.answered_by else ""
-            return f"request {self.value or 'GET'} at {self.key.removeprefix('http/')} {by}: {answer}"
+        if self.asks_service:
+            answer = self.answer if self.outcome == "ok" else self.error or "no answer"
+            return f"request {self.value or 'GET'} at {self.key.partition('/')[2]} {by}: {answer}"
         if self.kind == "read":
             result = f" that returned {self.result!r}" if self.outcome == "ok" else ""
             return f'read of "{self.key}" {by}{result}'

@@ -12,6 +12,8 @@ import bisect
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import accumulate
+from operator import attrgetter
 from typing import Any, Literal
 
 from cluster._base.quantiles import quantile
@@ -59,8 +61,8 @@ class AvailabilityRow:
 
 def operation_label(operation: Operation) -> str:
     """The kind of an operation with its consistency: "write", "cas", "linearizable read", ..."""
-    if operation.is_http:
-        return f"HTTP {str(operation.value or 'GET').partition(' ')[0]}"
+    if operation.asks_service:
+        return f"HTTP {str(operation.value or 'GET').partition(' ')[0]}" if operation.is_http else "TCP"
     return f"{operation.mode} {operation.kind}".strip()
 
 
@@ -70,9 +72,9 @@ class StalenessIndex:
     def __init__(self, history: Iterable[Operation]) -> None:
         self._ends: dict[tuple[str, Any], float] = {}
         self._starts: dict[str, list[float]] = {}
-        self._earliest: dict[str, list[float]] = {}
-        """By key: for each start of a write, the earliest end of this and all later writes."""
-        written: dict[str, list[tuple[float, float]]] = {}
+        self._earliest: dict[str, list[Operation]] = {}
+        """By key: for each start of a write, the one that ends first of this and all later writes."""
+        written: dict[str, list[Operation]] = {}
         for operation in history:
             value = _value(operation)
             if value is None:
@@ -81,33 +83,35 @@ class StalenessIndex:
             place = (operation.key, value[0])
             self._ends[place] = max(self._ends.get(place, float("-inf")), end)
             if operation.outcome == "ok":
-                written.setdefault(operation.key, []).append((operation.start, operation.end))
-        for key, spans in written.items():
-            spans.sort()
-            self._starts[key] = [start for start, _ in spans]
-            earliest, first = [], float("inf")
-            for _, end in reversed(spans):
-                first = min(first, end)
-                earliest.append(first)
-            self._earliest[key] = earliest[::-1]
+                written.setdefault(operation.key, []).append(operation)
+        for key, writes in written.items():
+            writes.sort(key=attrgetter("start"))
+            self._starts[key] = [write.start for write in writes]
+            earliest = accumulate(reversed(writes), lambda one, other: one if one.end < other.end else other)
+            self._earliest[key] = list(earliest)[::-1]
 
     def staleness(self, read: Operation) -> float:
         """Seconds for which the value had certainly been overwritten when the read began; 0 for a read that is not
         stale."""
+        missed = self.first_missed(read)
+        return read.start - missed.end if missed else 0.0
+
+    def first_missed(self, read: Operation) -> Operation | None:
+        """Returns the first write that had certainly overwritten the value before the read began, if there is one."""
         if read.kind != "read" or read.outcome != "ok" or read.key not in self._starts:
-            return 0.0
+            return None
         if read.result is None:
             known = self._ends.get((read.key, None), float("-inf"))
         else:
             found = self._ends.get((read.key, freeze(read.result)))
             if found is None:
-                return 0.0
+                return None
             known = found
         place = bisect.bisect_right(self._starts[read.key], known)
         if place == len(self._starts[read.key]):
-            return 0.0
-        overwritten = self._earliest[read.key][place]
-        return max(0.0, read.start - overwritten) if overwritten < read.start else 0.0
+            return None
+        write = self._earliest[read.key][place]
+        return write if write.end < read.start else None
 
 
 class Ledger(StalenessIndex):

@@ -134,7 +134,7 @@ def _operations(run: Run) -> list[str]:
         text += "; " + ", ".join(f"{name} {templates.duration(value)}" for name, value in percentiles.items())
     lines = [text, f"  longest time without an answer: {longest_silence(run, requests)}"]
     groups = by_group(requests)
-    if len(groups) == 1 and not requests[0].operation.is_http:
+    if len(groups) == 1 and not requests[0].operation.asks_service:
         return lines
     shares = {group: sum(r.outcome == "ok" for r in found) / len(found) for group, found in groups.items()}
     for group in sorted(groups, key=shares.__getitem__)[:_GROUPS]:

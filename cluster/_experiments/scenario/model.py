@@ -160,6 +160,8 @@ class ClusterShape:
     members: Mapping[str, MemberShape] | None = None
     """Maps names to the members of a federation whose hub this cluster is."""
     failover: bool = False
+    startup: float = 0.0
+    """Seconds until a simulated container without a readiness or startup probe listens for the clients' requests."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,8 +182,8 @@ class OwnClient:
 @dataclass(frozen=True, slots=True)
 class Workload:
     """Clients that go on asking from the steady state to the end. `type` is a key of `cluster._experiments.execution`'
-    workloads: register, append, lock, lease, watch, keyspace, objects (API objects come and go), http (requests to a
-    Service).
+    workloads: register, append, lock, lease, watch, keyspace, objects (API objects come and go), http and tcp (requests
+    to a Service).
 
     `clients` of them, each `rate` operations a second; `keys`: over so many keys; `reads`: read mode of the store;
     `at`: machines on which they sit (one after the other; empty: a machine of their own that no fault names);
@@ -200,6 +202,11 @@ class Workload:
     client: OwnClient | None = None
     cluster: str = ""
     """The member of a federation that the clients use, and whose names `at` has. It is empty for the hub."""
+
+    @property
+    def asks_service(self) -> bool:
+        """Whether its clients send requests to a Service or an Ingress."""
+        return self.type in ("http", "tcp")
 
 
 @dataclass(frozen=True, slots=True)

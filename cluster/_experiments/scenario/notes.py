@@ -22,13 +22,15 @@ def notes(scenario: Scenario) -> Iterator[tuple[str, str]]:
         yield scenario.place, f"its workloads and actions run in {' and '.join(worlds)} only"
     if "sim" in worlds:
         yield from guess_notes(scenario)
+    if "proc" in worlds and scenario.shape.startup:
+        yield scenario.place, "`startup` has no effect on real processes, whose programs take their own time"
     yield from _early_waits(scenario.timeline)
     yield from fields_without_effect(scenario)
-    http = [workload for workload in scenario.workloads if workload.type == "http"]
+    http = [workload for workload in scenario.workloads if workload.asks_service]
     unseen = "; the sim has none: use --world proc" if "sim" in worlds and not http else ""
     for workload in http:
         if scenario.shape.pack:
-            yield workload.place, "packed workers run no programs, so http needs `pack: 0` or --world sim"
+            yield workload.place, f"packed workers run no programs, so {workload.type} needs `pack: 0` or --world sim"
         if "sim" in worlds and (names := http_options.guessed(workload.options)):
             yield workload.place, f"the sim can only guess how pods answer to this {' and '.join(names)}"
     for step in walk_steps(scenario.timeline):

@@ -67,6 +67,9 @@ CLUSTER: Mapping[str, FieldSpec] = {
     "pack": FieldSpec("integer", "as `up --pack`: 0 to 1000; 0 keeps real containers beyond 200 workers"),
     "members": FieldSpec("members", "clusters of a federation whose hub this one is: names, or fields by name"),
     "failover": FieldSpec("flag", "as `federation up --failover`: a NoExecute taint evicts from a member", False),
+    "startup": FieldSpec(
+        "duration", "in the simulator, time until a container without a readiness or startup probe listens", 0.0
+    ),
 }
 
 MEMBER: Mapping[str, FieldSpec] = {
@@ -200,6 +203,12 @@ _PAST = {
         "share", "share of writes in a transaction that reads a recent revision, compacted or not", 0.0
     ),
 }
+_SERVICE = {
+    "service": FieldSpec("text", "name of the Service, or NAME.svc.clusterset.local in a member", "nginx"),
+    "namespace": FieldSpec("text", "namespace of the Service", "default"),
+    "port": FieldSpec("word", "name or number of the Service's port; default: its first", ""),
+}
+_RESOLVE = FieldSpec("flag", "ask kube-dns for the Service's address before each request", False)
 WORKLOADS: Mapping[str, WorkloadSpec] = {
     "register": WorkloadSpec(
         "reads, writes and compare-and-sets of registers; values are unique",
@@ -271,9 +280,7 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
     "http": WorkloadSpec(
         "HTTP requests to a Service or an Ingress, on schedule",
         {
-            "service": FieldSpec("text", "name of the Service, or NAME.svc.clusterset.local in a member", "nginx"),
-            "namespace": FieldSpec("text", "namespace of the Service", "default"),
-            "port": FieldSpec("word", "name or number of the Service's port; default: its first", ""),
+            **_SERVICE,
             "method": FieldSpec("word", "HTTP method", "GET"),
             "path": FieldSpec("text", "requested path", "/"),
             "headers": FieldSpec("mapping", "headers of the request", {}),
@@ -283,7 +290,18 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
             ),
             "text": FieldSpec("text", "text that the body of an answer must contain", ""),
             "host": FieldSpec("text", "ask the Ingress controller for this host, instead of the Service", ""),
-            "resolve": FieldSpec("flag", "ask kube-dns for the Service's address before each request", False),
+            "resolve": _RESOLVE,
+        },
+        cluster=True,
+    ),
+    "tcp": WorkloadSpec(
+        "TCP connections to a Service that speaks no HTTP, on schedule",
+        {
+            **_SERVICE,
+            "send": FieldSpec("text", "text to send after connecting", ""),
+            "sendHex": FieldSpec("text", "bytes to send instead, in hexadecimal digits", ""),
+            "reply": FieldSpec("flag", "an answer needs a byte from the server; default: on if something is sent"),
+            "resolve": _RESOLVE,
         },
         cluster=True,
     ),

@@ -19,6 +19,7 @@ from cluster._experiments.scenario import (
     limits,
     own_client,
     target_semantics,
+    tcp_options,
 )
 from cluster._experiments.scenario.actions import ACTIONS, LONGEST, RAFT_GROUPS
 from cluster._experiments.scenario.condition_subjects import CLUSTER_ONLY
@@ -32,6 +33,7 @@ OBJECTS = ("api", "apply", "delete", "scale", "patch", "setImage", "cordon", "dr
 """Actions that need apiservers or workers."""
 POD_ADDONS = ("dns", "ingress")
 """Programs in pods, which the simulator does not run."""
+_OPTION_PROBLEMS = {"http": http_options.problems, "tcp": tcp_options.problems}
 NO_COMMANDS = "`prints` needs real processes, because simulated containers run no commands"
 
 
@@ -253,11 +255,11 @@ def _workloads(scenario: Scenario, reading: ParseContext) -> None:
         for option, addon in (("host", "ingress"), ("resolve", "dns")):
             if workload.options.get(option) and addon not in scenario.shape.addons:
                 reading.problems.add(part, f"the option {option} needs an add-on", f"cluster.addons: [{addon}]")
-        if scenario.shape.members and not workload.cluster and (workload.type == "http" or workload.client):
+        if scenario.shape.members and not workload.cluster and (workload.asks_service or workload.client):
             text = f"workload {workload.type} needs pods that answer, and a hub runs none"
             reading.problems.add(part, text, f"name a member, as in `cluster: {next(iter(scenario.shape.members))}`")
             continue
-        for text, remedy in http_options.problems(workload.options) if workload.type == "http" else ():
+        for text, remedy in _OPTION_PROBLEMS[workload.type](workload.options) if workload.asks_service else ():
             reading.problems.add(part, text, remedy)
         for text, remedy in own_client.problems(workload, scenario) if workload.client else ():
             reading.problems.add(part, text, remedy)

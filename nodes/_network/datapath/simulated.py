@@ -8,9 +8,11 @@ containers that run.
 from __future__ import annotations
 
 import asyncio
+import math
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from random import Random
+from typing import Any
 
 from cluster._base.cluster_names import cluster_of, in_world, split
 from cluster._world.container_rules import PauseContainer, container_label
@@ -36,6 +38,7 @@ class _Container:
 
     id: str
     end: End
+    started_at: float
     listens_from: float
 
     @property
@@ -62,6 +65,8 @@ class SimulatedDataPath:
         self._ended_at: dict[str, float] = {}
         """When each container last ended, by its id without the attempt."""
         self._waiting: dict[asyncio.Future[None], None] = {}
+        self._startup: Callable[[str, str], float] = lambda *_: 0.0
+        self._startup_since = math.inf
         links.on_change(self._rules_changed)
 
     async def exchange(
@@ -77,12 +82,46 @@ class SimulatedDataPath:
         server. Returns those three for the one that answered, and its cluster if that is a federation's member. Raises
         ConnectionRefusedError if the Service has no endpoint, and ConnectionResetError if no server listens at the
         endpoint or it ends before it has answered."""
-        route, flow = await self._connect(End(source[0], source[1] or OUTSIDE), ServiceAddress(*to, "TCP"))
-        now = asyncio.get_running_loop().time()
-        here = (each for each in self._running.values() if each.end == route.hops[-1] and each.listens_from <= now)
-        server = next((each for each in here if listens(*each.key, route.port)), None)
+        route, flow, server = await self._find_server(source, to, listens)
         if server is None:  # as on real processes, where the Service's listener has accepted the connection by then
             raise ConnectionResetError
+        await self._converse(route, flow, server, sizes)
+        return (*server.key, route.port, split(server.end.machine)[0])
+
+    async def reach(
+        self,
+        source: tuple[str, str],
+        to: tuple[str, int],
+        sizes: tuple[int, int] | None,
+        listens: Callable[[str, str, int], bool],
+    ) -> tuple[str, str, int, str]:
+        """Does what `exchange` does, but for a client that announces its connection to the real data path, and is
+        therefore refused if no server listens. Without `sizes` it returns once the server's kernel has accepted."""
+        route, flow, server = await self._find_server(source, to, listens)
+        if server is None:
+            raise ConnectionRefusedError
+        if sizes is not None:
+            await self._converse(route, flow, server, sizes)
+        return (*server.key, route.port, split(server.end.machine)[0])
+
+    def delay_starts(self, seconds: Callable[[str, str], float]) -> None:
+        """Lets each container that starts from now on listen late. `seconds` says by how much, given its pod's uid and
+        its name."""
+        self._startup, self._startup_since = seconds, asyncio.get_running_loop().time()
+
+    async def _find_server(
+        self, source: tuple[str, str], to: tuple[str, int], listens: Callable[[str, str, int], bool]
+    ) -> tuple[Route, Flow, _Container | None]:
+        route, flow = await self._connect(End(source[0], source[1] or OUTSIDE), ServiceAddress(*to, "TCP"))
+        here = (each for each in self._running.values() if each.end == route.hops[-1] and self._is_up(each))
+        return route, flow, next((each for each in here if listens(*each.key, route.port)), None)
+
+    def _is_up(self, container: _Container) -> bool:
+        now, started_at = asyncio.get_running_loop().time(), container.started_at
+        is_starting = started_at > self._startup_since and now < started_at + self._startup(*container.key)
+        return container.listens_from <= now and not is_starting
+
+    async def _converse(self, route: Route, flow: Flow, server: _Container, sizes: tuple[int, int]) -> None:
         route.count_open(1)
         try:
             await self._carry(flow, FORTH, sizes[0])
@@ -94,7 +133,10 @@ class SimulatedDataPath:
             await self._carry(flow, BACK, sizes[1])
         finally:
             route.count_open(-1)
-        return (*server.key, route.port, split(server.end.machine)[0])
+
+    def contacts(self) -> dict[str, Any]:
+        """Returns who has reached whom, as the real data path does."""
+        return self._router.contacts.to_data(asyncio.get_running_loop().time())
 
     def power_off(self, machines: Collection[str]) -> None:
         """Forgets the rules and containers of these machines."""
@@ -172,7 +214,7 @@ class SimulatedDataPath:
             elif event == "container" and data["state"] == "running":
                 end = self._router.pods[data["ip"]] = End(data["ip"], machine, in_world(cluster, data["pod"]))
                 ended_at = self._ended_at.get(data["id"].rpartition("/")[0], -RESTART)
-                self._running[data["id"]] = _Container(data["id"], end, ended_at + RESTART)
+                self._running[data["id"]] = _Container(data["id"], end, record[0], ended_at + RESTART)
             elif event == "container":
                 if self._running.pop(data["id"], None):
                     self._ended_at[data["id"].rpartition("/")[0]] = record[0]

@@ -73,7 +73,7 @@ def _check_availability(run: Run, options: Options) -> Finding:
     answered, refused, unanswered = (sum(r.outcome == o for r in requests) / len(requests) for o in OUTCOMES)
     figures = {"answered": answered, "refused": refused, "unanswered": unanswered, "silence": silence.seconds}
     least, most, within = options["atLeast"], options["atMost"], options["within"]
-    http = all(r.operation.is_http for r in requests)
+    http = all(r.operation.asks_service for r in requests)
     summary = (
         f"{percent(answered, least, most)} of {len(requests)} operations were answered, "
         f"{percent(refused)} {'failed' if http else 'were refused'}, {percent(unanswered)} got no answer"
@@ -120,9 +120,9 @@ def _describe(run: Run, requests: Sequence[Request], left_out: int) -> list[str]
         f"{group}: {sum(r.outcome == 'ok' for r in found)} of {len(found)} answered"
         + (f" ({seen})" if (seen := format_answers(found)) else "")
         for group, found in groups.items()
-        if several or found[0].operation.is_http
+        if several or found[0].operation.asks_service
     ]
-    sentences += map(_describe_counts, count_requests(run, (r for r in requests if not r.operation.is_http)))
+    sentences += map(_describe_counts, count_requests(run, (r for r in requests if not r.operation.asks_service)))
     if waited := len(requests) - len({r.number for r in requests}):
         sentences.append(f"{waited} of them fell due while their client waited, and count with its next operation")
     for name in dict.fromkeys(workload_of(found[0].operation) for found in groups.values()):

@@ -39,10 +39,9 @@ class Request(NamedTuple):
     @property
     def answer(self) -> str:
         """What came back, in a few words. It is empty for an answer of the store."""
-        if self.outcome != "ok" or not self.operation.is_http:
+        if self.outcome != "ok" or not self.operation.asks_service:
             return self.error
-        member = self.operation.answered_by
-        return f"HTTP {self.operation.result}{f' from {member}' if member else ''}"
+        return self.operation.answer
 
 
 def requests_of(operations: Iterable[Operation], left_out: Collection[int] = ()) -> Iterator[Request]:

@@ -136,7 +136,7 @@ def select_operations(
         number
         for number, o in enumerate(history)
         if o.kind in kinds and (all_modes or o.mode != "serializable") and (not keys or o.key in keys)
-        if not o.is_http
+        if not o.asks_service
     ]
 
 

@@ -1,9 +1,8 @@
-"""HTTP requests on real sockets, over the data path. aiohttp's parser says when an answer is whole."""
+"""Requests on real sockets, over the data path. aiohttp's parser says when an answer to HTTP is whole."""
 
 from __future__ import annotations
 
 import asyncio
-import errno
 import socket
 from dataclasses import replace
 from pathlib import Path
@@ -20,13 +19,17 @@ from cluster._experiments.execution.workloads.http_request import (
     RESET,
     HttpAnswer,
     HttpRequest,
+    as_failures,
     failure,
-    refused,
 )
+from cluster._experiments.scenario.tcp_options import TcpRequest
 from cluster._world.proc.network.client import ask, connect
 
-OUR_LIMITS = (errno.EMFILE, errno.ENFILE, errno.EADDRNOTAVAIL, errno.ENOBUFS)
-"""Errors that say that the client has run out of sockets. They end the run, as they are not the service's failures."""
+_ANNOUNCED_OUTSIDE = "127.0.0.2"
+"""The address from which clients outside of the cluster announce connections. The data path recognises an announced
+connection by its source, so with 127.0.0.1 it could mistake any other program's for it."""
+_REPLY_BYTES = 65_536
+"""A reply is read up to this size, because closing a socket with unread bytes resets the server's connection."""
 
 
 class RealNetwork:
@@ -41,20 +44,27 @@ class RealNetwork:
         self._data_path = data_path
 
     async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
-        source = machine_ip(self._subnet, site) if site else ""
-        try:
-            sock = await connect(*address, source, self._data_path)
-            connection = {"from": sock.getsockname(), "to": address[0]}
+        with as_failures():
+            sock = await connect(*address, machine_ip(self._subnet, site) if site else "", self._data_path)
+            client = sock.getsockname()
             answer = await exchange(sock, address[0], request, self._longest_line)
-        except ConnectionRefusedError:
-            raise refused() from None
-        except OSError as error:
-            if error.errno in OUR_LIMITS:
-                raise
-            raise failure(RESET if isinstance(error, ConnectionError) else error.strerror or RESET) from None
+        return replace(answer, member=await self._member(client, address))
+
+    async def reach(self, site: str, address: tuple[str, int], request: TcpRequest) -> str:
+        """A Service's listener accepts a connection before the pod has. So the connection is announced to the data
+        path, which lets `connect` fail or hang unless a server has accepted it."""
+        loop, source = asyncio.get_running_loop(), machine_ip(self._subnet, site) if site else _ANNOUNCED_OUTSIDE
+        with as_failures(), await connect(*address, source, self._data_path) as sock:
+            client = sock.getsockname()
+            await loop.sock_sendall(sock, request.data)
+            if request.needs_reply and not await loop.sock_recv(sock, _REPLY_BYTES):
+                raise failure(CLOSED)
+        return await self._member(client, address)
+
+    async def _member(self, client: tuple[str, int], address: tuple[str, int]) -> str:
         if self._members_at is None:
-            return answer
-        return replace(answer, member=(await ask(self._members_at, "member", connection)).get("member", ""))
+            return ""
+        return str((await ask(self._members_at, "member", {"from": client, "to": address[0]})).get("member", ""))
 
     async def probe(self, site: str, address: tuple[str, int]) -> None:
         (await connect(*address, machine_ip(self._subnet, site) if site else "", self._data_path)).close()

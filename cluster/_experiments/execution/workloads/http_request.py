@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import errno
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any, Protocol
 
 from cluster._base.errors import StatusError
 from cluster._experiments.scenario.http_options import expected_statuses, guessed
+from cluster._experiments.scenario.tcp_options import TcpRequest
 
 REFUSED, RESET, INCOMPLETE, NOT_HTTP = "connection refused", "connection reset", "incomplete answer", "not HTTP"
 """Causes of failed requests, as `Operation.error` has them."""
 CLOSED = "connection closed without an answer"
+OUR_LIMITS = (errno.EMFILE, errno.ENFILE, errno.EADDRNOTAVAIL, errno.ENOBUFS)
+"""Errors that say that the client has run out of sockets. They end the run, as they are not the service's failures."""
 
 
 def failure(cause: str, reason: str = "StreamBroken", *, definite: bool = False) -> StatusError:
@@ -29,6 +34,19 @@ def wrong_answer(status: int, reason: str, *, lacks_text: bool = False) -> Statu
 
 def refused() -> StatusError:
     return failure(REFUSED, "ServiceUnavailable", definite=True)
+
+
+@contextmanager
+def as_failures() -> Iterator[None]:
+    """Turns the errors of a connection into the failures of its request."""
+    try:
+        yield
+    except ConnectionRefusedError:
+        raise refused() from None
+    except OSError as error:
+        if error.errno in OUR_LIMITS:
+            raise
+        raise failure(RESET if isinstance(error, ConnectionError) else error.strerror or RESET) from None
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +102,9 @@ class Network(Protocol):
     async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
         """Sends a request from the machine `site` on a new connection. Raises a `failure` if no whole answer comes.
         The caller limits the time."""
+
+    async def reach(self, site: str, address: tuple[str, int], request: TcpRequest) -> str:
+        """Does the same for a request of `tcp`, and returns the member of a federation whose pod has answered."""
 
     async def probe(self, site: str, address: tuple[str, int]) -> None:
         """Opens a connection and closes it without a request. Raises OSError if that fails."""

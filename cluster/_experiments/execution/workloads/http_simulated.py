@@ -1,4 +1,4 @@
-"""HTTP requests in the simulator. The simulated data path carries them, and this module says what a pod answers.
+"""Requests in the simulator. The simulated data path carries them, and this module says what a pod answers.
 
 That is known only for a stock web server that is asked for its front page. For everything else it is a guess, which
 goes into the journal and makes the verdict unknown unless the scenario accepts it with `standIns`.
@@ -18,12 +18,12 @@ from cluster._containers.simulated.model import Model, model_of
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.workloads.http_request import (
     NOT_HTTP,
-    RESET,
     HttpAnswer,
     HttpRequest,
+    as_failures,
     failure,
-    refused,
 )
+from cluster._experiments.scenario.tcp_options import TcpRequest
 from cluster._kubernetes.api import meta, views
 from cluster._world.host import Host
 from cluster._world.sim import SimWorld
@@ -43,6 +43,14 @@ class DataPath(Protocol):
         self, source: tuple[str, str], to: tuple[str, int], sizes: tuple[int, int], listens: Listens
     ) -> tuple[str, str, int, str]: ...
 
+    async def reach(
+        self, source: tuple[str, str], to: tuple[str, int], sizes: tuple[int, int] | None, listens: Listens
+    ) -> tuple[str, str, int, str]: ...
+
+    def delay_starts(self, seconds: Callable[[str, str], float]) -> None: ...
+
+    def contacts(self) -> Mapping[str, Any]: ...
+
     def power_off(self, machines: Collection[str]) -> None: ...
 
 
@@ -59,6 +67,9 @@ class SimulatedNetwork:
         rng = context.rng(f"data-path/{host.name}")
         self._path: DataPath = resolve_name(DATA_PATH)(network.rules, network.records, rng, host.links, host.bus)
         whole.on_power.append(lambda: self._path.power_off(whole.switched_off))
+        if whole.scenario.shape.startup:
+            self._path.delay_starts(self._startup)
+        whole.log.traffic.simulated.append(self._path.contacts)
         self._context = context
         self._host = host
         self._pods: dict[str, Object] = {}
@@ -66,23 +77,42 @@ class SimulatedNetwork:
         self._models: dict[tuple[str, str], Model] = {}
         self._events_read = [0] * len(self._clusters)
         self._guessed: set[str] = set()
-        self._unseen: dict[str, tuple[str, str, int, HttpRequest]] = {}
+        self._unseen: dict[str, tuple[str, str, int, HttpRequest | None]] = {}
         """Answers that were assumed because the observer had not seen their pod yet, by the id of their guess."""
 
     async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
         self._confirm_answers()
         sizes = len(request.encode(address[0])), ANSWER_BYTES
-        try:
+        with as_failures():
             uid, name, port, member = await self._path.exchange(self._source(site), address, sizes, self._listens)
-        except ConnectionRefusedError:
-            raise refused() from None
-        except ConnectionResetError:
-            raise failure(RESET) from None
         return replace(self._answer(uid, name, port, request), member=member)
+
+    async def reach(self, site: str, address: tuple[str, int], request: TcpRequest) -> str:
+        self._confirm_answers()
+        sizes = (len(request.data), ANSWER_BYTES) if request.needs_reply else None
+        with as_failures():
+            uid, name, port, member = await self._path.reach(self._source(site), address, sizes, self._listens)
+        if not self._container(uid, name):
+            self._assume_answer(uid, name, port, None)
+        elif request.needs_reply and not request.data and not self._greets(uid, name):
+            self._guess(uid, name, "replies although nothing was sent")
+        return member
+
+    def _greets(self, uid: str, name: str) -> bool:
+        """Of the built-in servers, only MySQL speaks before its client has."""
+        server = self._model(uid, name).server
+        return server is not None and server.program == "mysql"
+
+    def _startup(self, uid: str, name: str) -> float:
+        """A container with a probe needs no time, because Kubernetes would send it nothing until it listens."""
+        container = self._container(uid, name)
+        is_probed = container.get("readinessProbe") or container.get("startupProbe")
+        return 0.0 if is_probed or not container else self._context.hub.scenario.shape.startup
 
     def _answer(self, uid: str, name: str, port: int, request: HttpRequest) -> HttpAnswer:
         if not self._container(uid, name):
-            return self._assume_answer(uid, name, port, request)
+            self._assume_answer(uid, name, port, request)
+            return HttpAnswer(min(request.statuses))
         answers = self._model(uid, name).answers(Handler("", "httpGet", port=port, path=request.path))
         if answers is False:  # a database
             raise failure(NOT_HTTP)
@@ -99,22 +129,22 @@ class SimulatedNetwork:
             return "127.0.0.1", ""
         return machine_ip(self._context.spec.subnet, site), in_world(self._context.cluster, site)
 
-    def _assume_answer(self, uid: str, name: str, port: int, request: HttpRequest) -> HttpAnswer:
-        """Answers for a pod that the observer has not seen, as behind a stale apiserver. That counts as a guess unless
-        the pod's manifest confirms it later."""
+    def _assume_answer(self, uid: str, name: str, port: int, request: HttpRequest | None) -> None:
+        """Notes an answer for a pod that the observer has not seen, as behind a stale apiserver. It counts as a guess
+        unless the pod's manifest confirms it later. A request of `tcp` is None."""
         if (id := f"{uid}/{name}:{port}") not in self._unseen:
             self._unseen[id] = uid, name, port, request
             text = f"container {name} of a pod that the run had not seen yet was asked, and its answer is a guess"
             self._host.note("guess", {"image": "unknown", "text": text, "id": id})
-        return HttpAnswer(min(request.statuses))
 
     def _confirm_answers(self) -> None:
         for id, (uid, name, port, request) in list(self._unseen.items()):
             if self._container(uid, name):
                 del self._unseen[id]
-                if request.is_plain and self._model(uid, name).answers(
-                    Handler("", "httpGet", port=port, path=request.path)
-                ):
+                probe = Handler(
+                    "", "httpGet" if request else "tcpSocket", port=port, path=request.path if request else ""
+                )
+                if (request is None or request.is_plain) and self._model(uid, name).answers(probe):
                     self._host.note("guess-confirmed", {"id": id})
 
     def _listens(self, uid: str, name: str, port: int) -> bool:

@@ -17,6 +17,7 @@ from cluster._experiments.execution.workloads.lease import LEASE
 from cluster._experiments.execution.workloads.lock import LOCK
 from cluster._experiments.execution.workloads.objects import OBJECTS
 from cluster._experiments.execution.workloads.register import REGISTER
+from cluster._experiments.execution.workloads.tcp import TCP
 from cluster._experiments.execution.workloads.watch import WATCH
 from cluster._experiments.scenario import own_client
 from cluster._experiments.scenario.model import Scenario, Workload
@@ -44,6 +45,7 @@ WORKLOADS: Mapping[str, WorkloadType] = {
     ),
     "objects": OBJECTS,
     "http": HTTP,
+    "tcp": TCP,
 }
 
 

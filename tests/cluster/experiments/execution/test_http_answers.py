@@ -9,10 +9,9 @@ from types import SimpleNamespace
 import pytest
 
 from cluster._base.errors import StatusError
-from cluster._experiments.execution.workloads import http
+from cluster._experiments.execution.workloads import http, services
 from cluster._experiments.execution.workloads.client import WorkloadClient
 from cluster._experiments.execution.workloads.http_real import RealNetwork
-from cluster._experiments.execution.workloads.http_request import HttpRequest
 from cluster._experiments.scenario.model import Workload
 
 OK = b"HTTP/1.1 200 OK\r\n"
@@ -44,9 +43,7 @@ def ask(parts, **options):
     async def main():
         async with await asyncio.start_server(serve, "127.0.0.1", 0) as server:
             spec = {"clusterIP": "127.0.0.1", "ports": [{"port": server.sockets[0].getsockname()[1]}]}
-            target = http._Target(
-                HttpRequest.of(options), RealNetwork(0, None, http.LINE), "default", "web", "", {"spec": spec}
-            )
+            target = services.ServiceTarget(RealNetwork(0, None, services.LINE), "default", "web", "", {"spec": spec})
             workload = Workload("", "http", timeout=0.05 if HANG in parts else 60, options=options)
             client = WorkloadClient(SimpleNamespace(), workload, 0, "c", "", 0, None, None, {"web": target})
             try:

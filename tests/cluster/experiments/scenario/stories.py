@@ -171,6 +171,7 @@ HTTP_OPTIONS = {
     "host": ["shop.test"],
     "port": ["80", "web"],
     "headers": [{"Accept": "*/*", "X-Try": 2}],
+    "sendHex": [""],
     "status": [("200",), ("200-299", "4xx")],
 }
 
