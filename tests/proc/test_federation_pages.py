@@ -20,7 +20,7 @@ from cluster._experiments.report.page import render_report, run_facts
 from cluster._experiments.report.summary import summary
 from cluster._experiments.scenario import reader
 from tests.proc.harness import PATIENCE
-from tests.proc.test_ui import MARKUP, Tab
+from tests.proc.test_ui import LAPTOP, MARKUP, Tab
 
 pytestmark = pytest.mark.proc
 
@@ -196,7 +196,7 @@ def test_chromium_draws_the_groups_and_a_click_names_its_cluster(recorded, histo
         raise operations.UsageError(f"click {len(clicked)} {MARKUP}")
 
     with Tab(tmp_path / "profile", PATIENCE) as tab:
-        tab.size(1366, 800)
+        tab.size(*LAPTOP)
         with replaying(scenario, history, run.meta.phases["timeline"], monkeypatch) as (address, known):
             known.branch = branch
             tab.open(address, "document.querySelector('#headline').textContent.includes('not up')")
@@ -204,6 +204,7 @@ def test_chromium_draws_the_groups_and_a_click_names_its_cluster(recorded, histo
             tab.sees("[data-cluster=east] .beliefs", "none placed2 pods run")
             tab.sees("[data-link='hub east']", "cut")
             tab.sees("#totals", "6 of 4")
+            assert tab.out_of_sight(".group-of") == []
             steps = (
                 ("[data-link='east west']", "#cut"),
                 ("[aria-label='Actions for cluster west']", "#poweroff"),

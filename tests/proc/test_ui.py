@@ -19,7 +19,7 @@ from cluster._entrances.ui.guards import TOKEN_HEADER
 from cluster._entrances.ui.operations import Operations
 from cluster._experiments.scenario import files
 from tests.proc.browser import Browser
-from tests.proc.harness import PATIENCE, running, until
+from tests.proc.harness import PATIENCE, Shell, running, until
 
 pytestmark = pytest.mark.proc
 
@@ -27,6 +27,7 @@ CUT = {"entry": {"partition": ["master-0", "master-1"], "for": "1h"}}
 PAUSE = {"entry": {"pause": "proxy-0", "for": "1h"}}
 MARKUP = "<img src=x onerror=alert(1)>\"'</div>\u202eשלום"
 LONG = ".".join(["w" * 63] * 4)[:253]
+LAPTOP = 1366, 680
 AXE = "axe.run({resultTypes: ['violations']}).then((r) => r.violations.map((v) => [v.id, v.nodes[0].html]))"
 
 
@@ -76,6 +77,15 @@ class Tab(Browser):
         """Found and clicked in one step: the page may change at any time."""
         self.until(f"!document.querySelector({json.dumps(selector + ':enabled')}).click()")
         self.settle()
+
+    def out_of_sight(self, selector):
+        """Returns the texts of those elements that the window's lower edge or the footer hides, without scrolling."""
+        self.settle()
+        edge = self.ask("document.querySelector('footer').getBoundingClientRect().top")
+        place = "(node) => [node.textContent, node.getBoundingClientRect().bottom + scrollY]"
+        found = self.ask(f"[...document.querySelectorAll({json.dumps(selector)})].map({place})")
+        assert found, selector
+        return [text for text, bottom in found if bottom > edge]
 
     def tab_to(self, selector):
         for _ in range(40):
@@ -142,6 +152,10 @@ def test_cut_the_leader_off_and_leave_with_a_scenario(tab, ui):
     tab.sees(".map-link.is-fail", "cut")
     tab.press("#now")
     tab.press("#keep")
+    tab.sees("#judged", "judges Capstan itself, and not your application")
+    tab.press("#fitting [aria-label='Add one-leader-per-term']")
+    tab.sees("#chosen", "at most one leader is elected in a term")
+    tab.until("!document.querySelector('#fitting').textContent.includes('one-leader-per-term')")
     (ui.shell.folder / "my-scenario.yaml").write_text("mine")
     tab.press("#save")
     tab.sees("#notice", "my-scenario-2.yaml")
@@ -204,7 +218,7 @@ def test_each_view_has_an_address_without_the_token(tab, ui):
     tab.open(f"http://{ui.host}/", "document.querySelector('.map-machine')")
 
 
-def test_a_service_is_asked_by_real_requests(tab, ui):
+def test_a_service_is_asked_by_real_requests_and_by_the_scenario_that_is_kept(tab, ui):
     meta, selector = {"name": "front", "labels": {"app": "front"}}, {"app": "front"}
     found = [{"kind": "Pod", "metadata": meta, "spec": {"containers": [{"name": "main", "image": "nginx"}]}}]
     for name, port in (("right", 80), ("wrong", 81)):
@@ -216,6 +230,23 @@ def test_a_service_is_asked_by_real_requests(tab, ui):
         tab.press(f"{row} button")
         tab.sees(f"{row} .answers", answer)
     tab.sees(".headline.tone-unknown", "Service wrong needs attention: 1 of 1 endpoints ready; connection refused")
+    tab.press("[data-name=worker-0]")
+    tab.type("dialog .lasting", "5s")
+    tab.press("#poweroff")
+    tab.sees("#notice", "power off worker-0")
+    tab.size(*LAPTOP)
+    assert tab.out_of_sight(".map-machine, #services li") == []
+    tab.press("#keep")
+    tab.sees("#judged", "whether Service right and Service wrong keep answering")
+    tab.press("[aria-label='Remove Service wrong']")
+    tab.sees("#judged", "Not judged:Ask Service wrong")
+    assert "saved as" in ui.ask("save", name="outage")["result"]["text"]
+    ui.do("heal")
+    assert "VIOLATED" in Shell(ui.shell.folder).run("run", "outage.yaml", "--world", "sim", status=1)
+    tab.press("#view-runs")
+    tab.sees("#found summary", "violated From the live page: power off worker-0")
+    tab.sees("#found .results", "availability: violated")
+    tab.press("#view-cluster")
     for obj in found:
         ui.do("strike", entry={"delete": {"kind": obj["kind"], "name": obj["metadata"]["name"]}})
     tab.until("!document.querySelector('#services')")

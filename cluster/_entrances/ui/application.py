@@ -77,7 +77,7 @@ class Application:
         if missing := [name for name in services if f"Service/{own['namespace']}/{name}" not in self._own]:
             found |= {"status": f"there is no Service {missing[0]}", "tone": "fail"}
         if (answers := self._answers.get(id)) is not None:
-            found["answers"] = [asdict(answer) for answer in answers]
+            found |= {"answers": [asdict(answer) for answer in answers], "known": found["status"]}
             if wrong := [answer for answer in answers if answer.tone != "ok"]:
                 text, count = Counter(answer.text for answer in wrong).most_common(1)[0]
                 found["status"] += f"; {text}" + (

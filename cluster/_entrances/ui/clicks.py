@@ -15,21 +15,23 @@ from cluster._base.errors import UsageError
 from cluster._base.program import cluster_command
 from cluster._base.units import format_duration
 from cluster._entrances.admin.session import folder
-from cluster._entrances.ui.draft import Click
+from cluster._entrances.ui.draft import CHANGES, Click
 from cluster._entrances.ui.objects import Object
 from cluster._entrances.ui.picture import Picture
+from cluster._entrances.ui.placement import Placement, lasting_labels
 from cluster._experiments.execution import injector
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import ClusterShape, Step
 from cluster._experiments.scenario.target import LEASES, names_pods
 from cluster._experiments.scenario.writer import step_to_dict
-from cluster._kubernetes.api.meta import controller_of, labels_of, namespace_of
+from cluster._kubernetes.api.meta import controller_of, namespace_of
 
 OFFERED = (
     *("partition", "isolate", "delay", "loss", "kill", "pause", "resume", "restart", "poweroff", "poweron"),
     *("stress", "clockJump", "disk", "moveLeader", "drain", "scale", "delete", "apply", "heal"),
 )
 MAX_SECONDS = 3600.0
+_ON_LINKS = ("partition", "delay", "loss")
 _ROLES = ("leader:store", "follower:store", "followers:store except follower:store")
 
 
@@ -98,7 +100,7 @@ def portable(step: Step, picture: Picture, pod: Object | None = None) -> dict[st
 def _by_name(step: Step, picture: Picture, pod: Object | None) -> dict[str, Any]:
     """Returns the entry for a run in which the same member leads the store, but other components may be elected."""
     entry = step_to_dict(replace(step, lasting=0.0, cluster=""))
-    labels = [f"{k}={v}" for k, v in labels_of(pod or {}).items() if not k.endswith(("-hash", "-uid", "-generation"))]
+    labels = lasting_labels(pod or {})
     owner = controller_of(pod) if pod else None
     if step.action == "delete" and labels and owner and owner["kind"] != "StatefulSet":
         fields = {key: value for key, value in entry["delete"].items() if key != "name"}
@@ -106,8 +108,6 @@ def _by_name(step: Step, picture: Picture, pod: Object | None) -> dict[str, Any]
     if names_pods(step.args.get("targets") or ()) and labels and owner and owner["kind"] != "StatefulSet":
         alike = f"one of pods:{namespace_of(pod or {})}/{'+'.join(labels)}"
         return {step.action: _renamed(entry[step.action], {step.args["targets"][0].text: alike})}
-    if step.action == "drain" and labels:
-        return {"drain": f"one of nodes-of:{labels[0]}"}
     if ACTIONS[step.action].group == "objects":
         return entry
     holders = {picture.values.get(f"holder/{lease}"): f"leader:{what}" for what, lease in LEASES.items()}
@@ -119,7 +119,7 @@ def _masters_in(entry: Mapping[str, Any], picture: Picture) -> dict[str, str]:
     action = next(iter(entry))
     words = [] if ACTIONS[action].group == "objects" else list(_words(entry[action]))
     roles = _roles(picture)
-    if action in ("partition", "delay", "loss") and any(word.startswith("worker-") for word in words):
+    if action in _ON_LINKS and any(word.startswith("worker-") for word in words):
         roles = {}  # a worker chooses its master by number, whichever leads
     found: dict[str, str] = {}
     for word in words:
@@ -147,13 +147,38 @@ def _words(value: Any) -> Iterator[str]:
             yield from _words(item)
 
 
-def kept(time: float, step: Step, picture: Picture, pod: Object | None, command: str = "") -> Click:
+def kept(
+    time: float, step: Step, picture: Picture, pod: Object | None, command: str = "", placement: Placement | None = None
+) -> Click:
     """Returns a click in both of the forms between which the draft chooses."""
     named, leader = _by_name(step, picture, pod), picture.values.get("headline", {}).get("leader", "")
     by_role, masters = portable(step, picture, pod), _masters_in(named, picture)
+    words = [] if step.action in CHANGES else list(_words(named[step.action]))
+    workers = [machine for word in words if (machine := picture.machine_of.get(word, word)).startswith("worker-")]
+    on_link = step.action in _ON_LINKS
+    # A link to a master keeps its names, since a worker chooses its master by number.
+    if placement and workers and set(workers) <= set(placement.zones) and not (on_link and masters):
+        named, by_role = (_by_pods(entry, picture, placement) for entry in (named, by_role))
+    click = Click(time, by_role, "", command, step.lasting, named, masters, leader, () if on_link else tuple(workers))
+    click.between_nodes = (on_link and len(workers) > 1) or any(word.startswith("proxy-") for word in words)
     if step.cluster:  # the draft moves only the lead of the hub's store
-        return Click(time, {**by_role, "cluster": step.cluster}, "", command, step.lasting)
-    return Click(time, by_role, "", command, step.lasting, named, masters, leader)
+        return replace(click, entry={**by_role, "cluster": step.cluster}, by_name=None, masters={}, leader="")
+    return click
+
+
+def _by_pods(entry: Mapping[str, Any], picture: Picture, placement: Placement) -> dict[str, Any]:
+    """Returns the entry with its workers and their processes named by the pods that run there."""
+    ((action, fields),) = entry.items()
+    words, on_link = list(_words(fields)), action in _ON_LINKS
+    workers = [word for word in words if word in placement.zones]
+    if len(workers) > 1 and not on_link and isinstance(fields, list):
+        together = placement.machines(workers)
+        return {action: [*(word for word in words if word not in workers), together] if together else fields}
+    names = {worker: placement.machines((worker,), drawn=on_link) for worker in workers}
+    for host in words:
+        if (machine := picture.machine_of.get(host, "")) in placement.zones:
+            names[host] = placement.process(host.rpartition("-")[0], machine)
+    return {action: _renamed(fields, {name: target for name, target in names.items() if target})}
 
 
 def _renamed(value: Any, names: Mapping[str, str]) -> Any:

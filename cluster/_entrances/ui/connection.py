@@ -23,6 +23,7 @@ from cluster._entrances.ui.network import Fault
 from cluster._entrances.ui.picture import HIDDEN, Picture
 from cluster._entrances.ui.requests import Requests
 from cluster._entrances.ui.strikes import Strikes
+from cluster._entrances.ui.watched import Watched
 from cluster._entrances.ui.watches import Watches
 from cluster._entrances.ui.world_picture import WorldPicture
 from cluster._experiments.execution.context import RunContext
@@ -111,6 +112,10 @@ class Connection:
         if cluster not in self._members:
             raise UsageError(f"there is no member {cluster!r}", remedy=f"one of {', '.join((HUB, *self._members))}")
         return self._members[cluster]
+
+    def watched(self) -> list[Watched]:
+        """Returns the Services and Ingresses to which requests are being sent, in all clusters."""
+        return [each for name in ("", *self._members) for each in self.in_cluster(name).requests.watched(name)]
 
     async def _follow_members(self, group: asyncio.TaskGroup) -> None:
         """Starts and stops the watches of members that have come or gone. They run on a machine that no fault names."""

@@ -18,14 +18,17 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin.component_logs import ComponentLog
 from cluster._entrances.admin.objects.pods import container_of, kubelet_of
 from cluster._entrances.admin.session import Session, folder
-from cluster._entrances.ui import clicks, objects
+from cluster._entrances.ui import clicks, objects, requests
 from cluster._entrances.ui.connection import POLICIES, Connection
 from cluster._entrances.ui.draft import Click, Draft
 from cluster._entrances.ui.history import History, encode
+from cluster._entrances.ui.placement import Placement
 from cluster._entrances.ui.strikes import OWN
 from cluster._entrances.ui.world_picture import WorldPicture
 from cluster._experiments.execution.injector import describe_missed, out_of_reach
 from cluster._experiments.scenario.model import ClusterShape, Step
+from cluster._kubernetes.api import views
+from cluster._kubernetes.api.meta import name_of
 from cluster._world.proc.layout import Layout
 
 RETRY = 1.0
@@ -114,14 +117,13 @@ class Live:
         step = clicks.read_click(entry, await connection.context.shape())
         if step.action == "heal":
             return await self.heal()
-        before = None if self.draft.clicks else self._shape_with_objects()
+        before = None if self.draft.clicks else (self._shape_with_objects(), self._unwell(), connection.watched())
         command = clicks.command_of(entry, step, self.name, file)
         if step.action == "apply":
             click = Click(connection.world.time(), dict(entry), "", command)
         else:
-            click = clicks.kept(
-                connection.world.time(), step, picture.of(step.cluster), self._pod_hit_by(step), command
-            )
+            pod, placement = self._pod_hit_by(step), self._placement(step.cluster)
+            click = clicks.kept(connection.world.time(), step, picture.of(step.cluster), pod, command, placement)
         result = await connection.strikes.strike(step, click)
         click.text = result.name
         connection.rpc.host.note("click", {"command": command})
@@ -129,7 +131,8 @@ class Live:
         mends = step.action in ("resume", "poweron", "restart") and (bool(result.hits) or not result.rules)
         if not mends and (not result.hits or any(row[2] for row in result.hits)):
             if before and not self.draft.clicks:
-                self.draft.begin(before)
+                self.draft.begin(*before[:2])
+                self.draft.watched = before[2]
             self.draft.clicks.append(click)
         if result.undo is None:
             picture.event(click.time, "step", result.name, origin="this page")
@@ -138,6 +141,39 @@ class Live:
             connection.clients.switch(True)
         self.draft_changed()
         return {"text": "; ".join([result.name, *describe_missed(out_of_reach(result.hits))]), "command": command}
+
+    def switch_requests(self, id: str, member: str, on: bool) -> dict[str, str] | None:
+        """Starts or stops the page's requests. What the user has watched since the first click, the draft asks too."""
+        self.connection.in_cluster(member).requests.switch(id, on)
+        return self.ask_in_draft(id, member, on) if on and self.draft.clicks else None
+
+    def ask_in_draft(self, id: str, member: str, on: bool) -> dict[str, str] | None:
+        """Adds clients of a Service or an Ingress to the draft, or removes them. Says so if that changed its start."""
+        member, folded = "" if member == HUB else member, 0
+        if on:
+            new = requests.watched(id, self.connection.in_cluster(member).watches.cache, member)
+            folded = self.draft.watch(new, self._shape_with_objects(), self._unwell())
+        else:
+            self.draft.unwatch(id, member)
+        self.draft_changed()
+        return {"text": "your scenario now starts from the objects as you have made them"} if folded else None
+
+    def _unwell(self) -> set[str]:
+        found = ((key.partition("/"), value) for key, value in self.picture.values.items())
+        return {id for (what, _, id), value in found if what == "object" and value["tone"] != "ok"}
+
+    def _placement(self, cluster: str) -> Placement:
+        connection = self.connection
+        cache = connection.in_cluster(cluster).watches.cache
+        zones = {name_of(node): views.node_zone(node) for node in cache.list("Node")}
+        watched = {
+            f"{each.namespace}/{pod}"
+            for each in connection.watched()
+            for pod in requests.ready_pods(each.namespace, each.service, cache)
+        }
+        in_force = (strike.click for strike in connection.strikes.active.values())
+        struck = {name for click in in_force if click.entry.get("cluster", "") == cluster for name in click.workers}
+        return Placement.of(zones, cache.list("Pod"), watched, struck)
 
     def _shape_with_objects(self) -> ClusterShape:
         shape = self.connection.shape()
@@ -158,9 +194,6 @@ class Live:
         if (targets := args.get("targets")) and (term := targets[0].included[0]).role == "pod":
             namespace, _, name = term.arg.rpartition("/")
             return cache.get("Pod", namespace or "default", name)
-        if step.action == "drain":
-            pods = (pod for pod in cache.list("Pod") if pod["spec"].get("nodeName") == args["targets"][0].text)
-            return next((p for p in pods if "DaemonSet/" not in objects.summary("Pod", p).get("owner", "")), None)
         return None
 
     async def heal(self, id: str = "") -> dict[str, str]:

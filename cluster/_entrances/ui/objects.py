@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from cluster._kubernetes.api import views
@@ -24,9 +24,13 @@ from cluster._kubernetes.api.placeholders import marked_status, placeholder_imag
 Object = Mapping[str, Any]
 SCALED = ("Deployment", "StatefulSet", "ReplicaSet")
 DRAWN = ("Node", "PersistentVolumeClaim", "Ingress", "Service", *SCALED, "DaemonSet", "CronJob", "Job", "Pod")
-KEPT = ("Namespace", "ConfigMap", *DRAWN[1:])
+_RULES = ("ServiceAccount", "Role", "RoleBinding", "NetworkPolicy", "PodDisruptionBudget")
+KEPT = ("Namespace", "ConfigMap", *_RULES, *DRAWN[1:], "HorizontalPodAutoscaler")
 """What a scenario begins with, in this order. No Secrets: the file is handed on."""
-BUILT_IN = (("Namespace", "default"), ("Service", "kubernetes"), ("ConfigMap", "kube-root-ca.crt"))
+BUILT_IN = (
+    *(("Namespace", "default"), ("Service", "kubernetes")),
+    *(("ConfigMap", "kube-root-ca.crt"), ("ServiceAccount", "default")),
+)
 SYSTEM = ("kube-system", "kube-public", "kube-node-lease")
 
 
@@ -124,6 +128,20 @@ def manifests(objects: Iterable[Object]) -> list[dict[str, Any]]:
         and (namespace_of(obj) or name_of(obj)) not in SYSTEM
         and not _is_of_federation(obj)
     ]
+
+
+def needed_secrets(part: Any) -> Iterator[str]:
+    """Yields the name of each Secret without which a pod of a manifest cannot start."""
+    if isinstance(part, Mapping):
+        for key, value in part.items():
+            if key in ("secret", "secretRef", "secretKeyRef") and isinstance(value, Mapping):
+                if (name := value.get("secretName") or value.get("name")) and not value.get("optional"):
+                    yield name
+            else:
+                yield from needed_secrets(value)
+    elif isinstance(part, list | tuple):
+        for item in part:
+            yield from needed_secrets(item)
 
 
 def _is_of_federation(obj: Object) -> bool:

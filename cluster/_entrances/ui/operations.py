@@ -22,6 +22,7 @@ from cluster._entrances.gym.round import Answer
 from cluster._entrances.ui.clicks import apply_entry
 from cluster._entrances.ui.history import State, embedded, encode
 from cluster._entrances.ui.live import Live
+from cluster._entrances.ui.offers import offers
 from cluster._entrances.ui.runs import Runs, catalogue, recording
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.scenario import files
@@ -64,6 +65,8 @@ class Operations:
             "clusters": self._overview,
             "catalogue": lambda body: asyncio.to_thread(catalogue),
             "known-checks": self._known_checks,
+            "offered-checks": self._offered_checks,
+            "find-runs": self._find_runs,
             "gym-words": self._gym_words,
             "manifest": self._manifest,
             "log": lambda body: self.live(body.cluster).log(body.id, body.name, body.member),
@@ -75,6 +78,7 @@ class Operations:
             "requests": self._switch_requests,
             "gym": self._play,
             "checks": self._set_checks,
+            "ask": self._ask_in_draft,
             "forget": self._forget,
             "save": self._save,
             "run": self._run,
@@ -122,6 +126,12 @@ class Operations:
             live.open()
         return [live.summary() for live in found]
 
+    async def _find_runs(self, body: Body) -> dict[str, int]:
+        return {"more": await self.runs.find()}
+
+    async def _offered_checks(self, body: Body) -> dict[str, Any]:
+        return offers(self.live(body.cluster).draft)
+
     async def _known_checks(self, body: Body) -> dict[str, str]:
         return {name: check.doc for name, check in sorted(CHECKS.items())}
 
@@ -149,8 +159,11 @@ class Operations:
     async def _switch_clients(self, body: Body) -> None:
         self.live(body.cluster).connection.clients.switch(body.on)
 
-    async def _switch_requests(self, body: Body) -> None:
-        self.live(body.cluster).connection.in_cluster(body.member).requests.switch(body.id, body.on)
+    async def _switch_requests(self, body: Body) -> dict[str, str] | None:
+        return self.live(body.cluster).switch_requests(body.id, body.member, body.on)
+
+    async def _ask_in_draft(self, body: Body) -> dict[str, str] | None:
+        return self.live(body.cluster).ask_in_draft(body.id, body.member, body.on)
 
     async def _gym_words(self, body: Body) -> dict[str, Any]:
         return {"causes": {name: asdict(cause) for name, cause in gym_catalogue().causes.items()}, "parts": PARTS}
@@ -211,7 +224,7 @@ class Operations:
         job = await self.runs.start(text, body.world, body.seed, live.name if body.on else "")
         if body.on and live.connection.clients.wanted is None:
             live.connection.clients.switch(True)
-        return {"text": f"started {job.scenario.name}", "command": job.command, "run": job.id}
+        return {"text": f"started {body.id or body.name}", "command": job.command, "run": job.id}
 
 
 def _write_new(name: str, text: str) -> Path:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import re
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import quote
@@ -17,15 +18,15 @@ from cluster._base.errors import UsageError
 from cluster._entrances.ui import objects
 from cluster._entrances.ui.application import ENTRANCES, Answer
 from cluster._entrances.ui.picture import Picture
+from cluster._entrances.ui.watched import MOST_MACHINES, TIMEOUT, Watched
 from cluster._kubernetes.addons import ingress
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.placeholders import placeholder_images
 from cluster._kubernetes.client.cache import Cache
 from cluster._world.proc.network.client import connect
 
-PAUSE, TIMEOUT = 1.0, 2.0
-"""Seconds between two rounds of requests, and for each request."""
-MOST_MACHINES = 6
+PAUSE = 1.0
+"""Seconds between two rounds of requests."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,10 +56,22 @@ def destination(id: str, cache: Cache) -> Destination:
     ip, ports = obj["spec"].get("clusterIP") or "", [p.port for p in views.service_ports(obj) if p.protocol == "TCP"]
     if not ip.startswith("127.") or not ports:
         raise UsageError("it has no cluster IP with a TCP port", place=id, remedy="send requests from a pod")
-    subsets = (cache.get("Endpoints", namespace, name) or {}).get("subsets") or ()
-    names = ((address.get("targetRef") or {}).get("name", "") for s in subsets for address in s.get("addresses") or ())
-    pretends = any(placeholder_images(cache.get("Pod", namespace, pod) or {}) for pod in names)
-    return Destination(ip, ports[0], host.replace("*", "any") or ip, path, pretends)
+    pods = (cache.get("Pod", namespace, pod) or {} for pod in ready_pods(namespace, name, cache))
+    return Destination(ip, ports[0], host.replace("*", "any") or ip, path, any(map(placeholder_images, pods)))
+
+
+def ready_pods(namespace: str, service: str, cache: Cache) -> list[str]:
+    subsets = (cache.get("Endpoints", namespace, service) or {}).get("subsets") or ()
+    return [(address.get("targetRef") or {}).get("name", "") for s in subsets for address in s.get("addresses") or ()]
+
+
+def watched(id: str, cache: Cache, cluster: str = "") -> Watched:
+    """Returns how a scenario sends the same requests as the page. Raises UsageError as `destination` does."""
+    to, (kind, namespace, name) = destination(id, cache), id.split("/", 2)
+    if kind == "Service":
+        return Watched(kind, namespace, name, name, cluster=cluster)
+    host, _, service = objects.ingress_routes((cache.get(kind, namespace, name) or {})["spec"])[0]
+    return Watched(kind, namespace, name, service, to.host if host else "any.test", quote(to.path), cluster)
 
 
 def judge(first_bytes: bytes, *, pretends: bool) -> tuple[str, str]:
@@ -116,6 +129,14 @@ class Requests:
         (self._chosen.add if on else self._chosen.discard)(id)
         (self._any.set if self._chosen else self._any.clear)()
         self._picture.answered(id, [] if on else None)
+
+    def watched(self, cluster: str) -> list[Watched]:
+        """Returns the objects to which requests are being sent."""
+        found = []
+        for id in sorted(self._chosen):
+            with suppress(UsageError):  # it was deleted a moment ago
+                found.append(watched(id, self._cache, cluster))
+        return found
 
     async def run(self) -> None:
         while await self._any.wait():

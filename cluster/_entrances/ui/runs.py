@@ -1,4 +1,4 @@
-"""Runs that the page starts: each is the command `run` in a process of its own, followed line by line."""
+"""The runs on the page: those of the folder, and those that it starts as the command `run` and follows line by line."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import json
 import secrets
 import sys
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache, lru_cache
@@ -16,6 +16,7 @@ from typing import Any
 
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
+from cluster._base.program import command_line
 from cluster._base.state_folder import RUNS
 from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.runs import COMPARISON, load_run, replaying
@@ -75,28 +76,32 @@ def recording(folder: Path) -> tuple[History, tuple[float, float]]:
 
 @dataclass(slots=True)
 class Job:
-    """`id` cannot be guessed: a link to the report can carry no header. `on`: a running cluster, or ""."""
+    """`id` cannot be guessed: a link to the report can carry no header. `on`: a running cluster, or "".
 
-    scenario: Scenario
+    A run that was found in the folder has no `process`, and no `scenario`, whose manifests may be gone by now.
+    `changed` is when the page started it, or when the run that was found was last written."""
+
+    scenario: Scenario | None
     folder: Path
     world: str
     on: str
     command: str
     parent: Job | None
-    process: asyncio.subprocess.Process
+    process: asyncio.subprocess.Process | None
     id: str = field(default_factory=lambda: secrets.token_hex(16))
     lines: deque[str] = field(default_factory=lambda: deque(maxlen=MAX_LINES))
     result: dict[str, Any] = field(default_factory=lambda: {"outcome": "running"})
     stopped: bool = False
+    changed: float = 0.0
 
     def shown(self) -> dict[str, Any]:
-        about = {name: getattr(self, name) for name in ("id", "world", "on", "command")}
-        parent = self.parent.id if self.parent else ""
-        return {**about, "title": self.scenario.title, "parent": parent, "lines": list(self.lines), **self.result}
+        about = {name: getattr(self, name) for name in ("id", "world", "on", "command", "changed")}
+        about |= {"title": self.scenario.title} if self.scenario else {"folder": str(self.folder)}
+        return {**about, "parent": self.parent.id if self.parent else "", "lines": list(self.lines), **self.result}
 
     def stop(self) -> None:
         """It undoes its faults, and records what it has."""
-        if self.process.returncode is None and not self.stopped:
+        if self.process and self.process.returncode is None and not self.stopped:
             self.stopped = True
             with suppress(ProcessLookupError):
                 self.process.terminate()
@@ -108,6 +113,19 @@ class Runs:
         self._notify = notify
         self._running: dict[str, asyncio.Task[None]] = {}
         self._starting = asyncio.Lock()
+        self._found: dict[Path, Job] = {}
+
+    async def find(self) -> int:
+        """Lists the latest runs in the folder that the page has not started itself. Returns how many it leaves out."""
+        async with self._starting:
+            own = {job.folder for job in self.jobs.values() if job.process}
+            found, total = await asyncio.to_thread(_latest, Path(STATE) / RUNS, own, self._found)
+            for folder in self._found.keys() - found.keys():
+                del self.jobs[self._found[folder].id]
+            self._found = found
+            self.jobs |= {job.id: job for job in found.values()}
+        self._notify()
+        return total - len(found)
 
     def job(self, id: str) -> Job:
         if id not in self.jobs:
@@ -143,21 +161,24 @@ class Runs:
                 limit=1 << 24,
             )
             job = Job(files.parse(text, file), folder, world, on, replaying(file, world, seed, on=on), parent, process)
+            job.changed = folder.stat().st_mtime
             self.jobs[job.id] = job
             self._running[job.id] = asyncio.create_task(self._follow(job))
-        for id in [id for id in self.jobs if id not in self._running][:-MAX_LISTED]:
+        for id in [id for id, job in self.jobs.items() if job.process and id not in self._running][:-MAX_LISTED]:
             del self.jobs[id]
         self._notify()
         return job
 
     async def branch(self, id: str, time: float, entry: Mapping[str, Any]) -> Job:
         parent = self.finished(id)
-        strike = read_click(entry, parent.scenario.shape)
         run, _ = await asyncio.to_thread(run_directory.load, parent.folder)
-        text = writer.dump(branch(parent.scenario, run, time, strike))
+        file = Path(run_directory.scenario_path(parent.folder) or parent.folder / run_directory.SCENARIO)
+        scenario = parent.scenario or files.parse(run.scenario, str(file), file.parent)
+        text = writer.dump(branch(scenario, run, time, read_click(entry, scenario.shape)))
         return await self.start(text, "sim", run.meta.seed, parent=parent)
 
     async def _follow(self, job: Job) -> None:
+        assert job.process is not None
         assert job.process.stdout is not None
         try:
             async for line in job.process.stdout:
@@ -181,9 +202,39 @@ class Runs:
             await asyncio.wait(ending.values())
 
 
+def _latest(base: Path, own: Collection[Path], known: Mapping[Path, Job]) -> tuple[dict[Path, Job], int]:
+    """Returns the latest runs below `base` that are not in `own`, and how many there are in all."""
+    written = []
+    for file in base.glob(f"*/{run_directory.SUMMARY}"):
+        with suppress(OSError):  # a new run removes the oldest
+            if file.parent not in own:
+                # `capstan check` replaces the verdict, and the report comes last: both change the folder's time.
+                written.append((file.parent.stat().st_mtime, file.parent))
+    found = {}
+    for when, folder in sorted(written, reverse=True)[:MAX_LISTED]:
+        before = known.get(folder)
+        found[folder] = before if before and before.changed == when else _read(folder, when)
+        found[folder].id = (before or found[folder]).id
+    return found, len(written)
+
+
+def _read(folder: Path, when: float) -> Job:
+    job = Job(None, folder, "", "", "", None, None, result={"title": folder.name, "outcome": "unknown"}, changed=when)
+    try:
+        meta = json.loads((folder / run_directory.SUMMARY).read_bytes())["meta"]
+        job.world, job.command = meta["world"], meta.get("replay", "")
+        job.result |= {"title": meta.get("title") or folder.name, "reason": meta.get("problem") or "it is not judged"}
+        if (folder / run_directory.VERDICT).exists():
+            job.result |= _result(job)
+    except (OSError, ValueError, LookupError, TypeError):
+        job.result["reason"] = f"its files cannot be read; `{command_line('check', folder)}` says why"
+    return job
+
+
 def _result(job: Job) -> dict[str, Any]:
     verdict = json.loads((job.folder / run_directory.VERDICT).read_bytes())
     result = {"outcome": verdict["outcome"], "reason": verdict["reason"], "recorded": True}
+    result["report"] = (job.folder / run_directory.REPORT).exists()
     shown = ("check", "said", "expected", "as_expected", "summary")
     result["checks"] = [{key: check[key] for key in shown} for check in verdict["checks"]]
     result["caveats"] = verdict.get("caveats", [])

@@ -1,4 +1,4 @@
-// The first view: the map, the store, what each side of a cut can do, the Services, the faults in force, and the events.
+// The first view: the map, the store, the Services, what each side of a cut can do, the faults in force, and the events.
 
 import { Gym } from "./gym.js";
 import { act, all, isMember, mayChange, model, now, shown, showsFederation, span, travel, whole } from "./model.js";
@@ -48,7 +48,7 @@ function Sides() {
   const { sides = [], clients } = shown();
   const tools = !model.past && !isMember() && html`
     <button class="quiet" id="clients" disabled=${!mayChange()} onClick=${() => act("clients", { on: !clients })}>${clients ? "Stop" : "Start"} clients</button>`;
-  return html`<${Card} id="sides" title=${sides.length > 1 ? "What each side can do" : "What clients get"} tools=${tools}>
+  return html`<${Card} id="sides" title=${sides.length > 1 ? "What each side can do" : "What the store's clients get"} tools=${tools}>
     ${sides.map((side) => html`<${Side} side=${side} alone=${sides.length === 1} />`)}
     ${!model.past?.run && !isMember() && empty(clients ? "A local read asks no majority, so it may be stale."
       : "Clients write and read one key, from each master. They start with your first fault.")}
@@ -118,7 +118,7 @@ export const Cluster = () => html`<div class="columns overview">
   <div class="stack">
     <${Card} id="network" title="Machines and links"
       tools=${html`<span class="muted">Numbers: messages a second. Gold: elected.${mayChange() ? " Click a machine or a link." : ""}</span>`}><${Census} /><${LiveMap} /><//>
-    <${Services} /><${Store} /><${LastCut} />
+    <${Store} /><${LastCut} />
   </div>
-  <div class="stack"><${Gym} /><${Sides} /><${Faults} /><${Labs} /><${Events} /></div>
+  <div class="stack"><${Gym} /><${Services} /><${Sides} /><${Faults} /><${Labs} /><${Events} /></div>
 </div>`;

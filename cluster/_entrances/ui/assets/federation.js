@@ -68,8 +68,8 @@ function Beliefs({ cluster, state, known }) {
   return html`<table class="beliefs" aria-label="Beliefs about ${id}">
     <thead><tr><th scope="col">The hub believes</th><th scope="col">Really</th></tr></thead>
     <tbody><tr><td><${Believed} belief=${cluster.belief} /></td><td><${Actual} cluster=${cluster} state=${state} known=${known} /></td></tr>
-      ${cluster.belief?.taints.map((taint) => html`<tr class="figures"><th colspan="2" scope="row">
-        <small title=${taint}>taint ${taint.replace("cluster.karmada.io/", "")}</small></th></tr>`)}
+      ${cluster.belief?.taints.length > 0 && html`<tr class="figures"><th colspan="2" scope="row"><small title=${cluster.belief.taints.join(", ")}>
+        ${cluster.belief.taints.map((taint) => `taint ${taint.replace("cluster.karmada.io/", "")}`).join(", ")}</small></th></tr>`}
       ${here.slice(0, MOST_WORKLOADS).map((one) => html`<tr><th colspan="2" scope="colgroup">${name(one.name)}</th></tr>
         <tr class="figures"><td><b>${placedText(one, id)}</b>
           ${id in one.evicting ? html`<small>evicting ${one.counted ? one.evicting[id] : "its copy"}</small>`

@@ -45,7 +45,8 @@ export const matches = (what, text) => !model.filters[what] || text.toLowerCase(
 export const Filter = ({ what }) => html`
   <input type="search" placeholder="Filter" aria-label="Filter ${what}" value=${model.filters[what] || ""} onInput=${(event) => filterBy(what, event.target.value)} />`;
 
-// Shows the answer to an operation, and asks again each `every` milliseconds. Give it a `key` that changes with `body`.
+// Shows the answer to an operation, and asks again each `every` milliseconds, or when `about` changes. Give it a `key`
+// that changes with `body`.
 export class Asked extends Component {
   async componentDidMount() {
     const { operation, body, every } = this.props;
@@ -53,6 +54,10 @@ export class Asked extends Component {
       this.setState(await ask(operation, body).then((result) => ({ result, error: "" }), (error) => ({ error: error.message })));
       await new Promise((done) => setTimeout(done, every));
     } while (every && !this.gone);
+  }
+
+  componentDidUpdate({ about }) {
+    if (about !== this.props.about) this.componentDidMount();
   }
 
   componentWillUnmount() {

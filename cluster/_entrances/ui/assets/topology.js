@@ -1,7 +1,7 @@
 // Machines, processes and links of the moment shown: as a map (map.js of the report), and as tables that can do the same.
 
 import { Component } from "./preact.min.js";
-import { all, byName, model, shown, update } from "./model.js";
+import { all, byName, model, shown, update, whole } from "./model.js";
 import { Card, Filter, Lasting, Strike, Table, choose, empty, html, matches, showLog, sign } from "./parts.js";
 
 const MOST_LINKS = 100;
@@ -9,6 +9,7 @@ const FEW_MACHINES = 8;
 const MOST_MACHINES = 40;
 const WORST_FIRST = ["cut", "partly cut", "lossy", "slow", "faulty"];
 const SHADES = 6;
+const AROUND_THE_MAP = 296; // pixels: header, a headline of two lines, the card's head, a notice and the slider
 const CALM = matchMedia("(prefers-reduced-motion: reduce)");
 
 // Without the balancer, which no timeline can name. If it stops, that is among the faults.
@@ -107,6 +108,7 @@ export class LiveMap extends Component {
     const links = linksOf(drawn).filter(needed).map(labelled);
     drawn.sort((one, other) => byName(one.zone || "", other.zone || "")); // the nodes of a zone stand together
     links.sort((one, other) => other.b.startsWith("master") - one.b.startsWith("master"));
+    this.map.room = innerHeight - AROUND_THE_MAP - (whole().federation ? 38 : 0);
     this.map.show(drawn, links, this.dots(links));
     this.move();
   }

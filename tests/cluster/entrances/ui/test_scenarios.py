@@ -1,7 +1,10 @@
 """Clicks as commands and as a scenario; a run on the page; another future of it."""
 
+import asyncio
 import json
+import os
 import shlex
+import shutil
 from collections import Counter
 from dataclasses import replace
 from pathlib import Path
@@ -13,8 +16,9 @@ from cluster._entrances.ui.branch import branch, same_until
 from cluster._entrances.ui.clicks import apply_entry, command_of, kept, portable, read_click
 from cluster._entrances.ui.draft import Click, Draft
 from cluster._entrances.ui.replay import history_of
-from cluster._entrances.ui.runs import catalogue
+from cluster._entrances.ui.runs import Runs, catalogue
 from cluster._experiments.checkers.registry import CHECKS, evaluate
+from cluster._experiments.execution import run_directory
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.scenario import files, reader, writer
 from cluster._experiments.scenario.model import ClusterShape
@@ -201,3 +205,30 @@ def test_another_future_has_the_same_past(first, at, kept):
 def test_there_is_no_future_after_the_timeline(first):
     with pytest.raises(UsageError, match="outside of the timeline"):
         branch(*first, 100.0, read_click(CLICKS[0], SHAPE))
+
+
+def test_the_runs_of_the_folder_are_listed_whatever_their_state(first, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (scenario, run), base, known = first, tmp_path / ".capstan" / "runs", Runs(lambda: None)
+    for name in ("done", "going", "damaged"):
+        run_directory.create(base / name, replace(run.meta, problem="it is still running"), FIRST)
+    run_directory.write(run, evaluate(run, scenario.checks), base / "done")
+    (base / "damaged" / run_directory.SUMMARY).write_text("{")
+
+    def listed():
+        assert asyncio.run(known.find()) == 0
+        return {job.folder.name: job.shown() for job in known.jobs.values()}
+
+    before = listed()
+    assert {name: shown["outcome"] for name, shown in before.items()} == {
+        "done": "holds",
+        "going": "unknown",
+        "damaged": "unknown",
+    }
+    assert (before["done"]["title"], before["going"]["reason"]) == ("First", "it is still running")
+    shutil.rmtree(base / "damaged")
+    shutil.copy(base / "done" / run_directory.VERDICT, base / "going")
+    os.utime(base / "going", (0, 0))
+    after = listed()
+    assert (set(after), after["done"]) == ({"done", "going"}, before["done"])
+    assert (after["going"]["id"], after["going"]["outcome"]) == (before["going"]["id"], "holds")

@@ -1,0 +1,59 @@
+"""The checks that the page offers for the draft: first the few that fit its clicks, then the others by subject."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from cluster._entrances.ui.draft import Draft
+from cluster._experiments.checkers import raft
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.scenario import federation_checks
+from cluster._experiments.scenario.model import CheckSpec
+from cluster._experiments.scenario.sections import CHECK_WORKLOADS
+
+MOST_FITTING = 5
+_NEED_OPTIONS = ("availability", "latency", "staleness", "steady-state")
+"""They say nothing without limits or conditions, which the page writes only for what the user has watched."""
+_BY_KIND = {
+    "StatefulSet": ("one-running-pod-per-identity",),
+    "PersistentVolumeClaim": ("one-writer-per-volume",),
+    "Job": ("job-pods-counted-once",),
+    "CronJob": ("cronjob-runs-once",),
+    "Deployment": ("replicas-reached", "ready-again"),
+}
+"""The checks that fit an application with objects of these kinds."""
+_SUBJECTS = {"application": "your application", "cluster": "the cluster", "store": "Capstan's store"}
+
+
+def offers(draft: Draft) -> dict[str, Any]:
+    """Returns the names of the checks that can be added: those that are `fitting`, and `groups` with a title each."""
+    possible = [name for name in CHECKS if name not in draft.further_checks() and _can_judge(name, draft)]
+    fitting = [name for name in dict.fromkeys(_fitting(draft)) if name in possible][:MOST_FITTING]
+    others = sorted(set(possible) - set(fitting))
+    groups = ((title, [name for name in others if _subject(name) == key]) for key, title in _SUBJECTS.items())
+    return {"fitting": fitting, "groups": [(title, names) for title, names in groups if names]}
+
+
+def _subject(name: str) -> str:
+    of_store = name in raft.CHECKS or {"operations", "watches", "finals"} & set(CHECKS[name].looks_at)
+    return "store" if of_store else "cluster"
+
+
+def _can_judge(name: str, draft: Draft) -> bool:
+    if name in _NEED_OPTIONS or "register" not in CHECK_WORKLOADS.get(name, ("register",)):
+        return False
+    if name == "converged":
+        return draft.shape.masters > 1
+    return not any(federation_checks.problems(CheckSpec("", name), draft.shape))
+
+
+def _fitting(draft: Draft) -> list[str]:
+    """Returns the checks that ask about what was clicked, the nearest first."""
+    found = ["clusters-converge"] if draft.shape.members else []
+    if any(click.masters for click in draft.clicks):
+        found += ["linearizable", "lost-writes", "one-leader-per-term", "one-holder-per-lease"]
+    kinds = {obj["kind"] for obj in draft.shape.objects}
+    found += [name for kind, names in _BY_KIND.items() if kind in kinds for name in names]
+    if any(click.workers for click in draft.clicks):
+        found += ["evicted-by-the-rules", "no-dead-endpoints"]
+    return [*found, "faults-hit"]
