@@ -245,7 +245,7 @@ def test_a_service_is_asked_by_real_requests_and_by_the_scenario_that_is_kept(ta
     assert "VIOLATED" in Shell(ui.shell.folder).run("run", "outage.yaml", "--world", "sim", status=1)
     tab.press("#view-runs")
     tab.sees("#found summary", "violated From the live page: power off worker-0")
-    tab.sees("#found .results", "availability: violated")
+    tab.sees("#found .results", "availability: violated application")
     tab.press("#view-cluster")
     for obj in found:
         ui.do("strike", entry={"delete": {"kind": obj["kind"], "name": obj["metadata"]["name"]}})

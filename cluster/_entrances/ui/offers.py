@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any
 
 from cluster._entrances.ui.draft import Draft
-from cluster._experiments.checkers import raft
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.scenario import federation_checks
 from cluster._experiments.scenario.model import CheckSpec
@@ -30,13 +29,8 @@ def offers(draft: Draft) -> dict[str, Any]:
     possible = [name for name in CHECKS if name not in draft.further_checks() and _can_judge(name, draft)]
     fitting = [name for name in dict.fromkeys(_fitting(draft)) if name in possible][:MOST_FITTING]
     others = sorted(set(possible) - set(fitting))
-    groups = ((title, [name for name in others if _subject(name) == key]) for key, title in _SUBJECTS.items())
+    groups = ((title, [name for name in others if CHECKS[name].about == key]) for key, title in _SUBJECTS.items())
     return {"fitting": fitting, "groups": [(title, names) for title, names in groups if names]}
-
-
-def _subject(name: str) -> str:
-    of_store = name in raft.CHECKS or {"operations", "watches", "finals"} & set(CHECKS[name].looks_at)
-    return "store" if of_store else "cluster"
 
 
 def _can_judge(name: str, draft: Draft) -> bool:

@@ -235,9 +235,9 @@ def _result(job: Job) -> dict[str, Any]:
     verdict = json.loads((job.folder / run_directory.VERDICT).read_bytes())
     result = {"outcome": verdict["outcome"], "reason": verdict["reason"], "recorded": True}
     result["report"] = (job.folder / run_directory.REPORT).exists()
-    shown = ("check", "said", "expected", "as_expected", "summary")
-    result["checks"] = [{key: check[key] for key in shown} for check in verdict["checks"]]
-    result["caveats"] = verdict.get("caveats", [])
+    shown = ("check", "subject", "said", "expected", "as_expected", "summary")
+    result["checks"] = [{key: check.get(key) for key in shown} for check in verdict["checks"]]
+    result |= {key: verdict.get(key, []) for key in ("caveats", "untested")}
     if job.parent is not None:
         first, second = load_run(job.parent.folder), load_run(job.folder)
         replace_file(job.folder / COMPARISON, compare(*first[:2], *second[:2]).encode())
