@@ -50,6 +50,13 @@ class PauseContainer(ContainerRule):
 
 
 @dataclass(frozen=True)
+class IdleContainer(ContainerRule):
+    """While it lasts, the containers run a program that does nothing. Their kubelet applies it, in every world."""
+
+    TYPE: ClassVar[str] = "container-idle"
+
+
+@dataclass(frozen=True)
 class StressContainer(ContainerRule):
     """Uses `cpu` cores and `memory` bytes in the containers that run when it is installed, until they end."""
 
@@ -105,7 +112,8 @@ def _with_contents(pattern: str) -> str:
 
 
 CONTAINER_RULES: Mapping[str, type[ContainerRule]] = {
-    kind.TYPE: kind for kind in (KillContainer, PauseContainer, StressContainer, ContainerClock, VolumeFault)
+    kind.TYPE: kind
+    for kind in (KillContainer, PauseContainer, IdleContainer, StressContainer, ContainerClock, VolumeFault)
 }
 
 

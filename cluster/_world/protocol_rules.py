@@ -24,9 +24,10 @@ class DnsFault(Rule):
 
 @dataclass(frozen=True)
 class HttpFault(Rule):
-    """Acts on the requests to the pods `dst`, or on their responses, as `phase` says. The fields are those of the
-    action `http`, and an empty one does nothing. `kinds` holds the pattern of the path, `merge` is JSON, headers are
-    "Name: value", and the parameters of a query are encoded as in a URL."""
+    """Acts on the requests to the pods `dst` or from the pods `src`, or on their responses, as `phase` says.
+
+    The fields are those of the action `http`, and an empty one does nothing. `kinds` holds the pattern of the path,
+    `merge` is JSON, headers are "Name: value", and the parameters of a query are encoded as in a URL."""
 
     TYPE: ClassVar[str] = "http"
     phase: str = "response"

@@ -48,6 +48,7 @@ async def run(host: Host, config: Config) -> None:
         context = KubeletContext.of(host, config, client, runtime, group)
         pods = PodManager(context)
         pods.adopt(await _open(host, runtime, pods))
+        host.links.on_change(pods.follow_rules)
         agent = NodeAgent(context, f"{host.name}-{host.boot}")
         KubeletServer(context, pods).register(rpc)
         PortForwarder(context, pods).register(rpc)

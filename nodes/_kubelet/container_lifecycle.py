@@ -13,7 +13,7 @@ from cluster._base.errors import StatusError
 from cluster._containers.simulated.manifest import Manifest, manifest_of
 from cluster._kubernetes.api import meta, quantity
 from cluster._kubernetes.api.placeholders import GUESS_ID, PLACEHOLDER_ID
-from nodes._kubelet import env_file
+from nodes._kubelet import env_file, idling
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.environment import MissingReference, env_files, environment, expand, references, token_requests
 from nodes._kubelet.isolation import isolation_of
@@ -39,7 +39,9 @@ async def start_container(
 ) -> Container:
     """Pull the image, resolve references, create and start, with Events. RuntimeFailure has the reason why the
     container waits. `volumes`: those of the pod that are mounted; None: read them now."""
-    await _pull(context, pod, container)
+    is_idle = container.get("image") == idling.IMAGE
+    if not is_idle:
+        await _pull(context, pod, container)
     try:
         if volumes is None:
             volumes = await _read_volumes(context, pod, container)
@@ -56,7 +58,8 @@ async def start_container(
         context.emit(pod, "Warning", "Failed", f"Error: {failure.message}")
         raise
     if started.state == "running":
-        context.host.note("container", {"id": started.key.id, "state": "running", "pod": meta.key_of(pod), "ip": ip})
+        noted = {"id": started.key.id, "state": "running", "pod": meta.key_of(pod), "ip": ip}
+        context.host.note("container", {**noted, "idle": True} if is_idle else noted)
     context.emit(pod, "Normal", "Created", f"Created container: {name}")
     if started.reason == "StartError":
         context.emit(pod, "Warning", "Failed", f"Error: {started.message}")

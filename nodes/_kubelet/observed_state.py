@@ -150,6 +150,8 @@ class PodFacts:
     before_boot: Mapping[str, int] = field(default_factory=dict)
     """The last attempt of each container that was started before the machine last went off. The pod's sandbox was lost
     then, so its init containers have to run again."""
+    outdated: Mapping[str, int] = field(default_factory=dict)
+    """The incarnation of each container that has to make way because the fault `idle` has begun or ended."""
 
     def of(self, name: str) -> ContainerFacts:
         return self.containers.get(name, _NOTHING)

@@ -51,6 +51,11 @@ class PodManager:
         if found is not None:  # it ended between our boot and the first list
             self._found[container.key.pod] = [c for c in found if c.key != container.key] + [container]
 
+    def follow_rules(self) -> None:
+        """The faults in force have changed."""
+        for worker in self._workers.values():
+            worker.idling.follow_rules()
+
     async def remove_orphans(self) -> None:
         """Kill and remove the containers of pods that the first list does not have."""
         orphans = sorted(self._found)

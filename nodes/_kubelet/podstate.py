@@ -220,7 +220,8 @@ class _Computation:
         """None unless it has exited, and not in order to be started again."""
         name = container["name"]
         facts = self.facts.of(name)
-        replaced = facts.attempt in (self.facts.superseded.get(name), self.facts.resized.get(name))
+        marks = (self.facts.superseded, self.facts.resized, self.facts.outdated)
+        replaced = any(facts.attempt == mark.get(name) for mark in marks)
         replaced = replaced or (facts.attempt == self.lost.get(name) and container in self.init)
         return None if facts.phase != "exited" or facts.ended is None or replaced else facts.ended.exit_code
 
@@ -297,6 +298,9 @@ class _Computation:
                 self.actions.append(StopContainer(name, self.now.mono + grace, why))
             elif self.facts.resized.get(name) == facts.attempt and facts.stop_by == NEVER:
                 why = f"Container {name} resize requires restart"
+                self.actions.append(StopContainer(name, self.now.mono + grace_seconds(self.pod), why))
+            elif self.facts.outdated.get(name) == facts.attempt and facts.stop_by == NEVER:
+                why = f"Container {name} is replaced because of a fault"
                 self.actions.append(StopContainer(name, self.now.mono + grace_seconds(self.pod), why))
             return
         if facts.phase == "starting" or not self.facts.mounted or self._has_finished(container):

@@ -12,6 +12,7 @@ from cluster._kubernetes.api import meta
 from cluster._kubernetes.client.sharing import share_parts
 from nodes._kubelet.container_lifecycle import KILL_RETRY, ContainerStopper, run_hook, start_container
 from nodes._kubelet.context import KubeletContext
+from nodes._kubelet.idling import Idling
 from nodes._kubelet.observed_state import NEVER, Object, PodFacts, key_of, recover_facts
 from nodes._kubelet.pod_fields import EVENT_REASON, event_message, not_applied
 from nodes._kubelet.pod_volumes import PodVolumes
@@ -67,12 +68,14 @@ class PodWorker:
         self._hooks: dict[str, asyncio.Task[None]] = {}
         self._volumes = PodVolumes(context, self)
         self._resizer = PodResizer(context, self)
+        self.idling = Idling(context, self, found)
         self.pod = self._resizer.observe(pod)
         self._admit(bool(found))
         self._not_applied = not_applied(pod, context.config.runtime) if self.facts.containers else {}
         """The fields that an Event has named. An earlier boot has reported those of a pod that it started."""
         if self._has_live_containers() or not is_ending(pod, self.facts, context.instant()):
             self._volumes.start()
+        self.idling.follow_rules()  # a fault may have begun or ended while the kubelet was down
 
     # ── events ───────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -112,7 +115,11 @@ class PodWorker:
             self._pending = asyncio.get_running_loop().call_soon(self._sync)
 
     def container(self, name: str) -> Object | None:
-        """The manifest of a container; "": of the first."""
+        """The manifest of a container, as it was last started; "": of the first."""
+        stated = self._stated(name)
+        return stated and self.idling.as_started(stated)
+
+    def _stated(self, name: str) -> Object | None:
         spec = self.pod.get("spec") or {}
         parts = ("containers", "initContainers", "ephemeralContainers")
         containers = [container for part in parts for container in spec.get(part) or ()]
@@ -236,10 +243,11 @@ class PodWorker:
             self._context.spawn(self._finish(action))
 
     async def _start(self, name: str, attempt: int) -> None:
-        container = self.container(name)
+        container = self._stated(name)
         assert container is not None  # podstate.py takes the names from the manifest
         self._warn_of_fields()
         try:
+            container = self.idling.prepare_start(container)
             started = await start_container(
                 self._context, self.pod, container, attempt, self.facts.ip, self._volumes.mounted
             )
@@ -257,6 +265,7 @@ class PodWorker:
         if (container.get("lifecycle") or {}).get("postStart") and self.facts.of(name).phase == "running":
             self.facts = self.facts.put(name, replace(self.facts.of(name), in_hook=True))
             self._hooks[name] = self._context.spawn(self._post_start(started.key, container))
+        self.idling.follow_rules()  # they may have changed during the start
         if attempt >= 2:  # keep the log of the incarnation before
             await self._context.runtime.remove(key_of(self.pod, name, attempt - 2))
 

@@ -11,6 +11,7 @@ from cluster._world.container_rules import (
     OUT_OF_REACH,
     ContainerClock,
     ContainerRule,
+    IdleContainer,
     KillContainer,
     PauseContainer,
     StressContainer,
@@ -73,7 +74,8 @@ class SimulatedFaults:
         self._known = {rule.id for rule in self._in_force()}
 
     def _in_force(self) -> list[ContainerRule]:
-        return [rule for rule in self._rules.rules if isinstance(rule, ContainerRule)]
+        rules = (rule for rule in self._rules.rules if isinstance(rule, ContainerRule))
+        return [rule for rule in rules if not isinstance(rule, IdleContainer)]
 
     def new_rules(self) -> set[str]:
         """Returns the ids of the rules that were installed since the last call."""

@@ -3,6 +3,7 @@
 import json
 import os
 import signal
+import socket
 import time
 from contextlib import suppress
 from pathlib import Path
@@ -13,6 +14,7 @@ import capstan
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.grounds import Grounds
 from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
+from cluster._world.proc.network.ports import local_port
 from tests.cluster.containers.simulated import applications as table
 from tests.proc.harness import PATIENCE, running, until
 
@@ -255,3 +257,37 @@ def test_small_applications_have_the_verdicts_that_the_simulator_is_held_to(shel
         for name, application in (real | absent).items():
             with suppress(StatusError):
                 cluster.delete(table.manifest(name, application)["kind"], name)
+
+
+def test_an_idle_container_is_ready_and_runs_no_server(shell, cluster):
+    spec = {"containers": [{"name": "web", "image": "nginx"}]}
+    cluster.apply(
+        {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "hollow", "labels": {"a": "h"}}, "spec": spec}
+    )
+    cluster.wait("pod hollow is Ready", PATIENCE)
+
+    def serves():
+        with socket.socket() as sock:
+            return sock.connect_ex((cluster.get("pod", "hollow")["status"]["podIP"], local_port(80))) == 0
+
+    until(serves)
+    with cluster.fault("idle", "pod:hollow") as fault:
+        cluster.wait("pods a=h restarts = 1", PATIENCE)
+        cluster.wait("pod hollow is Ready", PATIENCE)
+        assert not serves()
+        assert "idle" in shell.run("faults")
+        assert fault.hits == 1
+    cluster.wait("pods a=h restarts = 2", PATIENCE)
+    until(serves)
+    last = cluster.get("pod", "hollow")["status"]["containerStatuses"][0]["lastState"]
+    assert last["terminated"]["exitCode"] == 0, "the idle program has to end on SIGTERM"
+    cluster.delete("pod", "hollow")
+
+
+def test_a_stress_that_ends_before_it_has_its_memory_says_so(shell, cluster):
+    with App(shell, cluster, "brief") as app:
+        assert "not yet under memory pressure" in shell.run(
+            "strike", f"{{stress: '{app.target}', memory: 8Gi}}", "--for", "400ms", status=2
+        )
+        with cluster.fault("stress", app.target, cpu=0.1) as fault:
+            assert until(lambda: fault.hits) == 1

@@ -46,6 +46,7 @@ FAULTS = {
     "crashLoop": ({"targets": "proxy-0", "up": "1h"}, ""),
     "killAfter": ({"targets": "proxy-1", "kinds": "never.sent"}, ""),
     "stress": ({"targets": "pod:idle", "memory": "1Mi"}, ""),
+    "idle": ({"targets": "pod:spare"}, ""),
     "poweroff": ({"targets": "worker-4"}, "worker-4"),
     "cordon": ({"targets": "worker-0"}, ""),
     "drain": ({"targets": "worker-1"}, ""),
@@ -107,7 +108,10 @@ def rig(tmp_path_factory):
         Shell(folder).run("node", "add", "worker-4")
         spec = {"nodeName": "worker-0", "containers": [{"name": "c", "image": "busybox", "command": ["sleep", "1d"]}]}
         cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "idle"}, "spec": spec})
+        spare = {**spec, "terminationGracePeriodSeconds": 0}
+        cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "spare"}, "spec": spare})
         cluster.wait("pod idle is Ready", PATIENCE)
+        cluster.wait("pod spare is Ready", PATIENCE)
         yield Rig(cluster, Shell(folder))
 
 
@@ -269,6 +273,10 @@ def changes(rig):
     yield "patch", {**named, "patch": {"spec": {"paused": True}}}, "", lambda: web()["spec"].get("paused")
     yield "scale", {**named, "replicas": 1}, "scale deployment/web --replicas 1", lambda: web()["spec"]["replicas"]
     yield "delete", {"kind": "Deployment", "name": "web"}, "delete deployment web", lambda: not web()
+
+    brief = {**template["spec"], "nodeName": "worker-0", "terminationGracePeriodSeconds": 0}
+    cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "brief"}, "spec": brief})
+    yield "evict", "pod:brief", "", lambda: not cluster.get("pod", "brief")
 
     def joined():
         new = [node for node in cluster.list("nodes") if node["metadata"]["name"] == saved()[1][-1] != "worker-4"]

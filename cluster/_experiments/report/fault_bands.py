@@ -24,7 +24,7 @@ FAMILIES: Mapping[str, tuple[str, ...]] = {
         "dns",
         "http",
     ),
-    "process": ("kill", "pause", "resume", "restart", "crashLoop", "killAfter", "stress", "ambush"),
+    "process": ("kill", "pause", "resume", "restart", "crashLoop", "killAfter", "stress", "idle", "ambush"),
     "machine": ("poweroff", "poweron", "join", "leave", "cordon", "drain", "evict"),
     "clock": ("clockJump", "clockDrift", "clockStrobe"),
     "disk": ("disk", "loseUnsynced", "loseDisk", "alarm"),

@@ -253,12 +253,17 @@ ACTIONS: Mapping[str, ActionSpec] = {
         world_reason="simulated pods look up no names",
     ),
     "http": ActionSpec(
-        "Delay, abort or change the HTTP/1 requests that pods get, or their responses.",
+        "Delay, abort or change the HTTP/1 requests that pods get or send, or the responses.",
         "network",
         {
             "targets": _targets_field("pods"),
             "phase": FieldSpec("word", "the message that it acts on", "response", choices=("request", "response")),
-            "port": FieldSpec("integer", "only at this port of the pod", 0, least=0, most=65535),
+            "side": FieldSpec(
+                "word", "requests that the pods get, send, or both", "server", choices=("server", "client", "both")
+            ),
+            "port": FieldSpec(
+                "integer", "only at this port of the pod, or to this port for a client", 0, least=0, most=65535
+            ),
             "path": FieldSpec("text", "only for this path (a pattern such as /api/*)", ""),
             "method": FieldSpec("text", "only for this method", ""),
             "ifRequestHeaders": FieldSpec("mapping", "only if the request has these headers", {}),
@@ -337,6 +342,16 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "cpu": FieldSpec("cores", "such as 0.5 or 500m", 0.0, least=0, most=64),
             "memory": FieldSpec("bytes", "such as 256Mi", 0.0, most=1e12),
             "containers": FieldSpec("words", "names of the containers; default: each pod's first", ()),
+        },
+        reversible=True,
+    ),
+    "idle": ActionSpec(
+        "Restart containers with a program that does nothing, as if their image had been replaced. Without probes they "
+        "are Ready and serve nothing. One with a `command` cannot start.",
+        "container",
+        {
+            "targets": _targets_field("pods"),
+            "containers": FieldSpec("words", f"names of the containers, or `{FIRST}`; default: all", ()),
         },
         reversible=True,
     ),

@@ -1,7 +1,8 @@
 """Reads a ChaosEngine of Litmus: its experiments on pods and their network become a timeline, one after the other.
 
-A variable that the engine does not set has the default of the experiment's program. Any variable, probe or experiment
-without a counterpart is a problem with its place. The scenario is checked as one of Chaos Mesh is.
+As in Litmus, a variable that the engine does not set comes from the ChaosExperiment of that name: the one in the same
+file, or else that of Litmus' hub. An empty variable has the default of the experiment's program. Any variable, probe or
+experiment without a counterpart is a problem with its place. The scenario is checked as one of Chaos Mesh is.
 """
 
 from __future__ import annotations
@@ -15,14 +16,17 @@ from typing import Any
 
 from cluster._experiments.scenario import yaml_source
 from cluster._experiments.scenario.actions import FIRST
-from cluster._experiments.scenario.chaosmesh.faults import MeshConverter, bytes_per_second, number
+from cluster._experiments.scenario.chaosmesh.faults import NO_THROTTLING, MeshConverter, bytes_per_second, number
 from cluster._experiments.scenario.chaosmesh.reader import scenario, take_objects, word
-from cluster._experiments.scenario.chaosmesh.selectors import FieldReader, SelectedTargets, as_target
-from cluster._experiments.scenario.model import Scenario, Step, Target
+from cluster._experiments.scenario.chaosmesh.selectors import FieldReader, SelectedTargets, as_target, selector_text
+from cluster._experiments.scenario.condition import parse as condition
+from cluster._experiments.scenario.model import Condition, Scenario, Step, Target
 from cluster._experiments.scenario.parse_context import ParseContext
 from cluster._experiments.scenario.yaml_source import YamlPart
 from cluster._kubernetes.api.pod_selectors import TERM
 
+Variables = dict[str, YamlPart | None]
+"""Variables by name. An empty one is None."""
 GROUP = "litmuschaos.io/"
 _OWN_FIELDS = (
     *("chaosServiceAccount", "annotationCheck", "jobCleanUpPolicy", "components", "monitoring"),
@@ -31,7 +35,7 @@ _OWN_FIELDS = (
 _OWN_VARIABLES = (
     *("LIB", "LIB_IMAGE", "LIB_IMAGE_PULL_POLICY", "TC_IMAGE", "STRESS_IMAGE", "CONTAINER_RUNTIME", "SOCKET_PATH"),
     *("PROXY_PORT", "SET_HELPER_DATA", "INSTANCE_ID", "STATUS_CHECK_DELAY", "STATUS_CHECK_TIMEOUT"),
-    *("DEFAULT_HEALTH_CHECK", "TERMINATION_GRACE_PERIOD_SECONDS"),
+    *("DEFAULT_HEALTH_CHECK", "TERMINATION_GRACE_PERIOD_SECONDS", "CHAOS_KILL_COMMAND"),
 )
 _OWN_COMPONENTS = (
     *("configMaps", "secrets", "experimentAnnotations", "experimentImage", "experimentImagePullSecrets"),
@@ -39,20 +43,36 @@ _OWN_COMPONENTS = (
 )
 """These three only say how the pods of Litmus itself run."""
 _ONLY_VALUES = {"SEQUENCE": "parallel", "NETWORK_INTERFACE": "eth0", "SIGNAL": "sigkill", "RANDOMNESS": "false"}
+_HUB: Mapping[str, Mapping[str, str]] = {
+    "pod-delete": {"TOTAL_CHAOS_DURATION": "15", "CHAOS_INTERVAL": "5", "FORCE": "true"},
+    "pod-cpu-hog": {"CPU_CORES": "1"},
+    "pod-memory-hog": {"NUMBER_OF_WORKERS": "1"},
+    "pod-memory-hog-exec": {"TOTAL_CHAOS_DURATION": "60"},
+    "pod-network-partition": {"TOTAL_CHAOS_DURATION": "60"},
+    "pod-http-latency": {"LATENCY": "2000"},
+}
+"""The variables in which the ChaosExperiments of Litmus' hub differ from the defaults of their programs."""
+_RECOVERY = 180.0
+"""Seconds for which Litmus waits for the pods to be Ready between two rounds."""
+_SIZE = re.compile(r"(\d{1,9})([kmg]?)(b|bit)?", re.ASCII | re.IGNORECASE)
 
 
 @dataclass(slots=True)
 class _Experiment:
-    """One experiment of an engine. Its variables are taken one by one, so that the rest can be reported."""
+    """One experiment of an engine. Its variables are taken one by one, so that the rest can be reported.
+
+    `of_hub` has the values of those that nothing in the file sets. `ready` says that the selected pods are Ready."""
 
     part: YamlPart
     mesh: MeshConverter
     variables: dict[str, YamlPart]
+    of_hub: Mapping[str, str]
     targets: tuple[Target, ...] = ()
+    ready: Condition | None = None
 
     def text(self, name: str, default: str = "") -> str:
         found = self.variables.pop(name, None)
-        return (found.text or "").strip() if found is not None else default
+        return (found.text or "").strip() if found is not None else self.of_hub.get(name, default)
 
     def choice(self, name: str, default: str, other: str) -> str:
         """Returns which of its two possible values a variable has."""
@@ -63,7 +83,7 @@ class _Experiment:
 
     def number(self, name: str, default: int, most: int = 86400, least: int = 0) -> int:
         found = self.variables.pop(name, None)
-        return default if found is None else number(found, most, self.mesh, least)
+        return int(self.of_hub.get(name, default)) if found is None else number(found, most, self.mesh, least)
 
     def json(self, name: str, kind: type) -> Any:
         """Returns the list or mapping of texts that a variable holds as JSON."""
@@ -79,22 +99,26 @@ class _Experiment:
         return found
 
     def containers(self) -> tuple[str, ...]:
-        name = self.text("TARGET_CONTAINER") or FIRST
-        return () if name == "all" else (name,)
+        names = self.text("TARGET_CONTAINER") or FIRST
+        return () if names == "all" else tuple(names.replace(",", " ").split())
 
     def lasting(self, action: str, args: Mapping[str, Any], seconds: int = 60) -> list[Step]:
         """Returns a fault that lasts for the experiment's duration, and the wait for its end."""
         seconds = self.number("TOTAL_CHAOS_DURATION", seconds, least=1)
         return [self.mesh.entry(self.part, action, args, float(seconds)), self.wait(seconds)]
 
-    def repeated(self, action: str, args: Mapping[str, Any], seconds: int) -> list[Step]:
-        """Returns a fault that is struck at each interval of the experiment's duration."""
+    def repeated(self, action: str, args: Mapping[str, Any], seconds: int, *, same_pods: bool = False) -> list[Step]:
+        """Returns the rounds of a fault. Each begins an interval after the one before, once the pods are Ready."""
         seconds = self.number("TOTAL_CHAOS_DURATION", seconds, least=1)
         every = self.number("CHAOS_INTERVAL", 10, least=1)
-        times = math.ceil(seconds / every)
-        step = self.mesh.entry(self.part, action, {"targets": self.targets, **args})
-        self.mesh.notes.append("a fault is repeated at CHAOS_INTERVAL, without waiting for the pods to be Ready again")
-        return [self.mesh.changed(step, every=float(every), repeat=times), self.wait(times * every)]
+        first = self.mesh.entry(self.part, action, {"targets": self.targets, **args})
+        again = replace(first, after=float(every), when=self.ready, within=_RECOVERY, same_targets=same_pods)
+        more = math.ceil(seconds / every) - 1
+        if more:
+            self.mesh.notes.append(
+                "all rounds are struck even if the pods recover slowly, whereas Litmus skips late ones"
+            )
+        return [first, *(replace(again) for _ in range(more)), self.wait(every)]
 
     def wait(self, seconds: int) -> Step:
         return self.mesh.entry(self.part, "wait", {"for": float(seconds)})
@@ -117,14 +141,35 @@ def _cpu_hog(e: _Experiment) -> list[Step]:
     where = e.variables.get("CPU_CORES", e.part)
     if not (cores := e.number("CPU_CORES", 0, 64)):
         e.mesh.problem(where, "without CPU_CORES it takes all cores of your machine", "set CPU_CORES, such as to 1")
-    cpu = (cores or 1) * e.number("CPU_LOAD", 100, 100, 1) / 100
-    return e.lasting("stress", {"targets": e.targets, "cpu": cpu, "containers": e.containers()})
+    return _stress(e, (cores or 1) * e.number("CPU_LOAD", 100, 100, 1) / 100)
+
+
+def _cpu_hog_exec(e: _Experiment) -> list[Step]:
+    if e.text("CPU_LOAD"):
+        e.mesh.notes.append("as in Litmus, pod-cpu-hog-exec uses whole cores, whatever CPU_LOAD says")
+    return _stress(e, e.number("CPU_CORES", 1, 64, 1))
 
 
 def _memory_hog(e: _Experiment) -> list[Step]:
-    e.number("NUMBER_OF_WORKERS", 1, 64)  # they share the amount
-    memory = e.number("MEMORY_CONSUMPTION", 500, 900_000, 1) * 2.0**20
-    return e.lasting("stress", {"targets": e.targets, "memory": memory, "containers": e.containers()})
+    """The workers of stress-ng share the amount, and each keeps a core busy with writing to its part."""
+    return _stress(e, e.number("NUMBER_OF_WORKERS", 4, 64, 1), _megabytes(e))
+
+
+def _memory_hog_exec(e: _Experiment) -> list[Step]:
+    """One `dd` fills a buffer of that size again and again."""
+    if e.text("NUMBER_OF_WORKERS"):
+        e.mesh.notes.append("as in Litmus, pod-memory-hog-exec runs one process, whatever NUMBER_OF_WORKERS says")
+    return _stress(e, 1, _megabytes(e), seconds=30)
+
+
+def _megabytes(e: _Experiment) -> float:
+    return e.number("MEMORY_CONSUMPTION", 500, 900_000, 1) * 2.0**20
+
+
+def _stress(e: _Experiment, cpu: float, memory: float = 0.0, seconds: int = 60) -> list[Step]:
+    e.mesh.notes.append(NO_THROTTLING)
+    args = {"targets": e.targets, "cpu": float(cpu), "memory": memory, "containers": e.containers()}
+    return e.lasting("stress", args, seconds)
 
 
 def _latency(e: _Experiment) -> list[Step]:
@@ -141,10 +186,17 @@ def _share(action: str, variable: str) -> Callable[[_Experiment], list[Step]]:
 
 
 def _rate_limit(e: _Experiment) -> list[Step]:
-    if shaping := [name for name in ("BURST", "LIMIT", "MIN_BURST", "PEAK_RATE") if e.text(name)]:
-        e.mesh.notes.append(f"{', '.join(shaping)} are left out: a link never exceeds its rate, and queues for 1 s")
-    rate = bytes_per_second(e.variables.pop("NETWORK_BANDWIDTH", None), e.mesh)
-    return e.on_links("bandwidth", {"rate": rate or 125_000.0})
+    if bursts := [name for name in ("BURST", "MIN_BURST", "PEAK_RATE") if e.text(name)]:
+        e.mesh.notes.append(
+            f"a link never exceeds its rate here, so there are no bursts for {', '.join(bursts)} to shape"
+        )
+    rate = bytes_per_second(e.variables.pop("NETWORK_BANDWIDTH", None), e.mesh) or 125_000.0
+    where = e.variables.get("LIMIT", e.part)
+    if (size := _SIZE.fullmatch(limit := e.text("LIMIT", "2mb"))) is None:
+        e.mesh.problem(where, f"LIMIT cannot be {limit!r}", "a size as tc reads it, such as 2mb")
+        return []
+    waiting = int(size[1]) * 1024 ** " kmg".index(size[2].lower() or " ") / (8 if limit.lower().endswith("bit") else 1)
+    return e.on_links("bandwidth", {"rate": rate, "queue": min(round(waiting / rate, 3), 86400.0)})
 
 
 def _partition(e: _Experiment) -> list[Step]:
@@ -152,8 +204,10 @@ def _partition(e: _Experiment) -> list[Step]:
     where = e.variables.get("POLICY_TYPES", e.part)
     if e.text("POLICY_TYPES", "all").lower() != "all":
         e.mesh.problem(where, "only POLICY_TYPES `all` is read", "`apply` the NetworkPolicy in a scenario instead")
-    e.mesh.notes.append("unlike a NetworkPolicy, the isolation also stalls open connections and the kubelet's probes")
-    return e.lasting("isolate", {"targets": e.targets}, 30)
+    e.mesh.notes.append(
+        "unlike a NetworkPolicy, the isolation also stops the kubelet's probes and what other policies allow"
+    )
+    return e.lasting("isolate", {"targets": e.targets, "kinds": ("tcp.syn", "udp.*")}, 30)
 
 
 def _dns_error(e: _Experiment) -> list[Step]:
@@ -181,9 +235,11 @@ def _http_headers(e: _Experiment) -> list[Step]:
 
 _EXPERIMENTS: Mapping[str, Callable[[_Experiment], list[Step]]] = {
     "pod-delete": _pod_delete,
-    "container-kill": lambda e: e.repeated("restart", {"containers": e.containers()}, 20),
-    **dict.fromkeys(("pod-cpu-hog", "pod-cpu-hog-exec"), _cpu_hog),
-    **dict.fromkeys(("pod-memory-hog", "pod-memory-hog-exec"), _memory_hog),
+    "container-kill": lambda e: e.repeated("restart", {"containers": e.containers()}, 20, same_pods=True),
+    "pod-cpu-hog": _cpu_hog,
+    "pod-cpu-hog-exec": _cpu_hog_exec,
+    "pod-memory-hog": _memory_hog,
+    "pod-memory-hog-exec": _memory_hog_exec,
     "pod-network-latency": _latency,
     "pod-network-loss": _share("loss", "NETWORK_PACKET_LOSS_PERCENTAGE"),
     "pod-network-corruption": _share("corrupt", "NETWORK_PACKET_CORRUPTION_PERCENTAGE"),
@@ -207,11 +263,19 @@ def read(text: str, place: str, objects: Sequence[Mapping[str, Any]] = ()) -> Sc
             mesh.problem(part, "this is a workflow of Litmus for Argo", "put each ChaosEngine of it into a file")
     mesh.reading.problems.raise_if_any()
     resources = take_objects(parts, GROUP, mesh, objects)
-    groups = [steps for part in resources if (steps := _engine(part, mesh))]
-    return scenario(resources[0], groups, "Litmus", text, mesh)
+    engines = [part for part in resources if word(part, "kind") != "ChaosExperiment"] or resources
+    installed = dict(_installed(part, mesh) for part in resources if word(part, "kind") == "ChaosExperiment")
+    groups = [steps for part in engines if (steps := _engine(part, installed, mesh))]
+    return scenario(engines[0], groups, "Litmus", text, mesh)
 
 
-def _engine(part: YamlPart, mesh: MeshConverter) -> list[Step]:
+def _installed(part: YamlPart, mesh: MeshConverter) -> tuple[str, Variables]:
+    """Returns the name and the variables of a ChaosExperiment. Its other fields only say how Litmus itself runs."""
+    definition = part.fields().get("spec", part).fields().get("definition", part)
+    return word(part.fields().get("metadata", part), "name"), _env(definition, mesh)
+
+
+def _engine(part: YamlPart, installed: Mapping[str, Variables], mesh: MeshConverter) -> list[Step]:
     if (kind := word(part, "kind")) != "ChaosEngine":
         mesh.problem(part, f"of the files of Litmus only a ChaosEngine is read, and this is a {kind}", "run its engine")
         return []
@@ -237,7 +301,7 @@ def _engine(part: YamlPart, mesh: MeshConverter) -> list[Step]:
     if word(app, "appkind"):
         mesh.notes.append("pods are selected by applabel alone, whatever the kind of their workload")
     items = _items(experiments, mesh)
-    return [step for item in items for step in _experiment(item, namespace, labels.replace(",", "+"), mesh)]
+    return [step for item in items for step in _experiment(item, namespace, labels.replace(",", "+"), installed, mesh)]
 
 
 def _items(part: YamlPart | None, mesh: MeshConverter) -> list[YamlPart]:
@@ -251,12 +315,14 @@ def _note_own(names: Sequence[str], mesh: MeshConverter) -> None:
         mesh.notes.append(f"what only configures Litmus itself is ignored: {', '.join(names)}")
 
 
-def _experiment(part: YamlPart, namespace: str, labels: str, mesh: MeshConverter) -> list[Step]:
+def _experiment(
+    part: YamlPart, namespace: str, labels: str, installed: Mapping[str, Variables], mesh: MeshConverter
+) -> list[Step]:
     if (name := word(part, "name")) not in _EXPERIMENTS:
         text = f"the experiment {name!r} of Litmus cannot be done here"
         mesh.problem(part, text, f"one of {', '.join(_EXPERIMENTS)}")
         return []
-    e = _Experiment(part, mesh, _variables(part, mesh))
+    e = _with_variables(part, name, installed, mesh)
     names = [] if name == "pod-network-partition" else e.text("TARGET_PODS").replace(",", " ").split()
     percent = 100 if name == "pod-network-partition" or names else e.number("PODS_AFFECTED_PERC", 0, 100)
     if e.text("PODS_AFFECTED_PERC"):
@@ -276,6 +342,7 @@ def _experiment(part: YamlPart, namespace: str, labels: str, mesh: MeshConverter
     e.targets, ramp = (target,), e.number("RAMP_TIME", 0)
     for each in pods:  # unlike a selector of Chaos Mesh, the target needs every pod that it names
         mesh.expect_ready(replace(chosen, pods=(each,)))
+    e.ready = condition(f"pods {';'.join(selector_text(*each) for each in pods)} are Ready")
     steps = _EXPERIMENTS[name](e)
     _note_own([own for own in _OWN_VARIABLES if e.text(own)], mesh)
     for variable, value in e.variables.items():
@@ -286,8 +353,18 @@ def _experiment(part: YamlPart, namespace: str, labels: str, mesh: MeshConverter
     return [e.wait(ramp), *steps, e.wait(ramp)] if ramp else steps
 
 
-def _variables(part: YamlPart, mesh: MeshConverter) -> dict[str, YamlPart]:
-    """Returns the variables of an experiment that have a value, and reports all else that it has."""
+def _with_variables(part: YamlPart, name: str, installed: Mapping[str, Variables], mesh: MeshConverter) -> _Experiment:
+    """The engine's variables replace those of the ChaosExperiment, even if they are empty."""
+    given = {**installed.get(name, {}), **_variables(part, mesh)}
+    of_hub = {} if name in installed else {key: value for key, value in _HUB.get(name, {}).items() if key not in given}
+    if of_hub:
+        values = ", ".join(f"{key}={value}" for key, value in of_hub.items())
+        mesh.notes.append(f"{name} has {values}, as its ChaosExperiment on the hub of Litmus says")
+    return _Experiment(part, mesh, {key: value for key, value in given.items() if value is not None}, of_hub)
+
+
+def _variables(part: YamlPart, mesh: MeshConverter) -> Variables:
+    """Returns the variables of an engine's experiment, and reports all else that it has."""
     given = FieldReader(part, mesh.reading, {"name"})
     spec = FieldReader(given.optional("spec") or yaml_source.null_part(part), mesh.reading)
     components = spec.optional("components") or yaml_source.null_part(part)
@@ -296,13 +373,17 @@ def _variables(part: YamlPart, mesh: MeshConverter) -> dict[str, YamlPart]:
     own = FieldReader(components, mesh.reading, {"env"})
     _note_own([name for name in _OWN_COMPONENTS if own.optional(name) is not None], mesh)
     own.reject_unread()
-    found = {}
-    for item in _items(FieldReader(components, mesh.reading).optional("env"), mesh):
+    return _env(components, mesh)
+
+
+def _env(part: YamlPart, mesh: MeshConverter) -> Variables:
+    found: Variables = {}
+    for item in _items(FieldReader(part, mesh.reading).optional("env"), mesh):
         variable = FieldReader(item, mesh.reading)
         name, value = variable.text("name"), variable.optional("value")
         if not name:
             mesh.problem(item, "a variable needs a name", "{name: TOTAL_CHAOS_DURATION, value: '30'}")
-        elif value is not None and variable.text("value"):
-            found[name] = value
+        else:
+            found[name] = value if variable.text("value") else None
         variable.reject_unread()
     return found

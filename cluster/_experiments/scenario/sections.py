@@ -139,7 +139,9 @@ STEP: Mapping[str, FieldSpec] = {
     "repeat": FieldSpec("integer", "number of times in all (with `every`)", 0, most=100_000),
     "until": FieldSpec("condition", "condition that ends the repetition (with `every`)"),
     "chance": FieldSpec("share", "probability that the action happens at all", 1.0),
-    "blocking": FieldSpec("flag", "the next entry begins after the last repetition and its `for`", False),
+    "blocking": FieldSpec(
+        "flag", "the next entry begins after the last repetition and its `for`, or after a drain's evictions", False
+    ),
     "mayMiss": FieldSpec("flag", "it and the entries inside may hit nothing, if some fault of the run hits", False),
     "sameTargets": FieldSpec("flag", "a target that the previous entry has too is not drawn again", False),
     "cluster": FieldSpec("word", "member of a federation in which the entry is carried out; default: the hub", ""),

@@ -452,7 +452,7 @@ def _containers(step: Step) -> Iterator[Problem]:
         given += (
             [f"way: {args['way']}"] if step.action == "disk" and args.get("way") in ("error", "permissions") else []
         )
-        for what in ["this action"] if step.action == "stress" else given:
+        for what in ["this action"] if ACTIONS[step.action].group == "container" else given:
             yield f"{what} is for pods", "targets such as pod:web-0 or pods:app=web"
     elif "containers" not in ACTIONS[step.action].fields:
         possible = ", ".join(name for name, action in ACTIONS.items() if "containers" in action.fields)

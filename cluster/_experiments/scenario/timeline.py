@@ -178,7 +178,7 @@ def _agree(step: Step, common: Mapping[str, YamlPart], action: ActionSpec, readi
             reading.problems.add(common[key], f"{key} without `every`", "every: 5s says how often")
     if step.blocking and step.every and not step.repeat and step.until is None:
         reading.problems.add(common["blocking"], "blocking, and repeated without an end", "add `repeat` or `until`")
-    if step.blocking and action.reversible and not step.lasting:
+    if step.blocking and action.reversible and not step.lasting and not action.gives_up:
         reading.problems.add(common["blocking"], f"blocking, and {step.action} lasts to the end", "add `for`")
     if "at" in common and "after" in common:
         reading.problems.add(common["after"], "at and after in one entry", "one of the two")

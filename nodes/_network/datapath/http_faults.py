@@ -67,9 +67,16 @@ def _latin(text: str) -> str:
 
 
 def rules_on(route: Route, faults: TrafficFaults) -> list[HttpFault]:
-    """Returns the HTTP faults in force on the server of a connection."""
-    rules = (rule for rule in faults.rules.rules if isinstance(rule, HttpFault))
-    return [rule for rule in rules if route.hops[-1].name in rule.dst and rule.port in (0, route.port)]
+    """Returns the HTTP faults in force on the server or the client of a connection. A client knows only the port that
+    it has asked for, which is the Service's and not the endpoint's."""
+    client, server = route.hops[0].name, route.hops[-1].name
+    asked = route.rule.key.port if route.rule else route.port
+    return [
+        rule
+        for rule in faults.rules.rules
+        if isinstance(rule, HttpFault)
+        if (server in rule.dst and rule.port in (0, route.port)) or (client in rule.src and rule.port in (0, asked))
+    ]
 
 
 def filters(route: Route, faults: TrafficFaults) -> list[HttpFilter]:

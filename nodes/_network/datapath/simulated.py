@@ -214,7 +214,8 @@ class SimulatedDataPath:
             elif event == "container" and data["state"] == "running":
                 end = self._router.pods[data["ip"]] = End(data["ip"], machine, in_world(cluster, data["pod"]))
                 ended_at = self._ended_at.get(data["id"].rpartition("/")[0], -RESTART)
-                self._running[data["id"]] = _Container(data["id"], end, record[0], ended_at + RESTART)
+                listens_from = math.inf if data.get("idle") else ended_at + RESTART
+                self._running[data["id"]] = _Container(data["id"], end, record[0], listens_from)
             elif event == "container":
                 if self._running.pop(data["id"], None):
                     self._ended_at[data["id"].rpartition("/")[0]] = record[0]

@@ -1,4 +1,4 @@
-"""Faults on the containers of pods: kill, pause, restart, stress, clock and volumes.
+"""Faults on the containers of pods: kill, pause, restart, idle, stress, clock and volumes.
 
 Each installs one rule for each pod (cluster/_world/container_rules.py), so that a single pod can be let go again.
 """
@@ -25,6 +25,7 @@ from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
 from cluster._world.container_rules import (
     ContainerClock,
     ContainerRule,
+    IdleContainer,
     KillContainer,
     PauseContainer,
     StressContainer,
@@ -190,6 +191,10 @@ async def resume(act: ActionContext) -> ActionResult:
     return ActionResult(name, tuple(chosen), (), act.plain_args(), hits=hits, evidence="done")
 
 
+async def idle(act: ActionContext) -> ActionResult:
+    return await _install(act, await _choose(act), IdleContainer(), "idle")
+
+
 async def stress(act: ActionContext) -> ActionResult:
     chosen, cpu, memory = await _choose(act, first=True), act.arg("cpu"), int(act.arg("memory"))
     rule = StressContainer(cpu=cpu, memory=memory)
@@ -233,6 +238,7 @@ ON_PODS: Mapping[str, ActionFunction] = {
     "pause": pause,
     "resume": resume,
     "stress": stress,
+    "idle": idle,
     "clockJump": jump,
     "clockStrobe": strobe,
     "disk": disk,

@@ -82,7 +82,7 @@ async def evict(act: ActionContext) -> ActionResult:
     chosen = await act.pods_to_remove()
     end = loop.time() + act.time_limit(TIMEOUT)
     known = {POD + key_of(pod): pod for pod in act.observer.objects("Pod")}
-    waiting = [known[name] for name in chosen if name in known and not deleting(known[name])]
+    waiting: list[Object] = [known[name] for name in chosen if name in known and not deleting(known[name])]
     while waiting:
         await asyncio.gather(*map(evictor.ask, waiting))
         if not evictor.refused() or loop.time() >= end:

@@ -4,12 +4,19 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import Any
 from urllib.parse import urlencode
 
 from cluster._base.units import format_duration
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, join_names
 from cluster._world.protocol_rules import DnsFault, HttpFault
+
+_PREPOSITIONS = {
+    "request": {"server": "to", "client": "of", "both": "to and of"},
+    "response": {"server": "of", "client": "to", "both": "of and to"},
+}
+"""The word between the messages and the pods in a fault's name, by phase and side."""
 
 
 async def dns(act: ActionContext) -> ActionResult:
@@ -29,7 +36,6 @@ async def http(act: ActionContext) -> ActionResult:
 
     pods = await act.targets("ends")
     rule = HttpFault(
-        dst=pods,
         kinds=(act.arg("path"),) if act.arg("path") else (),
         phase=act.arg("phase"),
         port=act.arg("port"),
@@ -50,8 +56,10 @@ async def http(act: ActionContext) -> ActionResult:
         set_query=query("setQuery"),
         add_query=query("addQuery"),
     )
-    rules = await act.install_rules([rule])
-    name = f"http {rule.phase}s {'to' if rule.phase == 'request' else 'of'} {join_names(pods)}: {_effects(rule)}"
+    side = act.arg("side")
+    by_side = {"server": replace(rule, dst=pods), "client": replace(rule, src=pods)}
+    rules = await act.install_rules([each for name, each in by_side.items() if side in (name, "both")])
+    name = f"http {rule.phase}s {_PREPOSITIONS[rule.phase][side]} {join_names(pods)}: {_effects(rule)}"
     return ActionResult(name, pods, (), act.plain_args(), rules, undo=act.undo_rules(rules))
 
 

@@ -42,6 +42,7 @@ ACTION_FUNCTIONS: Mapping[str, ActionFunction] = {
     "crashLoop": process.crash_loop,
     "killAfter": process.kill_after,
     "stress": containers.stress,
+    "idle": containers.idle,
     "poweroff": machine.poweroff,
     "poweron": machine.poweron,
     "join": machine.join,

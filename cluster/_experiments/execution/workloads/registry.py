@@ -61,7 +61,7 @@ def find_workload(workload: Workload, scenario: Scenario, world: str) -> Workloa
         if name not in found.options:
             remedy = f"one of {', '.join(found.options)}" if found.options else "leave it out: there are no options"
             raise UsageError(f"{workload.type} has no option {name!r}", place=workload.place, remedy=remedy)
-        default = found.options[name]
+        default = False if found.options[name] is None else found.options[name]  # a flag that other options decide
         fits = isinstance(value, int | float) if isinstance(default, int | float) else isinstance(value, type(default))
         if not fits or isinstance(value, bool) is not isinstance(default, bool):
             remedy = f"a value such as {default!r}"

@@ -27,7 +27,7 @@ async def _connect(client: WorkloadClient, api: Any, service: str) -> OperationR
 TCP = WorkloadType(
     run_client,
     WORKLOADS["tcp"].doc,
-    {name: spec.default for name, spec in WORKLOADS["tcp"].options.items()} | {"reply": False},
+    {name: spec.default for name, spec in WORKLOADS["tcp"].options.items()},
     needs="cluster",
     asks_pods=True,
     prepare=services.prepare,

@@ -32,6 +32,9 @@ _UNITS = {"ns": 1e-9, "us": 1e-6, "\u00b5s": 1e-6, "\u03bcs": 1e-6, "ms": 1e-3, 
 _GO = re.compile(r"(\d+(?:\.\d*)?|\.\d+)(ns|us|\u00b5s|\u03bcs|ms|s|m|h)")
 _RATE = re.compile(r"(\d{1,15})\s*([kmgt]?)(bps|bit)", re.ASCII | re.IGNORECASE)
 _SELECTION = ("selector", "mode", "value")
+NO_THROTTLING = (
+    "CPU limits are not enforced here, so CPU stress slows the program only if your machine has no idle core"
+)
 
 
 class MeshConverter:
@@ -161,6 +164,9 @@ def network_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
         if target is not None and _share_hosts(source[1], target[1]):  # a host cannot be on two sides of a partition
             return [mesh.entry(spec, "loss", sides, lasting)]
         return [_cut(spec, mesh, (source[0], there), direction, lasting)]
+    _note_shaping(action, direction, details, mesh, source[1], target and target[1])
+    if action == "netem" and len(details) > 1:
+        details.pop("bandwidth", None)
     wanted = tuple(details) if action == "netem" else (action,)
     if action not in (*NETEM, "netem") or not all(name in details for name in wanted) or not wanted:
         where = spec.fields().get("action", spec)
@@ -172,6 +178,27 @@ def network_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     steps = [step for name in wanted for step in NETEM[name](details[name], mesh, sides, lasting)]
     steps[1:] = [mesh.changed(step, same_targets=True) for step in steps[1:]]
     return steps
+
+
+def _note_shaping(
+    action: str,
+    direction: str,
+    details: Mapping[str, YamlPart],
+    mesh: MeshConverter,
+    source: SelectedTargets,
+    target: SelectedTargets | None,
+) -> None:
+    """Notes where a fault other than a partition would do less under Chaos Mesh, which shapes what a pod sends."""
+    if action == "netem" and "bandwidth" in details:
+        left_out = "so it is left out" if len(details) > 1 else "and would do nothing"
+        mesh.notes.append(f"Chaos Mesh does not read `bandwidth` under the action netem, {left_out}")
+    if target is None and direction != "to":
+        mesh.notes.append(f"Chaos Mesh itself refuses the direction `{direction}` without a `target`")
+    elif target is not None and not (source.hosts or target.hosts):
+        mesh.notes.append(
+            "Chaos Mesh knows the other side only by its pods' addresses, so it spares what is sent to the address of "
+            "a Service; here the fault reaches that too"
+        )
 
 
 def _share_hosts(one: SelectedTargets, other: SelectedTargets) -> bool:
@@ -287,7 +314,7 @@ def pod_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     if action == "pod-kill" and not chosen.hosts:
         return [mesh.entry(spec, "delete", {"targets": (target,), "grace": float(seconds)})]
     if action == "pod-failure":
-        return [mesh.entry(spec, "kill", {"targets": (target,)}, lasting)]
+        return [mesh.entry(spec, "kill" if chosen.hosts else "idle", {"targets": (target,)}, lasting)]
     if containers is None and not chosen.hosts:
         mesh.problem(spec, "container-kill needs containerNames", "containerNames: [NAME]")
     return [mesh.entry(spec, "restart", {"targets": (target,), **_containers(containers, chosen, mesh)})]
@@ -324,6 +351,7 @@ def stress_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
         workers = number(fields.required("workers", "such as 1"), 64, mesh)
         load = mesh.percent(fields.optional("load"), 1.0)
         options = _stress_options(fields.optional("options"), mesh)
+        mesh.notes.append(NO_THROTTLING)
         args["cpu"] = options.get("cpu", workers) * options.get("cpu-load", load * 100) / 100
         if options.get("timeout", math.inf) < (lasting or mesh.deadline):
             lasting = float(options["timeout"])
@@ -423,7 +451,7 @@ def io_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     found = mesh.target(spec)
     lasting = mesh.duration(given.optional("duration"))
     args: dict[str, Any] = {"probability": mesh.percent(given.optional("percent"), 1.0)}
-    args["files"] = _files(given)
+    args["files"] = _files(given, mesh)
     on_pods, named = found is not None and not found[1].hosts, given.optional("methods")
     methods = _methods(named, mesh, tuple(_CALLS) if on_pods else METHODS)
     delay, errno, mistake = given.optional("delay"), given.optional("errno"), given.optional("mistake")
@@ -477,10 +505,14 @@ def _permissions(attributes: YamlPart | None, methods: list[str], spec: YamlPart
     return f"{mode:04o}"
 
 
-def _files(given: FieldReader) -> tuple[str, ...]:
+def _files(given: FieldReader, mesh: MeshConverter) -> tuple[str, ...]:
     """Patterns of our files: what `path` says below `volumePath`."""
     volume, path = given.text("volumePath").rstrip("/"), given.text("path")
     inside = path.removeprefix(volume).lstrip("/") if volume else path.lstrip("/")
+    if path and not path.startswith(("/", "**")):
+        mesh.notes.append(f"Chaos Mesh compares `path` with whole paths, so {path} would match no file there")
+    elif inside and "**" not in inside:
+        mesh.notes.append(f"{path} also reaches the files in the folders that it matches; in Chaos Mesh that needs **")
     inside = inside.replace("**/*", "*").replace("**", "*")
     return () if inside in ("", "*") else (inside,)
 

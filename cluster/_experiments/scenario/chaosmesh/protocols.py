@@ -37,6 +37,7 @@ def http_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     lasting, phase = mesh.duration(given.optional("duration")), given.text("target")
     args: dict[str, Any] = {
         "phase": phase.lower(),
+        "side": "both",
         "port": number(given.required("port", "the container's port, such as 80"), 65535, mesh),
         "path": given.text("path"),
         "method": given.text("method"),
@@ -50,6 +51,11 @@ def http_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
         args |= _replacements(FieldReader(part, mesh.reading), mesh)
     if (part := given.optional("patch")) is not None:
         args |= _patches(FieldReader(part, mesh.reading), mesh)
+    if args["abort"] and args["by"]:
+        mesh.notes.append("as in Chaos Mesh, an abort comes at once, whatever `delay` says")
+        args["by"] = 0.0
+    if args.get("mergeJson"):
+        mesh.notes.append("a body that is no JSON is patched as an empty object, whereas Chaos Mesh aborts its request")
     given.reject_unread({"tls": "cannot be done: only plain HTTP is read; strike a port without TLS"})
     if phase not in ("Request", "Response"):
         mesh.problem(spec.fields().get("target", spec), f"target {phase!r} is not known", "Request or Response")

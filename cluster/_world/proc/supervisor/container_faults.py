@@ -61,7 +61,16 @@ class _Stress:
 
     pid: int
     report: int
-    effect: str
+    kind: str
+
+    @property
+    def effect(self) -> str:
+        return f"under {self.kind} pressure"
+
+    @property
+    def pending(self) -> str:
+        """The evidence until it reports, which remains if the fault ends first, as on a busy machine."""
+        return f"not yet {self.effect}"
 
 
 @dataclass(slots=True)
@@ -111,6 +120,9 @@ class ContainerFaults:
         for (rule, label, effect), (hit, passed) in self._counts.items():
             counts.setdefault(rule, []).append((label, effect, hit, passed))
         waiting = self._leaving or any(each.tracer and each.answered < each.asked for each in self._struck.values())
+        stresses = (each for struck in self._struck.values() for some in struck.stress.values() for each in some)
+        # Only CPU stress is waited for, because filling memory may rightly take long.
+        waiting = waiting or any(each.kind == "CPU" and each.report >= 0 for each in stresses)
         return {"settled": not waiting, "counts": counts}
 
     # ── the life of a container ──────────────────────────────────────────────────────────────────────────────
@@ -229,7 +241,8 @@ class ContainerFaults:
                 return self._out_of_reach(struck, [rule.id], f"no process could be started: {error.strerror}")
             finally:
                 os.close(theirs)
-            stress = _Stress(pid, report, f"under {kind} pressure")
+            stress = _Stress(pid, report, kind)
+            self._counts[rule.id, container_label(struck.container.pod, struck.container.name), stress.pending] = [0, 1]
             struck.stress.setdefault(rule.id, []).append(stress)
             self._selector.register(report, selectors.EVENT_READ, partial(self._on_stress, struck, rule.id, stress))
         return None
@@ -239,6 +252,8 @@ class ContainerFaults:
             return
         said, label = os.read(stress.report, 1), container_label(struck.container.pod, struck.container.name)
         self._close_report(stress)
+        if said:
+            self._counts.pop((rule, label, stress.pending), None)
         if said == b"+":
             self._counts[rule, label, stress.effect] = [1, 0]
         elif said:
@@ -254,6 +269,10 @@ class ContainerFaults:
         """Ends the processes of rules that are no longer on the container."""
         for rule in struck.stress.keys() - struck.rules.keys():
             for stress in struck.stress.pop(rule):
+                if stress.report >= 0:
+                    os.set_blocking(stress.report, False)
+                    with suppress(BlockingIOError):  # it may have reported, and this process has had no time to look
+                        self._on_stress(struck, rule, stress, 0)
                 self._close_report(stress)
                 if stress.pid:
                     os.kill(stress.pid, signal.SIGKILL)

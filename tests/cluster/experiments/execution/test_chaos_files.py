@@ -8,6 +8,7 @@ import yaml
 from capstan import Cluster
 from cluster._base.errors import UsageError
 from cluster._entrances.cli.main import main
+from cluster._experiments.execution import run_directory
 from tests.cluster.experiments.execution.scenarios import NGINX
 from tests.cluster.experiments.scenario.test_chaosmesh import every, expression, resource
 
@@ -169,3 +170,49 @@ def test_the_url_of_the_command_replaces_one_outside_of_the_application(url, tmp
     said = capsys.readouterr().err
     assert "the StatusCheck asks http://web/ instead of" in said
     assert "\x1b" not in said
+
+
+def test_a_failed_pod_without_probes_stays_ready_and_gets_its_share_of_the_requests(tmp_path):
+    chaos = resource("PodChaos", {**ONE, "action": "pod-failure", "duration": "8s"})
+    assert run_with(tmp_path, chaos, "--url", "http://web/") == 1
+    run, _ = run_directory.load(tmp_path / "run")
+    (fault,) = run.strikes
+    during = [o.outcome == "ok" for o in run.operations if fault.since + 0.5 < o.start < fault.until]
+    assert (fault.proof, sum(during) / len(during)) == ("confirmed", pytest.approx(2 / 3, abs=0.12))
+    assert all(o.outcome == "ok" for o in run.operations if o.start > fault.until + 0.5 and o.end < 1e9)
+
+
+def test_an_idle_container_does_what_one_with_a_replaced_image_does(cluster):
+    fields = {
+        "plain": {},
+        "once": {},
+        "command": {"command": ["nginx", "-g", "daemon off;"]},
+        "probe": {"readinessProbe": {"tcpSocket": {"port": 80}, "periodSeconds": 1}},
+        "exec": {"readinessProbe": {"exec": {"command": ["true"]}, "periodSeconds": 1}},
+    }
+    for name, more in fields.items():
+        made = pod(name, tier="x")
+        made["spec"] |= {"containers": [{"name": "main", "image": "nginx", **more}]}
+        made["spec"] |= {"initContainers": [{"name": "first", "image": "busybox", "command": ["true"]}]}
+        made["spec"] |= {"restartPolicy": "Never" if name == "once" else "Always"}
+        cluster.apply(made)
+
+    def states():
+        found = {name: cluster.get("pod", name)["status"] for name in fields}
+        assert {status["initContainerStatuses"][0]["restartCount"] for status in found.values()} == {0}
+        mains = {name: status["containerStatuses"][0] for name, status in found.items()}
+        return {name: (*each["state"], each["ready"], each["restartCount"]) for name, each in mains.items()}
+
+    cluster.wait("pods tier=x ready = 5")
+    with cluster.fault("idle", "pods:tier=x"):
+        cluster.sleep(5)
+        ready, unready = ("running", True, 1), ("running", False, 1)
+        assert states() == {
+            "plain": ready,
+            "once": ready,
+            "command": ("waiting", False, 0),
+            "probe": unready,
+            "exec": unready,
+        }
+    cluster.sleep(3)  # less than a back-off
+    assert states() == {name: ("running", True, 1 if name == "command" else 2) for name in fields}

@@ -53,7 +53,7 @@ def _targets(action: str, name: str) -> st.SearchStrategy[Any]:
         words: tuple[str, ...] = ("worker-1", "workers", "zone:a", "one of workers", "node-of:web-0")
     elif action in ON_MEMBERS:
         words = ("store-1", "members", "leader:store", "one of members")
-    elif action in ("stress", "dns", "http", "delete", "evict"):
+    elif action in ("stress", "idle", "dns", "http", "delete", "evict"):
         words = ("pod:web-0", "one of pods:app=web", "pods-on:worker-1")
     elif action == "api":
         words = ("apiserver-0", "kind:apiserver", "apiserver-of:kubelet-1")
@@ -123,7 +123,7 @@ def _args(draw: st.DrawFn, action: str) -> dict[str, Any]:
     if action == "stress":
         args["cpu"] = args["cpu"] or 1.0
         args["memory"] = args["memory"] and args["memory"] + 10**6
-    elif "containers" in table and draw(st.booleans()):
+    elif "containers" in table and (action == "idle" or draw(st.booleans())):
         args |= {"targets": (target("pods:app=web"),)} | ({"disk": "keep"} if "disk" in table else {})
         args |= {"way": "error", "volume": "/data", "by": table["by"].default} if action == "disk" else {}
     elif "containers" in table:

@@ -113,7 +113,7 @@ SELECTED = [
 @pytest.mark.parametrize(("whom", "target"), SELECTED, ids=[target for _, target in SELECTED])
 def test_which_targets_a_selector_means(whom: dict[str, Any], target: str) -> None:
     spec = {**whom, "action": "pod-failure", "duration": "30s"}
-    assert timeline("PodChaos", spec) == [{"kill": target, "for": "30s"}]
+    assert timeline("PodChaos", spec) == [{"idle" if "pod" in target else "kill": target, "for": "30s"}]
 
 
 def test_the_namespace_of_the_resource_is_the_selectors() -> None:
@@ -213,7 +213,7 @@ def test_pod_chaos(spec: dict[str, Any], entries: list[Any]) -> None:
 
 
 ON_CONTAINERS: list[tuple[str, dict[str, Any], dict[str, Any]]] = [
-    ("PodChaos", {"action": "pod-failure", "duration": "9s"}, {"kill": WEB, "for": "9s"}),
+    ("PodChaos", {"action": "pod-failure", "duration": "9s"}, {"idle": WEB, "for": "9s"}),
     (
         "PodChaos",
         {"action": "container-kill", "containerNames": ["a"]},
@@ -262,7 +262,17 @@ ON_CONTAINERS: list[tuple[str, dict[str, Any], dict[str, Any]]] = [
     (
         "HTTPChaos",
         {"target": "Response", "port": 80, "code": 200, "replace": {"code": 503, "body": "bm8="}, "delay": "1s"},
-        {"http": {"targets": WEB, "port": 80, "ifStatus": 200, "by": "1s", "status": 503, "body": "no"}},
+        {
+            "http": {
+                "targets": WEB,
+                "side": "both",
+                "port": 80,
+                "ifStatus": 200,
+                "by": "1s",
+                "status": 503,
+                "body": "no",
+            }
+        },
     ),
     (
         "HTTPChaos",
@@ -275,6 +285,7 @@ ON_CONTAINERS: list[tuple[str, dict[str, Any], dict[str, Any]]] = [
             "http": {
                 "targets": WEB,
                 "phase": "request",
+                "side": "both",
                 "port": 80,
                 "mergeJson": {"b": None},
                 "addQuery": {"a": ["1", "2"]},
@@ -396,7 +407,7 @@ def test_what_comes_with_it_is_checked_and_as_large_as_it_must_be() -> None:
 
 def test_what_is_carried_over_only_partly_is_noted() -> None:
     spec = {**PODS, "stressors": {"cpu": {"workers": 1, "options": ["--hdd 1"]}}, "remoteCluster": "b"}
-    remote, disk = files.conversion_notes(read(resource("StressChaos", spec)))
+    remote, disk, _ = files.conversion_notes(read(resource("StressChaos", spec)))
     assert "remote cluster b" in remote
     assert "`--hdd 1` is left out" in disk
     assert "several clusters" in problems(f"{resource('StressChaos', spec)}---\n{resource('PodChaos', PODS)}")[0]
@@ -530,3 +541,27 @@ def test_a_paused_experiment_is_refused() -> None:
 def test_a_selector_that_is_no_mapping() -> None:
     with pytest.raises(UsageError):
         read(resource("TimeChaos", {"mode": "all", "selector": [], "timeOffset": "1s"}))
+
+
+SLOW = {"action": "delay", "delay": {"latency": "1s"}}
+IO = {"action": "latency", "delay": "1s", "volumePath": "/data"}
+NARROW = {"bandwidth": {"rate": "1mbps", "limit": 1}}
+
+
+@pytest.mark.parametrize(
+    ("kind", "spec", "note", "without"),
+    [
+        ("NetworkChaos", {**SLOW, "target": PODS}, "spares what is sent to the address of a Service", ""),
+        ("NetworkChaos", {**SLOW, "direction": "from"}, "refuses the direction `from`", ""),
+        ("NetworkChaos", {**SLOW, **NARROW, "action": "netem"}, "so it is left out", "bandwidth"),
+        ("HTTPChaos", {"target": "Request", "port": 80, "abort": True, "delay": "7s"}, "comes at once", "7s"),
+        ("StressChaos", {"stressors": {"cpu": {"workers": 1}}}, "CPU limits are not enforced", ""),
+        ("IOChaos", {**IO, "path": "/data/*"}, "in Chaos Mesh that needs **", ""),
+        ("IOChaos", {**IO, "path": "wal/*"}, "would match no file", ""),
+    ],
+    ids=range(7),
+)
+def test_what_chaos_mesh_does_otherwise_than_its_words_suggest_is_noted(kind, spec, note, without):
+    [said] = files.conversion_notes(read(resource(kind, {**PODS, **spec})))
+    assert note in said
+    assert not without or without not in str(timeline(kind, {**PODS, **spec}))

@@ -19,6 +19,17 @@ def engine(name, more=None, kind="ChaosEngine", **variables):
     return yaml.safe_dump({"apiVersion": "litmuschaos.io/v1alpha1", "kind": kind, "spec": spec})
 
 
+def installed(name, **variables):
+    spec = {"definition": {"image": "litmus", "env": [{"name": k, "value": str(v)} for k, v in variables.items()]}}
+    head = {"apiVersion": "litmuschaos.io/v1alpha1", "kind": "ChaosExperiment", "metadata": {"name": name}}
+    return yaml.safe_dump({**head, "spec": spec}) + "---\n"
+
+
+def rounds(entry, times, interval, pods="shop/app=web", **more):
+    again = {**entry, "after": interval, "when": f"pods {pods} are Ready", "within": "3m", **more}
+    return [entry, *[again] * (times - 1), {"wait": interval}]
+
+
 def for_a_minute(entry):
     return [{**entry, "for": "60s"}, {"wait": "60s"}]
 
@@ -26,24 +37,39 @@ def for_a_minute(entry):
 @pytest.mark.parametrize(
     ("text", "timeline"),
     [
-        (engine("pod-delete"), [{"delete": ONE, "every": "10s", "repeat": 3}, {"wait": "30s"}]),
+        (engine("pod-delete"), rounds({"delete": {"targets": ONE, "grace": "0"}}, 3, "5s")),
+        (engine("pod-delete", FORCE="", CHAOS_INTERVAL="", TOTAL_CHAOS_DURATION=""), rounds({"delete": ONE}, 3, "10s")),
         (
-            engine("pod-delete", FORCE="true", PODS_AFFECTED_PERC=50, TOTAL_CHAOS_DURATION=5, TARGET_PODS=""),
-            [
-                {
-                    "delete": {"targets": "50% rounded down of pods:shop/app=web", "grace": "0"},
-                    "every": "10s",
-                    "repeat": 1,
-                },
-                {"wait": "10s"},
-            ],
+            installed("pod-delete", CHAOS_INTERVAL=4, TOTAL_CHAOS_DURATION=99)
+            + engine("pod-delete", TOTAL_CHAOS_DURATION=8),
+            rounds({"delete": ONE}, 2, "4s"),
+        ),
+        (
+            engine("pod-delete", FORCE="false", PODS_AFFECTED_PERC=50, TOTAL_CHAOS_DURATION=5, TARGET_PODS=""),
+            rounds({"delete": "50% rounded down of pods:shop/app=web"}, 1, "5s"),
         ),
         (
             engine("container-kill", TARGET_PODS="a,b", TARGET_CONTAINER="c", CONTAINER_RUNTIME="crio"),
-            [
-                {"restart": {"targets": "pod:shop/a, pod:shop/b", "containers": ["c"]}, "every": "10s", "repeat": 2},
-                {"wait": "20s"},
-            ],
+            rounds(
+                {"restart": {"targets": "pod:shop/a, pod:shop/b", "containers": ["c"]}},
+                2,
+                "10s",
+                "shop/.metadata.name=a;shop/.metadata.name=b",
+                sameTargets=True,
+            ),
+        ),
+        (
+            engine("pod-cpu-hog", TARGET_CONTAINER="a,b"),
+            for_a_minute({"stress": {"targets": ONE, "cpu": 1, "containers": ["a", "b"]}}),
+        ),
+        (
+            engine("pod-memory-hog", TARGET_CONTAINER="all"),
+            for_a_minute({"stress": {"targets": ONE, "cpu": 1, "memory": "524288KB"}}),
+        ),
+        (engine("pod-http-latency"), for_a_minute({"http": {"targets": ONE, "port": 80, "by": "2s"}})),
+        (
+            engine("pod-network-rate-limit"),
+            for_a_minute({"bandwidth": {"from": ONE, "rate": "125KB", "queue": "16777ms"}}),
         ),
         (
             engine("pod-cpu-hog", CPU_CORES=2, CPU_LOAD=25),
@@ -61,7 +87,10 @@ def for_a_minute(entry):
             engine("pod-network-loss", NETWORK_PACKET_LOSS_PERCENTAGE=30, NETWORK_INTERFACE="eth0"),
             for_a_minute({"loss": {"from": ONE, "probability": "30%"}}),
         ),
-        (engine("pod-network-partition"), [{"isolate": "pods:shop/app=web", "for": "30s"}, {"wait": "30s"}]),
+        (
+            engine("pod-network-partition"),
+            for_a_minute({"isolate": {"targets": "pods:shop/app=web", "kinds": ["tcp.syn", "udp.*"]}}),
+        ),
         (
             engine("pod-dns-error", TARGET_HOSTNAMES='["db"]', MATCH_SCHEME="substring"),
             for_a_minute({"dns": {"targets": ONE, "names": ["*db*"]}}),
@@ -71,7 +100,7 @@ def for_a_minute(entry):
             for_a_minute({"http": {"targets": ONE, "port": 80, "status": 503}}),
         ),
     ],
-    ids=range(9),
+    ids=range(15),
 )
 def test_an_experiment_becomes_entries(text, timeline):
     scenario = files.parse(text, "engine.yaml")
@@ -90,6 +119,8 @@ def test_an_experiment_becomes_entries(text, timeline):
         (engine("pod-delete", CHAOS_INTERVAL="5-10"), "'5-10' is not possible"),
         (engine("pod-network-loss", DESTINATION_PORTS=80), "DESTINATION_PORTS has no counterpart"),
         ("{apiVersion: argoproj.io/v1alpha1, kind: Workflow, spec: {image: litmuschaos/k8s}}", "workflow of Litmus"),
+        (engine("pod-network-rate-limit", LIMIT="much"), "LIMIT cannot be 'much'"),
+        (engine("pod-cpu-hog", CPU_CORES=""), "takes all cores"),
         (engine("pod-delete", FORCE="yes"), "FORCE cannot be 'yes'"),
         (engine("pod-dns-error", MATCH_SCHEME="exakt"), "MATCH_SCHEME cannot be 'exakt'"),
         (engine("pod-http-modify-header", HEADER_MODE="req", HEADERS_MAP='{"a": "b"}'), "HEADER_MODE cannot be"),
@@ -98,7 +129,7 @@ def test_an_experiment_becomes_entries(text, timeline):
         (engine("pod-delete", {"components": [{"env": []}]}), "a list where a mapping is meant"),
         (engine("pod-delete", {"components": {"env": ["FORCE=true"]}}), "a variable needs a name"),
     ],
-    ids=range(14),
+    ids=range(16),
 )
 def test_what_has_no_counterpart_is_refused(text, said):
     with pytest.raises(FileError, match=said):

@@ -3,6 +3,7 @@
 import math
 from ipaddress import ip_address, ip_network
 from random import Random
+from types import SimpleNamespace
 
 import pytest
 from dns import message, rcode
@@ -13,9 +14,10 @@ from cluster._world.faults import to_data
 from cluster._world.protocol_rules import DnsFault, HttpFault
 from cluster._world.ruleset import RuleSet
 from nodes._network.datapath.dns_faults import wrong_answer
-from nodes._network.datapath.http_faults import Aborted, filters
+from nodes._network.datapath.http_faults import Aborted, filters, rules_on
 from nodes._network.datapath.routing import End, Route, Router
 from nodes._network.datapath.shaping import TrafficFaults
+from nodes.proxy.table import ServiceAddress
 
 CLIENT, SERVER = End("127.9.16.2", "worker-0", "ns/a"), End("127.9.17.2", "worker-1", "ns/b")
 GET = b"GET /a?x=1&y=2 HTTP/1.1\r\nHost: b\r\n\r\n"
@@ -108,3 +110,14 @@ def test_a_lookup_gets_a_wrong_answer_only_for_these_names_and_pods():
     assert lookup("missing", "db.shop").rcode() == rcode.NXDOMAIN
     assert ip_address(lookup("random", "db.shop").answer[0][0].address) in ip_network(service_cidr(9))
     assert lookup("error", "web.shop") is lookup("error", "db.shop", SERVER) is lookup("error", "", data=b"?") is None
+
+
+@pytest.mark.parametrize(
+    ("side", "port", "hits"), [("src", 80, True), ("src", 8080, False), ("dst", 8080, True), ("dst", 80, False)]
+)
+def test_a_client_is_met_at_the_services_port_and_a_server_at_its_own(side, port, hits):
+    service = SimpleNamespace(key=ServiceAddress("127.9.0.9", 80, "TCP"))
+    route = Route((CLIENT, SERVER), CLIENT, 8080, "TCP", rule=service)
+    own, other = (CLIENT, SERVER) if side == "src" else (SERVER, CLIENT)
+    assert bool(rules_on(route, under(HttpFault(id="f", port=port, **{side: (own.name,)})))) is hits
+    assert not rules_on(route, under(HttpFault(id="f", port=port, **{side: (other.name,)})))
