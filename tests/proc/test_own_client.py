@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from cluster._experiments.checkers.application import application_of
 from cluster._experiments.execution import run_directory
 from cluster._world.proc.network import seccomp
 from tests.proc.harness import Shell, running, until
@@ -117,7 +118,12 @@ def test_clients_on_a_machine_outside_and_in_a_pod_are_cut_off_and_go_on(shell):
     ]
     checks = ["linearizable", "list-append", "lost-writes", "monotonic-reads", "phantom-writes"]
     start(shell, "cut", workloads, timeline, checks).end()
-    run, _ = run_directory.load(shell.folder / "cut")
+    run, verdict = run_directory.load(shell.folder / "cut")
+    ways = {(each.source, each.workload, each.pod) for each in run.contacts if "kube-dns" not in each.service}
+    assert ways >= {("", "master", "default/db"), ("", "outside", "default/db"), ("default/client", "", "default/db")}
+    assert (verdict.about, verdict.untested) == ("application", ())
+    assert {"default/client", "default/db"} <= application_of(run, ["inside"]).pods
+    assert "default/client" not in application_of(run, ["master", "outside"]).pods
     assert {"master-0", "outside", "pod/default/client"} <= {link.src for link in run.strikes[0].links if link.hit}
     assert {o.workload for o in run.operations if o.mode == "final" and o.outcome == "ok"} == set(names)
     assert {o.site for o in run.operations if o.workload == "inside"} == {"worker-0"}
@@ -163,6 +169,14 @@ def test_a_client_that_exits_or_hangs_is_not_green_and_leaves_no_process(place, 
     printed = start(shell, mark, [workload(client, **only_reads)], awaited("operations unknown >= 4")).end(2)
     assert "the client of the workload w answered no read with ok" in printed
     until(lambda: not processes_with(mark))
+
+
+def test_a_client_that_answers_without_any_pod_is_not_green(shell):
+    alone = bash("""while read -r request; do echo "${request%\\}}, \\"type\\": \\"ok\\", \\"value\\": 0}"; done""")
+    timeline = [*awaited("operations ok >= 5"), {"pause": "pod:db", "for": "0.2s", "blocking": True}]
+    workloads = [workload(alone, options={"reads": "100%", "writes": "0%", "swaps": "0%"})]
+    start(shell, "alone", workloads, timeline, [{"availability": {"atLeast": "99%"}}], "0.2s").end(2)
+    assert run_directory.load(shell.folder / "alone")[1].missing == "reach"
 
 
 def test_a_run_that_is_killed_leaves_no_process(shell):

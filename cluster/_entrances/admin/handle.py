@@ -59,7 +59,7 @@ class AsyncFault:
         if self._running.is_usable():
             links = await self._running.injector.links(self._result)
             self._last_hits = sum(link.hit for link in links)
-            missed = out_of_reach((link.src, link.dst) for link in links)
+            missed = out_of_reach(links)
             warn_of(self._result, {name: why for name, why in missed.items() if name not in self._missed})
             self._missed |= missed
         return self._last_hits

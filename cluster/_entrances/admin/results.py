@@ -34,6 +34,10 @@ class Result:
     folder: Path | None
     checks: tuple[CheckResult, ...] = field(repr=False)
     run: Run = field(repr=False)
+    subject: str = ""
+    """Whom the verdict is about, such as "application web"."""
+    untested: tuple[str, ...] = ()
+    """What the run seems to test and did not, such as "no pod was touched"."""
 
     def __bool__(self) -> bool:
         return self.outcome == "holds"

@@ -342,4 +342,4 @@ def _prepare(
 
 def _result(run: Run, scenario: Scenario, place: Path | None) -> Result:
     verdict = judge(run, scenario, place)
-    return Result(verdict.outcome, verdict.reason, place, verdict.results, run)
+    return Result(verdict.outcome, verdict.reason, place, verdict.results, run, verdict.subject, verdict.untested)

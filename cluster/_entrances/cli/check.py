@@ -26,7 +26,7 @@ from cluster._experiments.history import formats
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Meta, Run
 from cluster._experiments.report.printable import printable
-from cluster._experiments.report.verdict import headline, outcome_word, reason, runtime_text, to_data
+from cluster._experiments.report.verdict import headline, limits, outcome_word, reason, runtime_text, tag, to_data
 
 ALL_MODELS = (*KINDS, *MODELS)
 PARTS = ("history.msgpack", "journal.msgpack", "events.msgpack", "run.json", "verdict.json")
@@ -105,7 +105,7 @@ def describe(result: CheckResult) -> list[str]:
     finding = result.finding
     word = {"ok": "ok", "violated": "VIOLATED", "unknown": "unknown"}[finding.outcome]
     expected = "" if result.expected == "ok" else f" (expected: {result.expected})"
-    lines = [f"{word:<9} {finding.check}: {finding.summary}{expected}"]
+    lines = [f"{word:<9} {finding.check}: {finding.summary}{expected}{tag(finding.subject)}"]
     because = [sentence for sentence in finding.because if sentence != finding.summary]
     if finding.outcome == "violated" and because:
         lines += [f"            {sentence}" for sentence in because[:MAX_LINES]]
@@ -268,5 +268,6 @@ def _print_verdict(verdict: Verdict, output: str, torn: str, explanation: Sequen
     for line in explanation:
         print(line)
     word = outcome_word(verdict)
-    print(printable(f"{WORDS.get(word, word)}: {headline(verdict) if word == 'holds' else reason(verdict)}"))
+    said = headline(verdict) if word == "holds" else reason(verdict)
+    print(printable(f"{WORDS.get(word, word)}: {said}{limits(verdict)}"))
     return verdict.status

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import math
-import re
 import shlex
 import textwrap
 from collections import Counter
@@ -23,7 +22,6 @@ from cluster._experiments.report.printable import printable
 from cluster._experiments.scenario.model import Scenario
 
 _UNTESTED_LISTED = 10
-_GUESSED = re.compile(r"`standIns: \[(.+?)\]`")
 
 
 def run(scenario: Scenario, options: HuntOptions) -> int:
@@ -66,7 +64,7 @@ class _Printer(ProgressPrinter):
 
     def note_guesses(self, result: Result) -> None:
         """Says at once which images keep checks from judging, so that no time is spent on a search in vain."""
-        for image in _GUESSED.findall(" ".join(result.unjudged.values())):
+        for image in result.stand_ins:
             if image not in self._guessed:
                 self._guessed.add(image)
                 option = f"--stand-in {shlex.quote(image)}"

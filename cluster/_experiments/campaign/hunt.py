@@ -11,7 +11,6 @@ from cluster._experiments.campaign.campaign import Campaign
 from cluster._experiments.campaign.job import Task
 from cluster._experiments.campaign.pool import Executor
 from cluster._experiments.campaign.result import Outcome, Result
-from cluster._experiments.checkers.grounds import COULD_NOT_START
 from cluster._experiments.hunt.catalogue import Scope
 
 _BATCH_SECONDS, _LARGEST_BATCH = 0.3, 8
@@ -115,7 +114,7 @@ class Hunt(Campaign):
                 counts.why_not, counts.seed = result.unjudged[name], result.seed
         if result.findings:
             self._found(result)
-        elif not result.digest or result.reason.startswith(COULD_NOT_START):
+        elif not result.digest or result.could_not_start:
             self.untested.append(result)
 
     def _found(self, result: Result) -> None:

@@ -8,7 +8,7 @@ from typing import Any, Literal
 
 Outcome = Literal["holds", "violated", "unknown"]
 OUTCOMES: tuple[Outcome, ...] = ("holds", "violated", "unknown")
-_TUPLES = ("failed", "marks", "parts", "states", "findings", "judged")
+_TUPLES = ("failed", "marks", "parts", "states", "findings", "judged", "stand_ins")
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +39,9 @@ class Result:
     """The checks that came to a judgement, and the others with their reasons."""
     theme: str = ""
     """The theme that the scenario's nemesis drew."""
+    could_not_start: bool = False
+    stand_ins: tuple[str, ...] = ()
+    """The images whose stand-ins have kept a check or a condition from judging."""
 
     @property
     def kind(self) -> str:

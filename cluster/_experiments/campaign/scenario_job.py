@@ -15,7 +15,6 @@ from cluster._experiments.campaign.job import Job, SeedFunction
 from cluster._experiments.campaign.marks import parts_of
 from cluster._experiments.campaign.result import Result, unknown
 from cluster._experiments.checkers.checker import Verdict
-from cluster._experiments.checkers.grounds import COULD_NOT_START
 from cluster._experiments.checkers.registry import evaluate
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._experiments.execution.runner import simulate
@@ -81,6 +80,10 @@ def summarize_run(run: Run, verdict: Verdict) -> Result:
         marks=tuple(sorted(run.marks.counts)),
         parts=parts_of(run.meta),
         states=states_of(run),
+        could_not_start=verdict.could_not_start,
+        stand_ins=tuple(
+            dict.fromkeys(filter(None, (*(j.finding.stand_in for j in verdict.results), verdict.stand_in)))
+        ),
     )
 
 
@@ -93,7 +96,7 @@ def _findings(run: Run, verdict: Verdict) -> tuple[str, ...]:
         failed = (each.text for each in run.moments if each.outcome == "violated" and each.text in verdict.reason)
         return (_without_details(next(failed, verdict.reason)),)
     raised = re.match(r"\w+(Error|Exception)\b", run.meta.problem)
-    if raised or not (run.meta.complete or verdict.reason.startswith(COULD_NOT_START)):
+    if raised or not (run.meta.complete or verdict.could_not_start):
         return (f"the run did not finish: {raised[0] if raised else _without_details(run.meta.problem)}",)
     return ()
 

@@ -80,7 +80,8 @@ def application_of(run: Run, workloads: Sequence[str] = (), inventory: Inventory
     first = [each for each in run.contacts if each.workload in names]
     # The Ingress controller connects to the pods of every Ingress, and the requests say which of those they were for.
     is_routed = all(service and service != _INGRESS for _, service, _ in places)
-    members, services = connected(run, inventory, asked, first, (_INGRESS,) if is_routed else ())
+    ways = [*((service, "") for service in sorted(asked)), *((each.service, each.pod) for each in first)]
+    members, services = connected(run, inventory, ways, (_INGRESS,) if is_routed else ())
     direct = [each for each in first if split(each.service)[1] != _DNS]
     answered = any(o.asks_service and o.outcome == "ok" for o in operations)
     reached = answered or any(each.pod for each in direct)
@@ -109,10 +110,10 @@ def why_unseen(run: Run, pods: Iterable[SeenPod]) -> str:
 
 
 def connected(
-    run: Run, inventory: Inventory, services: Iterable[str], first: Iterable[Contact], last: Collection[str] = ()
+    run: Run, inventory: Inventory, ways: Iterable[tuple[str, str]], last: Collection[str] = ()
 ) -> tuple[list[SeenPod], set[str]]:
-    """Returns the pods and Services that these Services and contacts lead to. It goes no further than the pods of the
-    Services in `last`."""
+    """Returns the pods and Services that these ways lead to, each of which names a Service, a pod or both. It goes no
+    further than the pods of the Services in `last`."""
     onward: dict[str, list[Contact]] = {}
     for contact in run.contacts:
         onward.setdefault(contact.source, []).append(contact)
@@ -121,7 +122,7 @@ def connected(
     for pod in inventory.pods:
         groups.setdefault(pod.group, []).append(pod)
         by_name.setdefault(pod.name, []).append(pod)
-    waiting = [*((service, "") for service in sorted(services)), *((each.service, each.pod) for each in first)]
+    waiting = list(ways)
     found: list[SeenPod] = []
     known = {""}
     while waiting:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
@@ -15,6 +15,15 @@ About = Literal["store", "cluster", "application"]
 Ground = Literal["start", "end", "fault", "history", "real", "client", "data", "reach", "touch", "strength", ""]
 """What a check rests on besides the run's data. `grounds.py` explains each."""
 STORE, CLUSTER = "Capstan's store", "the cluster"
+COULD_NOT_START = "could not start"
+
+
+class Missing(NamedTuple):
+    """A ground that a run lacks, with a sentence that says why. `stand_in` is the image that is to blame, if any."""
+
+    ground: Ground
+    why: str
+    stand_in: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +53,11 @@ class Finding:
     about: About | Literal[""] = ""
     missing: Ground = ""
     stand_in: str = ""
+
+    @property
+    def sentence(self) -> str:
+        """The summary with its subject in front."""
+        return f"{self.subject}: {self.summary}" if self.subject else self.summary
 
     @property
     def proof(self) -> str:
@@ -119,6 +133,10 @@ class Verdict:
     """A clause for each thing that the run seems to test and did not, such as "no pod was touched"."""
 
     @property
+    def could_not_start(self) -> bool:
+        return self.outcome == "unknown" and self.missing == "start"
+
+    @property
     def status(self) -> int:
         return {"holds": 0, "violated": 1, "unknown": 2}[self.outcome]
 
@@ -127,11 +145,61 @@ CheckFunction = Callable[[Run, Options], Finding]
 
 
 @dataclass(frozen=True, slots=True)
+class PodChoice:
+    """The pods with these `labels`, those behind a `service`, or those that have this `name` or an owner with it. With
+    none of these it is all pods. `namespace` is that of labels which state none."""
+
+    labels: str = ""
+    name: str = ""
+    service: str = ""
+    namespace: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Needs:
+    """The grounds that one check rests on. Without one of them it is unknown."""
+
+    kinds: tuple[str, ...] | None = ()
+    """If it looks at events, it rests on the history of these kinds, and is given no others. Empty means all kinds, and
+    None that it rests on no history."""
+    time: Literal["all", "end", "faults"] = "all"
+    """With "end" it judges the final state, so the run must have reached its end, and a gap that has closed does not
+    matter. With "faults" it reads nothing after the end of the last fault."""
+    clients: tuple[str, ...] = ()
+    """The types of workload whose operations it reads. If an own client performs them, it judges an application."""
+    requests: Literal["", "answered", "all"] = ""
+    """It measures these requests of any workload, and reads no data. If pods answer them, it judges an application."""
+    answers: bool = True
+    """Those requests must have been answered at some time."""
+    pods: PodChoice | None = None
+    """It judges how long the containers of these pods run, which a stand-in may get wrong."""
+    policies: bool = False
+    """NetworkPolicies must have been enforced."""
+    faults: bool = True
+    """For an ok, the run must have started and each fault must have hit. Only the check of just that needs neither."""
+    effect: bool = False
+    """It expects the faults to do something, so a violation needs their hits too."""
+
+
+@dataclass(frozen=True, slots=True)
 class Check:
     """`doc`: the promise that is checked, in one line. `looks_at`: the parts of the run that the check reads
-    ("operations", "records", "events", "watches", "strikes", "finals", "moments")."""
+    ("operations", "records", "events", "watches", "strikes", "finals", "moments").
+
+    `about` is its subject, unless `needs` makes that an application."""
 
     doc: str
     judge: CheckFunction
     looks_at: tuple[str, ...]
     options: Mapping[str, Option] = field(default_factory=dict)
+    about: About = "cluster"
+    needs: Needs = Needs()
+    of_experiment: bool = False
+    """It judges how the experiment went, and so does not count when it is asked whom a scenario's checks judge."""
+    clusters: Literal["each", "together", "compared"] = "each"
+    """In a federation it judges each cluster by itself, or the whole run unless one is named, or it compares them."""
+    vary: Callable[[Check, Options], Check] | None = None
+    """Returns the check with the subject and the needs that it has with these options, if they depend on any."""
+
+    def with_options(self, options: Options) -> Check:
+        return self.vary(self, options) if self.vary else self

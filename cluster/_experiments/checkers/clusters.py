@@ -10,16 +10,12 @@ from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding
 from cluster._experiments.checkers.options import Option, Options
 
 OPTION = Option("text", "in a federation, judge only the member with this name, or `hub`", "")
-OF_FEDERATION = ("replicas-over-clusters", "runs-once", "clusters-converge", "hub-loss-harmless", "cluster-failover")
-"""These checks compare clusters, so they do not have the option."""
-_OF_THE_WORLD = ("faults-hit", "steady-state", "availability", "latency")
-"""These checks rest on no cluster's own state, so they judge the whole run unless a cluster is named."""
 _OF_WORKERS = frozenset(("Pod", "ReplicaSet", "Job", "HorizontalPodAutoscaler"))
 """A hub keeps workloads as templates and runs none, so a check that reads one of these kinds does not apply to it."""
 
 
-def with_option(name: str, check: Check) -> Check:
-    return check if name in OF_FEDERATION else replace(check, options={**check.options, "cluster": OPTION})
+def with_option(check: Check) -> Check:
+    return check if check.clusters == "compared" else replace(check, options={**check.options, "cluster": OPTION})
 
 
 def refusal(named: str, members: Sequence[str], kinds: Sequence[str]) -> str:
@@ -33,11 +29,11 @@ def refusal(named: str, members: Sequence[str], kinds: Sequence[str]) -> str:
     return ""
 
 
-def judged_by(name: str, options: Options, members: Sequence[str], kinds: Sequence[str]) -> list[str]:
+def judged_by(check: Check, options: Options, members: Sequence[str], kinds: Sequence[str]) -> list[str]:
     """Returns the clusters that a check judges one by one. There are none if it judges the whole run."""
     if named := options.values.get("cluster"):
         return [named]
-    if not members or name in (*OF_FEDERATION, *_OF_THE_WORLD):
+    if not members or check.clusters != "each":
         return []
     return [*members] if _OF_WORKERS.intersection(kinds) else [HUB, *members]
 
@@ -62,4 +58,4 @@ def joined(findings: Mapping[str, Finding], idle: Sequence[str]) -> Finding:
     figures = {f"{name}: {key}": value for name, each in counting.items() for key, value in each.figures.items()}
     looked_at = sum(each.looked_at for each in counting.values())
     figures = dict(first.figures) if len(counting) == 1 else figures
-    return Finding(first.check, outcome, summary, looked_at, because, first.evidence, figures)
+    return replace(first, summary=summary, looked_at=looked_at, because=because, figures=figures)

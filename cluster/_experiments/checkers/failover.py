@@ -6,11 +6,11 @@ The bound is the scenario's, or what `failover_timeline` predicts from the run's
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field, fields, replace
 
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError
-from cluster._experiments.checkers.checker import Check, Finding, nothing_to_check
+from cluster._experiments.checkers.checker import Check, Finding, Needs, PodChoice, nothing_to_check
 from cluster._experiments.checkers.failover_timeline import FailoverStep, FailoverTimeline, Object
 from cluster._experiments.checkers.fault_windows import fault_end, machine_of
 from cluster._experiments.checkers.object_checks import journal_events, observer_events
@@ -218,6 +218,15 @@ def _pods_at(run: Run, time: float) -> list[Object]:
     return list(pods.values())
 
 
+def _vary(check: Check, options: Options) -> Check:
+    if not options["workload"]:
+        return check if options["role"] == "store" else replace(check, about="cluster")
+    kinds = ("Pod", "Node", "EndpointSlice", "Lease", "Deployment", "StatefulSet", "ReplicaSet")
+    is_named = "=" not in options["workload"] and not options["workload"].endswith("/")
+    pods = PodChoice(name=options["workload"]) if is_named else PodChoice(labels=options["workload"])
+    return replace(check, about="cluster", needs=replace(check.needs, kinds=kinds, pods=pods))
+
+
 CHECKS: Mapping[str, Check] = {
     NAME: Check(
         "After a fault a new leader is elected, or a lost node's pods are replaced, in time.",
@@ -235,5 +244,8 @@ CHECKS: Mapping[str, Check] = {
                 "leaders, the timing profile's prediction for pods",
             ),
         },
+        about="store",
+        needs=Needs(kinds=None, effect=True),
+        vary=_vary,
     )
 }

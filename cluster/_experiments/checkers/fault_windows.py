@@ -15,7 +15,10 @@ from cluster._experiments.history.run import InjectedFault, Run
 Window = tuple[float, float]
 
 DURING_OPTION = Option(
-    "word", "count only the time of partitions, or of any fault", "all", ("all", "partition", "fault")
+    "word",
+    "count only the time of partitions, of any fault, or all from the first fault on",
+    "all",
+    ("all", "partition", "fault", "aftermath"),
 )
 STORE_PREFIX = "store-"
 """The names of store members' hosts begin with it."""
@@ -34,6 +37,8 @@ def counted_windows(run: Run, during: str) -> list[Window]:
     """The time that counts, in order and without overlap. "all" has no ends, as a history alone has no duration."""
     if during == "all":
         return [(-math.inf, math.inf)]
+    if during == "aftermath":
+        return merge_windows((fault.since, math.inf) for fault in run.strikes if not fault.error)
     chosen = partitions(run) if during == "partition" else [s for s in run.strikes if not s.error]
     windows = ((s.since + s.installing, fault_end(s, run) - s.healing) for s in chosen)
     return merge_windows((since, max(since, end)) for since, end in windows)

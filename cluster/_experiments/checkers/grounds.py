@@ -1,137 +1,140 @@
-"""Says what each check and each condition rests on, and makes it unknown if one of these grounds is missing.
+"""Makes a check or a condition unknown if one of the grounds that it rests on is missing.
 
-    subject       There was something to look at.
-    start         The run did not fail before its first fault.
-    fault         Every entry of the timeline hit something.
-    history       The observer missed no change of the kinds that the check reads.
-    application   No placeholder or guess ran in place of a container, and policies were enforced.
-    client        A workload's own client kept to the protocol, and got answers.
-    data          A read of a workload's own client returned a value that was written.
+    start      The run did not fail before its first fault.
+    end        The run reached its end.
+    fault      Every entry of the timeline hit something.
+    history    The observer missed no change of the kinds that the check reads.
+    real       No placeholder or guess ran in the pods that it depends on, and policies were enforced.
+    client     A workload's own client kept to the protocol, and got answers.
+    data       There was something to look at, and a read of an own client returned a value that was written.
+    reach      The clients of an application reached one of its pods.
+    touch      A fault touched the subject.
+    strength   No fault was weaker than its name.
 
-`Grounds.judge` is the only caller of a check's function, and gives it only the kinds of objects that READS names. So
-a check cannot rest on more than is said here. In a federation, each cluster has its own observer and so its own
-history. The other grounds are those of the whole run.
+A check declares its own in `Check.needs`, and `fairness.py` decides the last three. `Grounds.judge` is the only caller
+of a check's function, and gives it only the kinds of objects that it declares. So a check cannot rest on more than it
+says. In a federation, each cluster has its own observer and so its own history. The other grounds are those of the
+whole run.
 """
 
 from __future__ import annotations
 
 import math
-import re
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
 from functools import cached_property
 
-from cluster._base.cluster_names import HUB
+from cluster._base.cluster_names import HUB, in_world
 from cluster._experiments.checkers import clusters as member_clusters
-from cluster._experiments.checkers import own_clients, run_validity
-from cluster._experiments.checkers.checker import Check, Finding
+from cluster._experiments.checkers import fairness, own_clients, run_validity
+from cluster._experiments.checkers.checker import COULD_NOT_START, Check, Finding, Missing
 from cluster._experiments.checkers.clients.availability import of_these_clients
 from cluster._experiments.checkers.clients.requests import requests_of, workload_of
 from cluster._experiments.checkers.fault_windows import add_causes, fault_end
 from cluster._experiments.checkers.observation import Observation, observation_of
 from cluster._experiments.checkers.options import Options
-from cluster._experiments.checkers.stand_ins import StandIn, stand_ins, unenforced
+from cluster._experiments.checkers.stand_ins import StandIn, among, stand_ins, unenforced
+from cluster._experiments.checkers.subjects import Scope, Subject, Subjects, own_clients_read, scope_of
 from cluster._experiments.history.members import of_cluster
-from cluster._experiments.history.record import FINAL_MODE, Operation
-from cluster._experiments.history.run import EVENT_SPOOLING, Gap, ObjectEvent, Run, TimelineEvent
-from cluster._kubernetes.api.federation import names
+from cluster._experiments.history.record import FINAL_MODE
+from cluster._experiments.history.run import EVENT_SPOOLING, AskedCondition, Gap, ObjectEvent, Run, TimelineEvent
 from cluster._world.journal import JOURNAL_SPOOLING, notes
 
-_BY_KINDS = {
-    "": "created-once finalizers-held status-apart foreground-waits namespaces-emptied garbage-collected "
-    "controllers-spare watch-tells-all caches-follow clusters-converge hub-loss-harmless cluster-failover",
-    "Pod": "bound-once own-status ready-after-probe restart-policy replicas-over-clusters",
-    f"Pod Job {names.BINDING}": "runs-once",
-    "Pod Node": "one-running-pod-per-identity terminating-explained ended-with-their-pods deleted-pods-end ready-again "
-    "deletion-announced taints-respected placed-as-asked bound-to-what-is no-overcommit ports-distinct "
-    "nothing-new-on-not-ready-nodes",
-    "Pod Node DaemonSet": "daemonset-coverage",
-    "Pod Node EndpointSlice": "no-dead-endpoints proxies-follow",
-    "Pod Node Event": "evicted-by-the-rules",
-    "Pod Node EndpointSlice Lease Deployment StatefulSet ReplicaSet": "failover",
-    "Pod Node PersistentVolumeClaim PersistentVolume": "volumes-settle scheduled-if-it-fits",
-    "Pod PersistentVolumeClaim PersistentVolume": "claims-keep-volumes",
-    "Pod ReplicaSet ReplicationController": "replicas-not-exceeded",
-    "Pod ReplicaSet ReplicationController StatefulSet": "replicas-reached",
-    "Pod ReplicaSet Deployment": "rollout-available",
-    "Pod StatefulSet": "statefulset-in-order statefulset-partition",
-    "Pod Job": "job-pods-counted-once",
-    "ReplicaSet Deployment": "rollout-surge",
-    "HorizontalPodAutoscaler": "autoscaler-in-bounds autoscaler-shrinks-late",
-    "Job CronJob": "cronjob-runs-once",
-    "Job": "finished-jobs-expire",
-    "Lease": "one-holder-per-lease",
-}
-READS: Mapping[str, Sequence[str]] = {
-    name: kinds.split() for kinds, checks in _BY_KINDS.items() for name in checks.split()
-}
-"""The kinds whose history each check rests on. An empty list, or no entry for a check of events, means all."""
-WITHOUT_HISTORY = ("observer-never-goes-back", "one-writer-per-volume")
-"""Checks of events that rest on no history: one judges the observer itself, the other only explains with events."""
-AT_THE_END = (
-    *("replicas-reached", "volumes-settle", "garbage-collected", "scheduled-if-it-fits", "ready-again"),
-    "clusters-converge",
-)
-"""Checks of the state at the end. A gap that has closed does not matter to them, but the run has to have its end."""
-_DURING_FAULTS = ("cluster-failover",)
-"""These checks read nothing after the end of the last fault, so a gap that begins later does not matter."""
 OF_PODS = ("Pod", "Deployment", "ReplicaSet", "DaemonSet", "StatefulSet", "Job", "EndpointSlice", "Event")
 """Kinds whose state depends on what containers do."""
-_OF_CONTAINERS = ("replicas-over-clusters", "runs-once", "cluster-failover")
-"""These checks judge how long containers run, which a stand-in may get wrong."""
 IN_FLIGHT = 0.25
 """Seconds before a fault in which a request may have left and still fail because of it."""
-COULD_NOT_START = "could not start"
+_NO_START = Missing("start", f"the run {COULD_NOT_START}")
+
+
+@dataclass(frozen=True, slots=True)
+class _Case:
+    """A check as it is asked for in one run. `own` are the workloads with an own client that it reads."""
+
+    check: Check
+    options: Options
+    subject: Subject
+    own: Sequence[str]
+
+    @property
+    def kinds(self) -> Sequence[str] | None:
+        """The kinds whose history it rests on. They are empty for all kinds, and None for no history."""
+        return self.check.needs.kinds if "events" in self.check.looks_at else None
+
+    @property
+    def is_of_pods(self) -> bool:
+        return self.subject.application is not None or self.check.needs.pods is not None
 
 
 class Grounds:
     """The grounds of one run.
 
     With `misses_expected`, the scenario means a fault to hit nothing. `availability` has the options of each of its
-    checks of that name."""
+    checks that count failed requests."""
 
     def __init__(self, run: Run, misses_expected: bool = False, availability: Sequence[Options] = ()) -> None:
+        self.subjects = Subjects(run)
+        self.judged: list[Subject] = []
+        """The subject of each check that `judge` has been called for."""
         self._recorded = run
         self._availability = availability
         self._missed = None if misses_expected else run_validity.first_missed(run)
+        self._consulted: dict[str, None] = {}
+        """The sentences of the stand-ins in the pods that a check or a condition has depended on."""
+
+    @cached_property
+    def conditions(self) -> list[tuple[TimelineEvent, Missing | None]]:
+        """The events of the timeline, each with the ground that it lacks. A condition that lacks one is unknown."""
+        found = []
+        for moment in self._recorded.moments:
+            missing = self._missing_of_condition(moment) if moment.outcome in ("ok", "violated") else None
+            shown = replace(moment, text=f"{moment.text}: {missing.why}", outcome="unknown") if missing else moment
+            found.append((shown, missing))
+        return found
 
     @cached_property
     def run(self) -> Run:
         """The run, in which each condition whose ground is missing is unknown."""
-        return replace(self._recorded, moments=tuple(map(self._condition, self._recorded.moments)))
+        return replace(self._recorded, moments=tuple(moment for moment, _ in self.conditions))
 
     def judge(self, name: str, check: Check, options: Options) -> Finding:
-        """Returns what the check finds, or unknown with the ground that is missing."""
-        members = tuple(self._recorded.members)
-        kinds = _history_read(name, check, options)
-        if why := member_clusters.refusal(options.values.get("cluster", ""), members, kinds or ()):
+        """Returns what the check finds about its subject, or unknown with the ground that is missing."""
+        check = check.with_options(options)
+        subject = self.subjects.of_check(check, options)
+        self.judged.append(subject)
+        case = _Case(check, options, subject, own_clients_read(self._recorded, check, options))
+        return replace(self._in_clusters(name, case), subject=subject.name, about=subject.about)
+
+    def _in_clusters(self, name: str, case: _Case) -> Finding:
+        members, kinds = tuple(self._recorded.members), case.kinds
+        if why := member_clusters.refusal(case.options.values.get("cluster", ""), members, kinds or ()):
             return Finding(name, "unknown", why)
-        clusters = member_clusters.judged_by(name, options, members, kinds or ())
+        clusters = member_clusters.judged_by(case.check, case.options, members, kinds or ())
         if not clusters:
-            gap = self._first_gap(name, kinds, self._parts)
-            return self._judge(name, check, options, self._whole(kinds), gap)
+            return self._judge(case, self._whole(kinds), self._first_gap(case, self._parts))
         findings, idle = {}, []
         for cluster in clusters:
-            part, gap = self._parts[cluster], self._first_gap(name, kinds, [cluster])
+            part, gap = self._parts[cluster], self._first_gap(case, [cluster])
             seen = part if kinds is None else replace(part, events=self._events(cluster, kinds))
-            finding = self._judge(name, check, options, seen, gap)
+            finding = self._judge(case, seen, gap)
             if finding.outcome == "unknown" and not finding.looked_at:
                 if gap is not None:
-                    finding = replace(finding, summary=_describe(gap))
-                elif not ("finals" in check.looks_at and part.finals.get("unanswered")):
+                    finding = replace(finding, summary=_describe(gap), missing="history")
+                elif not ("finals" in case.check.looks_at and part.finals.get("unanswered")):
                     idle.append(cluster)
             # The numbers in evidence count the operations and records of one cluster, and a report has those of all.
             findings[cluster] = replace(finding, evidence={})
         return member_clusters.joined(findings, idle)
 
-    def _judge(self, name: str, check: Check, options: Options, run: Run, gap: Gap | None) -> Finding:
+    def _judge(self, case: _Case, run: Run, gap: Gap | None) -> Finding:
+        check, options = case.check, case.options
         finding = check.judge(run, options)
         if finding.outcome == "unknown":
-            return self._explained(finding, own_clients.judged_by(name, options, run))
+            return self._explained(finding, case.own)
         if gap is not None and not (finding.outcome == "violated" and _found_before(gap, finding, check, run, options)):
-            return _unknown(finding, _describe(gap))
-        why = self._missing(name, options, finding)
-        return _unknown(finding, why) if why else add_causes(run, finding)
+            return _unknown(finding, Missing("history", _describe(gap)))
+        missing = self._missing_of_ok(case, finding) if finding.outcome == "ok" else self._missing(case, ok=False)
+        return _unknown(finding, missing) if missing else add_causes(run, finding)
 
     def _whole(self, kinds: Sequence[str] | None) -> Run:
         """Returns the run with each cluster's history of these kinds."""
@@ -144,116 +147,133 @@ class Grounds:
         events = self._observations[cluster].events
         return EVENT_SPOOLING.select(events, kinds) if kinds else events
 
-    def _first_gap(self, name: str, kinds: Sequence[str] | None, clusters: Iterable[str]) -> Gap | None:
+    def _first_gap(self, case: _Case, clusters: Iterable[str]) -> Gap | None:
+        kinds, time = case.kinds, case.check.needs.time
         if kinds is None:
             return None
         gaps = [gap for each in clusters for gap in self._observations[each].gaps if not kinds or gap.kind in kinds]
-        if name in _DURING_FAULTS:
+        if time == "faults":
             end = max((fault_end(fault, self._recorded) for fault in self._recorded.strikes), default=math.inf)
             gaps = [gap for gap in gaps if gap.since <= end]
-        counting = (gap for gap in gaps if name not in AT_THE_END or gap.until == math.inf)
+        counting = (gap for gap in gaps if time != "end" or gap.until == math.inf)
         return min(counting, key=lambda gap: gap.since, default=None)
 
     def _explained(self, finding: Finding, own: Sequence[str]) -> Finding:
         """Returns an unknown finding, which names the fault of an own client if that is why it had nothing to judge."""
         if not own or finding.looked_at:
             return finding
-        why = self.false_start and f"the run {COULD_NOT_START}"
-        why = why or self._broken_client(own) or next(filter(None, map(self._never_answered, own)), "")
-        why = why or self._idle_client(own, each_kind=True)
-        return replace(finding, summary=why or finding.summary)
+        missing = _NO_START if self.false_start else self._broken_client(own)
+        missing = missing or next(filter(None, map(self._never_answered, own)), None)
+        missing = missing or self._idle_client(own, each_kind=True)
+        return replace(finding, summary=missing.why, missing=missing.ground) if missing else finding
 
-    def _missing(self, name: str, options: Options, finding: Finding) -> str:
-        """Returns the missing ground. A broken promise of the cluster needs no fault, and no application."""
-        meta, ok = self._recorded.meta, finding.outcome == "ok"
-        measures = name in own_clients.MEASURES and self._asks_pods(options["workload"])
-        own = own_clients.judged_by(name, options, self._recorded)
-        of_pods = measures or own or name in _OF_CONTAINERS or (name == "failover" and options["workload"])
-        expects_effect = name.endswith("failover") or (name == "availability" and options["atMost"] is not None)
-        if ok and not finding.looked_at:
-            return "there was nothing to look at"
-        if name == "term-never-back" and "etcd" in meta.programs.values():
-            return "etcd logs a term before it has saved it, so its log does not show whether terms are durable"
-        if self.false_start and name != "faults-hit" and (ok or of_pods or name in AT_THE_END):
-            return f"the run {COULD_NOT_START}"
-        if name in AT_THE_END and not meta.complete:
-            return "the run did not reach its end"
-        # Only a check that wants no answer at any time, as under a policy, needs no answer before the faults.
-        needs_answers = measures and not (expects_effect and options["during"] == "all")
-        no_client = self._broken_client(own) or (self._never_answered(options["workload"]) if needs_answers else "")
+    # ── the grounds of checks ────────────────────────────────────────────────────────────────────────────────
+
+    def _missing(self, case: _Case, *, ok: bool) -> Missing | None:
+        """Returns a ground that a violation may lack too. A broken promise of the cluster needs no fault or pod."""
+        needs, application = case.check.needs, case.subject.application
+        if self.false_start and needs.faults and (ok or case.is_of_pods or needs.time == "end"):
+            return _NO_START
+        if needs.time == "end" and not self._recorded.meta.complete:
+            return Missing("end", "the run did not reach its end")
+        no_client = self._broken_client(case.own)
+        if application and needs.requests and needs.answers:
+            no_client = no_client or self._never_answered(case.options["workload"])
         if no_client:  # which may be why a fault had nothing to hit
-            return self._not_the_application or no_client
-        if self._missed is not None and name != "faults-hit" and (ok or expects_effect):
-            return run_validity.missed_entry(self._recorded)
-        if not of_pods:
-            return self._unenforced if name == "policies-follow" else ""
-        if self._not_the_application or not ok:
-            return self._not_the_application
-        return self._idle_client(own, each_kind=not measures) or ("" if measures else self._without_data(own))
+            return self._unreal(case) or no_client
+        if needs.faults and (ok or needs.effect) and self._missed is not None:
+            return Missing("fault", run_validity.missed_entry(self._recorded))
+        return self._unreal(case)
 
-    def _without_data(self, workloads: Iterable[str]) -> str:
-        return next(filter(None, (own_clients.never_read_back(self._recorded, each) for each in workloads)), "")
+    def _missing_of_ok(self, case: _Case, finding: Finding) -> Missing | None:
+        if not finding.looked_at:
+            return Missing("data", "there was nothing to look at")
+        needs, application = case.check.needs, case.subject.application
+        if (missing := self._missing(case, ok=True)) or application is None:
+            return missing
+        judges_data = not needs.requests
+        return (
+            self._idle_client(case.own, each_kind=judges_data)
+            or fairness.unfair_to(self._recorded, application, judges_data=judges_data, wants_answers=needs.answers)
+            or self._without_data(case.own if judges_data else ())
+        )
 
-    def _broken_client(self, workloads: Iterable[str]) -> str:
+    def _unreal(self, case: _Case) -> Missing | None:
+        needs, application = case.check.needs, case.subject.application
+        if self._stand_ins and (application or needs.pods):
+            scope = scope_of(application) if application else needs.pods and self.subjects.scope(needs.pods)
+            if missing := self._stand_in(scope):
+                return missing
+        return self._unenforced if case.is_of_pods or needs.policies else None
+
+    def _stand_in(self, scope: Scope) -> Missing | None:
+        """Returns the first stand-in in these pods that the scenario has not accepted."""
+        found = among(self._stand_ins, scope)
+        self._consulted.update(dict.fromkeys(each.sentence for each in found))
+        for each in (each for each in found if not each.accepted):
+            remedy = f"if that is good enough, write `standIns: [{each.images[0]}]` in the scenario"
+            return Missing("real", f"{each.sentence}; {remedy}", each.images[0])
+        return None
+
+    def _without_data(self, workloads: Iterable[str]) -> Missing | None:
+        sentences = (own_clients.never_read_back(self._recorded, each) for each in workloads)
+        return next((Missing("data", why) for why in sentences if why), None)
+
+    def _broken_client(self, workloads: Iterable[str]) -> Missing | None:
         problems = (own_clients.report_of(self._recorded, each).get("problem") for each in workloads)
-        return next(filter(None, problems), "")
+        return next((Missing("client", why) for why in problems if why), None)
 
-    def _idle_client(self, workloads: Iterable[str], *, each_kind: bool) -> str:
+    def _idle_client(self, workloads: Iterable[str], *, each_kind: bool) -> Missing | None:
         sentences = (own_clients.never_done(self._recorded, each, each_kind=each_kind) for each in workloads)
-        return next(filter(None, sentences), "")
+        return next((Missing("client", why) for why in sentences if why), None)
 
-    def _asks_pods(self, only: str) -> bool:
-        """Returns whether pods answer one of the workloads, or the one that `only` names."""
-        others = {workload_of(o) for o in self._recorded.operations if not self._of_pods(o)} if only else ()
-        return self._recorded.meta.asks_pods and only not in others
-
-    def _of_pods(self, operation: Operation) -> bool:
-        return operation.asks_service or operation.workload in self._recorded.meta.own_clients
-
-    def _never_answered(self, only: str) -> str:
-        """Returns a sentence if a workload failed before the first fault and was never answered. `only` names one."""
-        return next((why for name, why in self._unanswered.items() if only in ("", name)), "")
+    def _never_answered(self, only: str) -> Missing | None:
+        """Returns a ground if a workload failed before the first fault and was never answered. `only` names one."""
+        return next((missing for name, missing in self._unanswered.items() if only in ("", name)), None)
 
     @cached_property
-    def _unanswered(self) -> dict[str, str]:
-        found: dict[str, str] = {}
+    def _unanswered(self) -> dict[str, Missing]:
+        found: dict[str, Missing] = {}
         run = self._recorded
         first = min((fault.since for fault in run.strikes), default=-math.inf)
         answered = {workload_of(o) for o in run.operations if o.outcome == "ok" and o.mode != FINAL_MODE}
-        for operation in run.operations:
-            name = workload_of(operation)
-            early = self._of_pods(operation) and operation.error and operation.start < first - IN_FLIGHT
-            if early and name not in answered:
-                text = f"the workload {name} was never answered, not even before the first fault ({operation.error})"
-                found.setdefault(name, f"{COULD_NOT_START}: {text}")
+        for o in run.operations:
+            name, of_pods = workload_of(o), o.asks_service or o.workload in run.meta.own_clients
+            if of_pods and o.error and o.start < first - IN_FLIGHT and name not in answered:
+                text = f"the workload {name} was never answered, not even before the first fault ({o.error})"
+                found.setdefault(name, Missing("start", f"{COULD_NOT_START}: {text}"))
         return found
 
-    def _condition(self, moment: TimelineEvent) -> TimelineEvent:
-        if moment.outcome not in ("ok", "violated") or not (why := self._missing_of_condition(moment)):
-            return moment
-        return replace(moment, text=f"{moment.text}: {why}", outcome="unknown")
+    # ── the grounds of conditions ────────────────────────────────────────────────────────────────────────────
 
-    def _missing_of_condition(self, moment: TimelineEvent) -> str:
-        violated = moment.outcome == "violated"
-        if violated and _is_condition(moment):
+    def _missing_of_condition(self, moment: TimelineEvent) -> Missing | None:
+        of_operations = moment.about == "operations"
+        if moment.outcome == "violated" and _is_condition(moment):
             if self.false_start:
-                return f"the run {COULD_NOT_START}"
-            if moment.about == "operations" and (why := self._never_answered(_workload_in(moment))):
-                return why
+                return _NO_START
+            if of_operations and (missing := self._never_answered(moment.condition.name if moment.condition else "")):
+                return missing
             if self._missed is not None and self._missed.since <= moment.time:
-                return run_validity.missed_entry(self._recorded)
-        if moment.in_vain:
-            # What was awaited in vain is settled by the state at the end, but "never" needs the whole time.
-            since = moment.time - (0.0 if violated else moment.in_vain)
-            judged = self._recorded.members if moment.cluster == "members" else [moment.cluster or HUB]
-            seen = (each for cluster, each in self._observations.items() if cluster in judged)
-            for gap in (gap for each in seen for gap in (*each.gaps, *each.delays)):
-                if gap.kind == moment.about and gap.since < moment.time and since < gap.until:
-                    return _describe(gap)
-        if moment.about == "operations" and (why := self._broken_client(self._recorded.meta.own_clients)):
-            return why
-        of_pods = moment.about in OF_PODS or (moment.about == "operations" and self._recorded.meta.asks_pods)
-        return self._not_the_application if of_pods else ""
+                return Missing("fault", run_validity.missed_entry(self._recorded))
+        if gap := self._gap_during(moment):
+            return Missing("history", _describe(gap))
+        if of_operations and (missing := self._broken_client(self._recorded.meta.own_clients)):
+            return missing
+        if not (moment.about in OF_PODS or (of_operations and self.subjects.of_event(moment).application)):
+            return None
+        return (self._stand_in(self.subjects.scope_of_event(moment)) if self._stand_ins else None) or self._unenforced
+
+    def _gap_during(self, moment: TimelineEvent) -> Gap | None:
+        if not moment.in_vain:
+            return None
+        # What was awaited in vain is settled by the state at the end, but "never" needs the whole time.
+        since = moment.time - (0.0 if moment.outcome == "violated" else moment.in_vain)
+        judged = self._recorded.members if moment.cluster == "members" else [moment.cluster or HUB]
+        seen = (each for cluster, each in self._observations.items() if cluster in judged)
+        gaps = (gap for each in seen for gap in (*each.gaps, *each.delays) if gap.kind == moment.about)
+        return next((gap for gap in gaps if gap.since < moment.time and since < gap.until), None)
+
+    # ── the grounds of the whole run ─────────────────────────────────────────────────────────────────────────
 
     @cached_property
     def false_start(self) -> str:
@@ -261,39 +281,32 @@ class Grounds:
         run = self._recorded
         if not run.meta.complete and run.meta.phases and "timeline" not in run.meta.phases:
             return run.meta.problem or "it was interrupted"
-        if run.meta.problem in (f"{m.place}: {m.text}" for m in run.moments if m.outcome == "violated"):
-            return run.meta.problem  # the timeline was stopped there, before its first fault
         first = min((fault.since for fault in run.strikes), default=-math.inf)
-        failed = (m for m in run.moments if m.outcome == "violated" and m.time <= first and _is_condition(m))
-        return next((f"{moment.place}: {moment.text}" for moment in failed), "")
+        early = (m for m in run.moments if m.ended_run or (m.time <= first and _is_condition(m)))
+        return next((f"{moment.place}: {moment.text}" for moment in early if moment.outcome == "violated"), "")
 
     @cached_property
-    def unjudged_clients(self) -> str:
-        """A sentence if a workload was never answered, and no check or condition can say that this is meant."""
-        return next((why for name, why in self._unanswered.items() if not self._is_judged(name)), "")
+    def unjudged_clients(self) -> Missing | None:
+        """The missing start of a workload that was never answered, if no check or condition says that this is meant."""
+        return next((missing for name, missing in self._unanswered.items() if not self._is_judged(name)), None)
 
     def _is_judged(self, workload: str) -> bool:
-        """Returns whether a check of availability or a condition on operations counts the workload's failures."""
+        """Returns whether a check counts the workload's failures, or a condition on operations asks for them."""
         run = self._recorded
-        for moment in run.moments:
-            # The other workloads alone can fulfil a condition that only asks for answers.
-            of_any_answers = re.search(r"operations (ok|answering) *>", moment.text)
-            if moment.about == "operations" and _workload_in(moment) in ("", workload) and not of_any_answers:
-                return True
+        asked = (each.condition for each in run.moments if each.condition and each.about == "operations")
+        if any(each.name in ("", workload) and _asks_for_failures(each) for each in asked):
+            return True
         requests = requests_of(o for o in run.operations if workload_of(o) == workload)
         return any(of_these_clients(run, request, options) for request in requests for options in self._availability)
 
-    @cached_property
+    @property
     def caveats(self) -> tuple[str, ...]:
-        """Sentences about all that was not real in the run, whether or not a check rests on it."""
-        return (*(each.sentence for each in self._stand_ins), *filter(None, [self._unenforced]))
-
-    @cached_property
-    def _not_the_application(self) -> str:
-        for each in self._stand_ins:
-            if not each.accepted:
-                return f"{each.sentence}; if that is good enough, write `standIns: [{each.image}]` in the scenario"
-        return self._unenforced
+        """Sentences about what was not real in the run, accepted or not. If its clients ask pods, the stand-ins in pods
+        that neither they nor a check or a condition depend on are left out."""
+        application = self.subjects.application().application if self._recorded.meta.asks_pods else None
+        found = among(self._stand_ins, application and scope_of(application))
+        sentences = (*(each.sentence for each in found), *(self._consulted if application else ()))
+        return tuple(dict.fromkeys((*sentences, *([self._unenforced.why] if self._unenforced else ()))))
 
     @cached_property
     def _recorded_parts(self) -> dict[str, Run]:
@@ -316,27 +329,26 @@ class Grounds:
     @cached_property
     def _stand_ins(self) -> list[StandIn]:
         return [
-            each if cluster == HUB else replace(each, sentence=f"in {cluster}, {each.sentence}")
+            each
+            if cluster == HUB
+            else replace(each, sentence=f"in {cluster}, {each.sentence}", pod=in_world(cluster, each.pod))
             for cluster, part in self._recorded_parts.items()
             for each in stand_ins(part)
         ]
 
     @cached_property
-    def _unenforced(self) -> str:
-        return unenforced(self._recorded)
+    def _unenforced(self) -> Missing | None:
+        return Missing("real", why) if (why := unenforced(self._recorded)) else None
 
 
-def _history_read(name: str, check: Check, options: Options) -> Sequence[str] | None:
-    """Returns the kinds whose history a check rests on. They are empty for all kinds, and None for no history."""
-    if "events" not in check.looks_at or name in WITHOUT_HISTORY or (name == "failover" and not options["workload"]):
-        return None
-    return READS.get(name, ())
+def _asks_for_failures(condition: AskedCondition) -> bool:
+    """Returns whether a condition on operations needs failed operations, or no answered ones.
 
-
-def _workload_in(moment: TimelineEvent) -> str:
-    """Returns the workload that a condition on operations names, or "" if it counts all."""
-    named = re.search(r"operations of (\S+)", moment.text)
-    return named[1] if named else ""
+    It looks at the meaning only, so that every spelling of a condition gets the same answer."""
+    dead, sound = (0.0, math.inf) if condition.predicate in ("ok", "answering") else (math.inf, 0.0)
+    if condition.predicate == "count" or condition.is_met_by(sound):
+        return False
+    return dead > 0 or condition.is_met_by(dead)
 
 
 def _is_condition(moment: TimelineEvent) -> bool:
@@ -368,6 +380,7 @@ def _describe(gap: Gap) -> str:
     return f"the observer had a gap in its view of {gap.kind} objects from {gap.since:.1f} s to {until} ({gap.why})"
 
 
-def _unknown(finding: Finding, why: str) -> Finding:
+def _unknown(finding: Finding, missing: Missing) -> Finding:
     because = (f"without regard to that, it would be {finding.outcome}: {finding.summary}", *finding.because)
-    return replace(finding, outcome="unknown", summary=why, because=because, evidence={})
+    unknown = replace(finding, outcome="unknown", summary=missing.why, because=because, evidence={})
+    return replace(unknown, missing=missing.ground, stand_in=missing.stand_in)

@@ -32,7 +32,7 @@ def _check(name: str, doc: str, counted: str, what: str) -> Check:
             return Finding(name, "unknown", f"the run did not reach its end: {run.meta.problem or 'no write'}", count)
         return summarize(name, [], count, what)
 
-    return Check(doc, judge, ("finals",))
+    return Check(doc, judge, ("finals",), about="store")
 
 
 CHECKS: Mapping[str, Check] = {

@@ -1,32 +1,14 @@
-"""Says which checks rest on a workload's own client, and what such a client must have done for them to hold."""
+"""Says what a workload's own client must have done for the checks of its operations to hold."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from typing import Any
 
-from cluster._experiments.checkers.clients.sessions import GUARANTEES, written_value
-from cluster._experiments.checkers.options import Options
+from cluster._experiments.checkers.clients.sessions import written_value
 from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import Run
-
-MEASURES = ("availability", "latency")
-OF_REGISTERS = ("linearizable", "serializable-sessions", *GUARANTEES, "staleness", "phantom-writes")
-READ_BY: Mapping[str, Sequence[str]] = {
-    **dict.fromkeys(OF_REGISTERS, ["register"]),
-    "list-append": ["append"],
-    **dict.fromkeys(("lost-writes", "duplicated-writes", *MEASURES), ["register", "append"]),
-}
-"""The types of workload whose own clients each check can see."""
-
-
-def judged_by(name: str, options: Options, run: Run) -> list[str]:
-    """Returns the names of the workloads with an own client whose operations the check reads."""
-    if name == "linearizable" and options["model"] in ("lock", "lease"):
-        return []
-    only, types = options.values.get("workload"), READ_BY.get(name, ())
-    return [each for each, type in run.meta.own_clients.items() if type in types and only in (None, "", each)]
 
 
 def report_of(run: Run, workload: str) -> Mapping[str, Any]:

@@ -97,6 +97,9 @@ def _check_one_leader_per_term(run: Run, _: Options) -> Finding:
 
 def _check_terms_monotonic(run: Run, _: Options) -> Finding:
     """A term is durable before it is used, so a restart does not take it back either; a wiped disk does."""
+    if "etcd" in run.meta.programs.values():
+        text = "etcd logs a term before it has saved it, so its log does not show whether terms are durable"
+        return Finding("term-never-back", "unknown", text)
     roles = raft_events(run.records, "role")
     violations: list[RaftViolation] = []
     newest: dict[str, RaftEvent] = {}
@@ -256,26 +259,34 @@ def _check_state_machine_safety(run: Run, _: Options) -> Finding:
 RECORDS = ("records",)
 CHECKS: Mapping[str, Check] = {
     "one-leader-per-term": Check(
-        "Raft, election safety: at most one leader is elected in a term.", _check_one_leader_per_term, RECORDS
+        "Raft, election safety: at most one leader is elected in a term.",
+        _check_one_leader_per_term,
+        RECORDS,
+        about="store",
     ),
-    "term-never-back": Check("The term of a store member never goes back.", _check_terms_monotonic, RECORDS),
+    "term-never-back": Check(
+        "The term of a store member never goes back.", _check_terms_monotonic, RECORDS, about="store"
+    ),
     "removed-never-leads": Check(
         "A removed store member does not lead.",
         _check_removed_members,
         ("records", "strikes"),
         {"within": Option("duration", "time that a leader has to step down after its removal", 1.0)},
+        about="store",
     ),
     "commit-never-back": Check(
-        "Committed log entries stay committed, and only they are applied.", _check_commit_index, RECORDS
+        "Committed log entries stay committed, and only they are applied.", _check_commit_index, RECORDS, about="store"
     ),
     "leader-completeness": Check(
         "Raft, leader completeness: a new leader has every entry committed in earlier terms.",
         _check_leader_completeness,
         RECORDS,
+        about="store",
     ),
     "log-matching-from-journal": Check(
         "Raft, state machine safety: members that applied the same log index have the same state.",
         _check_state_machine_safety,
         ("records", "finals"),
+        about="store",
     ),
 }

@@ -5,11 +5,20 @@ from __future__ import annotations
 import difflib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, Protocol
+from typing import Any, Literal, Protocol
 
 from cluster._base.errors import UsageError
-from cluster._experiments.checkers import clusters, failover, inspection, own_clients, raft, run_validity
-from cluster._experiments.checkers.checker import Check, CheckOutcome, CheckResult, Finding, Verdict
+from cluster._experiments.checkers import clusters, failover, fairness, inspection, raft, run_validity
+from cluster._experiments.checkers.checker import (
+    COULD_NOT_START,
+    Check,
+    CheckOutcome,
+    CheckResult,
+    Finding,
+    Missing,
+    Verdict,
+    nothing_to_check,
+)
 from cluster._experiments.checkers.clients import (
     availability,
     latency,
@@ -22,13 +31,14 @@ from cluster._experiments.checkers.clients import (
 from cluster._experiments.checkers.clients.one_workload import for_one_workload
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.federation import cluster_failover, convergence, hub_loss, once, replicas
-from cluster._experiments.checkers.grounds import COULD_NOT_START, Grounds
+from cluster._experiments.checkers.grounds import Grounds
 from cluster._experiments.checkers.kubernetes import (
     api_watches,
     autoscaling,
     containers,
     cronjobs,
     daemonsets,
+    drains,
     endpoints,
     job_expiry,
     jobs,
@@ -43,6 +53,7 @@ from cluster._experiments.checkers.kubernetes import (
 )
 from cluster._experiments.checkers.linearizability import check as linearizability_check
 from cluster._experiments.checkers.options import Clock, Options, resolve
+from cluster._experiments.checkers.subjects import Subject
 from cluster._experiments.checkers.transactions import check as transactions_check
 from cluster._experiments.history.run import EVENT_SPOOLING, Run
 from cluster._kubernetes.api.meta import revision_of
@@ -94,6 +105,7 @@ _MODULES = (
     inspection,
     failover,
     daemonsets,
+    drains,
     pod_identity,
     rollouts,
     autoscaling,
@@ -115,12 +127,12 @@ _MODULES = (
     hub_loss,
     cluster_failover,
 )
-_OF_DATA = (linearizability_check, transactions_check, sessions, lost_writes, staleness)
 CHECKS: Mapping[str, Check] = {
-    name: clusters.with_option(name, for_one_workload(check) if module in _OF_DATA else check)
+    name: clusters.with_option(for_one_workload(check) if check.needs.clients and not check.needs.requests else check)
     for module in _MODULES
     for name, check in module.CHECKS.items()
 }
+_ANY_CHECK = Check("", lambda run, options: nothing_to_check("", "checks of this name"), ())
 
 
 def find_check(name: str, place: str = "check") -> Check:
@@ -141,11 +153,14 @@ def _options_of(request: CheckRequest, clock: Clock | None = None) -> Options:
     return Options(resolve(find_check(request.check, request.place).options, request.options, request.place), clock)
 
 
+def check_named(name: str) -> Check:
+    """Returns the check that a finding names. The course has findings of its own, which need what any check needs."""
+    return CHECKS.get(name, _ANY_CHECK)
+
+
 def evaluate(run: Run, checks: Sequence[CheckRequest], clock: Clock | None = None) -> Verdict:
     """The verdict with every check's finding. `clock` (seconds) limits checks that could take long."""
-    revisions = _newest_revisions(run)
-    misses_expected = any(request.check == "faults-hit" and request.expect != "ok" for request in checks)
-    grounds = Grounds(run, misses_expected, [_options_of(each) for each in checks if each.check == "availability"])
+    revisions, grounds = _newest_revisions(run), _grounds(run, checks)
     results = []
     for request in checks:
         finding = _find(grounds, request.check, _options_of(request, clock), revisions)
@@ -155,19 +170,46 @@ def evaluate(run: Run, checks: Sequence[CheckRequest], clock: Clock | None = Non
 
 def verdict_of(run: Run, results: tuple[CheckResult, ...]) -> Verdict:
     """What the results of checks add up to."""
-    return _verdict(grounds_of(run, results), results)
+    grounds = grounds_of(run, results)
+    if any(result.finding.about == "application" for result in results):
+        grounds.judged.append(grounds.subjects.application())
+    return _verdict(grounds, results)
 
 
 def grounds_of(run: Run, results: Sequence[CheckResult]) -> Grounds:
     """Returns the grounds for results, which do not keep their options. So a check counts as one of all workloads."""
-    measured = [_options_of(ManualCheckRequest("availability")) for r in results if r.finding.check == "availability"]
-    return Grounds(run, any(r.finding.check == "faults-hit" and r.expected != "ok" for r in results), measured)
+    return _grounds(run, [ManualCheckRequest(r.finding.check, expect=r.expected) for r in results])
+
+
+def _grounds(run: Run, checks: Sequence[CheckRequest]) -> Grounds:
+    misses_expected = any(not check_named(each.check).needs.faults and each.expect != "ok" for each in checks)
+    counting = [_options_of(each) for each in checks if check_named(each.check).needs.requests == "all"]
+    return Grounds(run, misses_expected, counting)
 
 
 def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
-    run = grounds.run
+    run, verdict = grounds.run, _add_up(grounds, results)
     runtime = run.meta.runtime if run.meta.runtime and _pods_ran(run) else ""
-    return replace(_add_up(grounds, results), runtime=runtime, caveats=grounds.caveats)
+    if not verdict.about:
+        subject = _subject_of_all(grounds, results)
+        verdict = replace(verdict, subject=subject.name, about=subject.about)
+    applications = list(dict.fromkeys(each.application for each in grounds.judged if each.application))
+    store = _subjects_of(results) - {"application"} == {"store"}
+    untested = () if verdict.could_not_start else fairness.untested(run, grounds.subjects, applications, store=store)
+    return replace(verdict, runtime=runtime, caveats=grounds.caveats, untested=untested)
+
+
+def _subjects_of(results: Sequence[CheckResult]) -> set[str]:
+    return {each.finding.about for each in results if not check_named(each.finding.check).of_experiment}
+
+
+def _subject_of_all(grounds: Grounds, results: Sequence[CheckResult]) -> Subject:
+    """Returns the subject of a verdict that no single check has decided."""
+    judged, subjects = _subjects_of(results), grounds.subjects
+    workloads = {name: None for each in grounds.judged if each.application for name in each.application.workloads}
+    if "application" in judged or (grounds.run.meta.asks_pods and not judged):
+        return subjects.application(tuple(workloads))
+    return subjects.part("store" if judged == {"store"} else "cluster")
 
 
 def _pods_ran(run: Run) -> bool:
@@ -182,33 +224,62 @@ def _pods_ran(run: Run) -> bool:
 
 
 def _add_up(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
-    run, false_start = grounds.run, grounds.false_start
-    wrong = [r for r in results if not r.as_expected and r.finding.outcome != "unknown"]
-    if wrong:
-        return Verdict("violated", _failure_reason(wrong), results)
-    failed = [m for m in run.moments if m.outcome == "violated"]
-    if failed:
+    if wrong := [r for r in results if not r.as_expected and r.finding.outcome != "unknown"]:
+        return _decided_by(wrong, "violated", results)
+    if failed := [m for m in grounds.run.moments if m.outcome == "violated"]:
         return Verdict("violated", f"{failed[0].place or 'timeline'}: {failed[0].text}", results)
-    if false_start:
-        return Verdict("unknown", f"{COULD_NOT_START}: {false_start}", results)
-    if unanswered := [r.finding.summary for r in results if r.finding.summary.startswith(COULD_NOT_START)]:
-        return Verdict("unknown", unanswered[0], results)
-    if why := grounds.unjudged_clients:
-        return Verdict("unknown", why, results)
-    missed = run_validity.missed_entry(run)
-    if missed and run.meta.complete and all(r.finding.check != "faults-hit" for r in results):
-        return Verdict("unknown", missed, results)
-    undecided = sorted((r for r in results if not r.as_expected), key=lambda r: r.finding.check != "faults-hit")
-    if undecided:
-        return Verdict("unknown", _failure_reason(undecided), results)
-    if not run.meta.complete:
-        return Verdict("unknown", f"the run did not finish: {run.meta.problem or 'it was interrupted'}", results)
-    unknown = [m for m in run.moments if m.outcome == "unknown"]
-    if unknown:
-        return Verdict("unknown", f"{unknown[0].place or 'timeline'}: {unknown[0].text}", results)
-    if not results:
-        return Verdict("unknown", "nothing was checked", results)
+    if missing := _missing_of_run(grounds, results):
+        return _unknown(missing, results)
+    if undecided := [r for r in results if not r.as_expected]:
+        undecided.sort(key=lambda r: check_named(r.finding.check).needs.faults)  # a miss explains all the others
+        verdict = _decided_by(undecided, "unknown", results)
+        lacking = next((missing for _, missing in grounds.conditions if missing), None)
+        if lacking and not verdict.missing and "moments" in check_named(undecided[0].finding.check).looks_at:
+            return replace(verdict, missing=lacking.ground, stand_in=lacking.stand_in)
+        return verdict
+    if missing := _missing_at_last(grounds, results):
+        return _unknown(missing, results)
     return Verdict("holds", _success_reason(results), results)
+
+
+def _missing_of_run(grounds: Grounds, results: Sequence[CheckResult]) -> Missing | None:
+    """Returns a ground whose lack says more than the checks that it has made unknown."""
+    run = grounds.run
+    if grounds.false_start:
+        return Missing("start", f"{COULD_NOT_START}: {grounds.false_start}")
+    unanswered = (Missing("start", r.finding.summary) for r in results if r.finding.missing == "start")
+    if missing := next(unanswered, grounds.unjudged_clients):
+        return missing
+    is_unchecked = all(check_named(r.finding.check).needs.faults for r in results)
+    missed = run_validity.missed_entry(run) if run.meta.complete and is_unchecked else ""
+    return Missing("fault", missed) if missed else None
+
+
+def _missing_at_last(grounds: Grounds, results: Sequence[CheckResult]) -> Missing | None:
+    """Returns why a run does not hold although each check has had its expected outcome."""
+    run = grounds.run
+    if not run.meta.complete:
+        return Missing("end", f"the run did not finish: {run.meta.problem or 'it was interrupted'}")
+    for moment, missing in grounds.conditions:
+        if moment.outcome == "unknown":
+            return (missing or Missing("", ""))._replace(why=f"{moment.place or 'timeline'}: {moment.text}")
+    if not results:
+        return Missing("data", "nothing was checked")
+    return fairness.unfair_to_store(run, grounds.subjects) if _subjects_of(results) == {"store"} else None
+
+
+def _unknown(missing: Missing, results: tuple[CheckResult, ...]) -> Verdict:
+    return Verdict("unknown", missing.why, results, missing=missing.ground, stand_in=missing.stand_in)
+
+
+def _decided_by(
+    deciding: Sequence[CheckResult], outcome: Literal["violated", "unknown"], results: tuple[CheckResult, ...]
+) -> Verdict:
+    first = deciding[0].finding
+    verdict = Verdict(outcome, _failure_reason(deciding), results, missing=first.missing, stand_in=first.stand_in)
+    if check_named(first.check).of_experiment:
+        return verdict
+    return replace(verdict, subject=first.subject, about=first.about)
 
 
 def _newest_revisions(run: Run) -> dict[str, int]:
@@ -227,7 +298,7 @@ def _find(grounds: Grounds, name: str, options: Options, revisions: Mapping[str,
     finding = grounds.judge(name, check, options)
     if run.members:
         return finding  # each cluster counts its own revisions
-    if own_clients.judged_by(name, options, run):
+    if finding.about == "application":
         only = options.values.get("workload")
         if not any(o.revision for o in run.operations if not only or workload_of(o) == only):
             return finding  # the store's revision says nothing about the system that an own client speaks to
@@ -238,7 +309,7 @@ def _with_workload(finding: Finding, request: CheckRequest, checks: Sequence[Che
     """Returns the finding with its workload's name in front, if the same check is also made for other workloads."""
     name = request.options.get("workload")
     alone = all(other.options.get("workload") == name for other in checks if other.check == request.check)
-    if not name or alone or request.check not in own_clients.READ_BY or finding.summary.startswith(COULD_NOT_START):
+    if not name or alone or not CHECKS[request.check].needs.clients or finding.missing == "start":
         return finding
     summary = f"workload {name}: {finding.summary}"
     because = tuple(summary if sentence == finding.summary else sentence for sentence in finding.because)

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from cluster._experiments.checkers.checker import Check, Finding, nothing_to_check
+from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import InjectedFault, Run
 
 STEADY_STATE_PREFIX = "steady state"
-"""How `cluster._experiments.execution.runner` begins the texts of the steady state's conditions."""
+"""The texts of the steady state's conditions begin with it. In the folders of earlier releases nothing else tells."""
 
 
 def _check_faults_hit(run: Run, options: Options) -> Finding:
@@ -72,7 +72,7 @@ def _describe_fault(fault: InjectedFault) -> str:
 
 def _check_steady_state(run: Run, _: Options) -> Finding:
     """The scenario's steady state before the timeline, and again after healing."""
-    conditions = [m for m in run.moments if m.text.startswith(STEADY_STATE_PREFIX)]
+    conditions = [m for m in run.moments if m.role in ("steady", "steady again")]
     if not conditions:
         return nothing_to_check("steady-state", "conditions of a steady state")
     sentences = [f"{m.time:.1f} s: {m.text}: {m.outcome}" for m in conditions]
@@ -84,7 +84,7 @@ def _check_steady_state(run: Run, _: Options) -> Finding:
     if unknown is not None:
         summary = f"unknown at {unknown.time:.1f} s: {unknown.text}"
         return Finding("steady-state", "unknown", summary, len(conditions), sentences)
-    if not any(m.text.startswith(f"{STEADY_STATE_PREFIX} again") for m in conditions):
+    if not any(m.role == "steady again" for m in conditions):
         return Finding("steady-state", "unknown", "it was not looked at after healing", len(conditions), sentences)
     return Finding("steady-state", "ok", f"{len(conditions)} conditions held", len(conditions), sentences)
 
@@ -141,13 +141,21 @@ CHECKS: Mapping[str, Check] = {
         _check_faults_hit,
         ("strikes",),
         {"atLeast": Option("integer", "the fewest hits of all faults together; fewer is unknown", 0, above=-1)},
+        needs=Needs(faults=False),
+        of_experiment=True,
+        clusters="together",
     ),
     "steady-state": Check(
-        "The steady state held before the faults and again after healing.", _check_steady_state, ("moments",)
+        "The steady state held before the faults and again after healing.",
+        _check_steady_state,
+        ("moments",),
+        of_experiment=True,
+        clusters="together",
     ),
     "converged": Check(
         "At the end all replicas of the store have the same state; it is unknown if one cannot be read.",
         _check_converged,
         ("finals",),
+        about="store",
     ),
 }

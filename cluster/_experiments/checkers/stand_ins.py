@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
+from itertools import chain
 
+from cluster._base.cluster_names import cluster_of
 from cluster._containers.images.entry_point import short_name
 from cluster._experiments.checkers.object_checks import Object, journal_events, observer_events
 from cluster._experiments.history.run import Run
@@ -18,54 +20,73 @@ EVENTS = ("ImageAbsent", "SimulatorGuess")
 
 @dataclass(frozen=True, slots=True)
 class StandIn:
-    """One stand-in, as a sentence. `accepted`: the scenario says that it is good enough."""
+    """What has stood in for an image in one pod, or in an unknown pod if `pod` is empty. `accepted`: the scenario says
+    that it is good enough."""
 
     sentence: str
-    image: str
+    images: tuple[str, ...]
+    pod: str
     accepted: bool
 
 
 def stand_ins(run: Run) -> list[StandIn]:
-    """Returns one for each image for which something stood in."""
-    found: dict[str, StandIn] = {}
-    for images, sentence in _seen(run):
+    """Returns one for each pod and image for which something stood in."""
+    pods = {meta.uid_of(event.object): event.object for event in observer_events(run, "Pod")}
+    found: dict[tuple[str, ...], StandIn] = {}
+    for images, pod, sentence in chain(_in_pods(run, pods), _in_answers(run, pods.values())):
         accepted = any(fnmatchcase(image, pattern) for image in images for pattern in run.meta.stand_ins)
-        found.setdefault(" ".join(images), StandIn(sentence, images[0], accepted))
+        found.setdefault((pod, *images), StandIn(sentence, tuple(images), pod, accepted))
     return list(found.values())
 
 
-def _seen(run: Run) -> Iterator[tuple[Sequence[str], str]]:
-    pods: dict[str, Object] = {}
-    guessed: dict[str, str] = {}
-    own: dict[str, str] = {}
+def among(found: Iterable[StandIn], pods: Container[str] | None) -> list[StandIn]:
+    """Returns the first for each image that stood in for one of these pods, or with None for any."""
+    first: dict[tuple[str, tuple[str, ...]], StandIn] = {}
+    for each in found:
+        if pods is None or not each.pod or each.pod in pods:
+            first.setdefault((cluster_of(each.pod), each.images), each)
+    return list(first.values())
+
+
+def _in_pods(run: Run, pods: Mapping[str, Object]) -> Iterator[tuple[Sequence[str], str, str]]:
+    """Yields the images, the pod and a sentence for each stand-in that a kubelet has reported."""
+    guessed: dict[tuple[str, str], None] = {}
+    own: dict[tuple[str, str], None] = {}
     for event in observer_events(run, "Pod"):
-        pods[meta.uid_of(event.object)] = event.object
+        key = meta.key_of(event.object)
         for image in placeholder_images(event.object):
-            yield [image], f"a placeholder ran for the absent image {image} in pod {meta.key_of(event.object)}"
-        for image in guessed_images(event.object):
-            guessed.setdefault(image, meta.key_of(event.object))
-        for image in started_images(event.object) if run.meta.own_images else ():
-            if short_name(image) in run.meta.own_images:
-                own.setdefault(image, meta.key_of(event.object))
+            yield [image], key, f"a placeholder ran for the absent image {image} in pod {key}"
+        guessed.update(dict.fromkeys((image, key) for image in guessed_images(event.object)))
+        started = started_images(event.object) if run.meta.own_images else ()
+        own.update(dict.fromkeys((image, key) for image in started if short_name(image) in run.meta.own_images))
     for event in observer_events(run, "Event"):
         pod = pods.get((event.object.get("involvedObject") or {}).get("uid", ""))
         if pod is not None and event.object.get("reason") in EVENTS:
-            images = [str(each.get("image")) for each in (*views.containers(pod), *views.init_containers(pod))]
-            message = str(event.object.get("message"))
+            images, message = _images(pod), str(event.object.get("message"))
             named = [image for image in images if f'image "{image}"' in message]
-            yield named[:1] or images, f"pod {meta.key_of(pod)}: {message}"
-    for image, key in guessed.items():  # counts only if no Event has said more
-        yield [image], f"the simulator guessed what a container with the image {image} does in pod {key}"
-    for image, key in own.items():
-        yield [image], f"the simulator took {image} in pod {key} for the built-in image, though you have your own"
+            yield named[:1] or images, meta.key_of(pod), f"pod {meta.key_of(pod)}: {message}"
+    for image, key in guessed:  # counts only if no Event has said more
+        yield [image], key, f"the simulator guessed what a container with the image {image} does in pod {key}"
+    for image, key in own:
+        yield [image], key, f"the simulator took {image} in pod {key} for the built-in image, though you have your own"
+
+
+def _in_answers(run: Run, pods: Collection[Object]) -> Iterator[tuple[Sequence[str], str, str]]:
+    """Yields the stand-ins that clients have met. They note one for each image, so it counts for all pods with that."""
+    found = []
     for report in (run.finals.get("clients") or {}).values():
         for image, key in (report.get("lookAlikes") or {}).items():
             text = f"a small built-in program, and not the real database, ran for the image {image} in pod {key}"
-            yield [image], f"{text} (`capstan image pull {image}` gets the real one)"
+            found.append((image, f"{text} (`capstan image pull {image}` gets the real one)"))
     confirmed = {data["id"] for _, _, data, _ in journal_events(run, "guess-confirmed")}
-    for _, _, guess, _ in journal_events(run, "guess"):  # of what a pod answers to a simulated request
-        if guess.get("id") not in confirmed:
-            yield [guess["image"]], guess["text"]
+    guesses = (guess for _, _, guess, _ in journal_events(run, "guess") if guess.get("id") not in confirmed)
+    for image, text in (*found, *((guess["image"], guess["text"]) for guess in guesses)):
+        for key in [meta.key_of(pod) for pod in pods if image in _images(pod)] or [""]:
+            yield [image], key, text
+
+
+def _images(pod: Object) -> list[str]:
+    return [str(each.get("image")) for each in (*views.containers(pod), *views.init_containers(pod))]
 
 
 def unenforced(run: Run) -> str:

@@ -12,9 +12,7 @@ In a federation each cluster has an evaluator of its own, and the hub's asks tho
 from __future__ import annotations
 
 import asyncio
-import operator
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import replace
 from typing import Any
 
 from cluster._base.cluster_names import HUB, MEMBERS
@@ -25,7 +23,7 @@ from cluster._experiments.execution.observer import POLL_INTERVAL, PROBE_TIMEOUT
 from cluster._experiments.execution.readiness import unready
 from cluster._experiments.execution.subjects import unmatched
 from cluster._experiments.execution.targets import TargetResolver
-from cluster._experiments.history.run import ObjectEvent
+from cluster._experiments.history.run import COMPARE, AskedCondition, ObjectEvent, Role
 from cluster._experiments.scenario.model import Condition, PodQuery
 from cluster._experiments.scenario.target import parse
 from cluster._kubernetes.api.coordination.holder import holder_of
@@ -38,14 +36,6 @@ from cluster._kubernetes.api.pod_selectors import parse_pods
 Object = Mapping[str, Any]
 ConditionValue = bool | float | str | None
 
-COMPARE: Mapping[str, Callable[[Any, Any], bool]] = {
-    "=": operator.eq,
-    "!=": operator.ne,
-    "<": operator.lt,
-    "<=": operator.le,
-    ">": operator.gt,
-    ">=": operator.ge,
-}
 WATCHED_SUBJECTS = (
     "node",
     "nodes",
@@ -85,8 +75,9 @@ class ConditionEvaluator:
         """The pods that each condition `pods ... are Ready` last found missing, by its text."""
         self.printed: dict[str, str] = {}
         """The latest answers of the pods to each condition with `prints`, by its text."""
-        self._ended_before: dict[int, int] = {}
-        """The number of operations that had ended when the wait for a condition began, by the condition's id."""
+        self._streaks: dict[int, tuple[int, float | None]] = {}
+        """By a condition's id: how many ended operations have been read, and the length of the row that they end with.
+        The operations before its wait count as read."""
         self._members: dict[str, ConditionEvaluator] = {}
         self.dark = False
         """Whether this member could not be seen when a condition on its objects was last evaluated."""
@@ -155,7 +146,7 @@ class ConditionEvaluator:
     async def wait(self, condition: Condition, within: float) -> bool | None:
         """True as soon as the condition holds. After `within` seconds False, or None if it is unknown."""
         loop = asyncio.get_running_loop()
-        self._ended_before[id(condition)] = len(self.observer.context.log.answered)
+        self._streaks[id(condition)] = len(self.observer.context.log.answered), None
         end, verified = loop.time() + within, condition.subject not in CACHED_KINDS
         while True:
             held = await self.holds(condition)
@@ -167,9 +158,14 @@ class ConditionEvaluator:
                     continue
             if held or left <= 0:
                 return held
-            if condition.query:
-                await asyncio.sleep(min(_QUERY_INTERVAL, left))
-                continue
+            await self._until_it_may_differ(condition, left)
+
+    async def _until_it_may_differ(self, condition: Condition, left: float) -> None:
+        if condition.query:
+            await asyncio.sleep(min(_QUERY_INTERVAL, left))
+        elif condition.subject == "operations" and condition.name:  # many such waits must not wake each other
+            await self.observer.context.log.wait_operation(condition.name, left)
+        else:
             notified = condition.subject in WATCHED_SUBJECTS and not self.is_behind(condition)
             left = min(_POWER_INTERVAL, left) if condition.cluster else left
             await self.observer.wait_change(left if notified else min(POLL_INTERVAL, left))
@@ -185,13 +181,15 @@ class ConditionEvaluator:
         # That something never came to be is an answer, unless the scenario hoped for just that.
         return None if not held and condition.predicate != "exists" and self._unmatched(condition) else held
 
-    async def expect(self, condition: Condition, within: float, text: str, place: str, never: bool = False) -> str:
+    async def expect(
+        self, condition: Condition, within: float, text: str, place: str, never: bool = False, role: Role = "await"
+    ) -> str:
         """Waits for the condition, or makes sure that it `never` holds. Logs and returns the outcome."""
         held = await self.wait_for_known(condition, within)
         if never and held is False and self._unmatched(condition):
             held = None
         outcome = "unknown" if held is None else "ok" if held is not never else "violated"
-        self.record(condition, text, place, outcome, within if held is False else 0.0)
+        self.record(condition, text, place, outcome, within if held is False else 0.0, role, never)
         return outcome
 
     def _unmatched(self, condition: Condition) -> str:
@@ -216,25 +214,37 @@ class ConditionEvaluator:
             return max([self.observer.store_revision, *(cache.last_sync_revision(kind) for kind in cache.kinds())])
         return self.observer.store_revision if condition.subject in ("store", "replicas", "object") else 0
 
-    def record(self, condition: Condition, text: str, place: str, outcome: str, in_vain: float = 0.0) -> None:
+    def record(
+        self,
+        condition: Condition,
+        text: str,
+        place: str,
+        outcome: str,
+        in_vain: float = 0.0,
+        role: Role = "trigger",
+        never: bool = False,
+    ) -> None:
         """Log the end of a wait, with what it has seen."""
+        about = CACHED_KINDS.get(condition.subject) or ("operations" if condition.subject == "operations" else "")
+        log, cluster = self.observer.context.log, "" if condition.cluster == HUB else condition.cluster
+        text += self.remark(condition, outcome)
+        log.add_timeline_event(text, place, outcome, self.revision(condition), about, in_vain)
+        log.amend_timeline_event(cluster=cluster, role=role, condition=as_asked(condition, never))
+
+    def remark(self, condition: Condition, outcome: str) -> str:
+        """Returns what the latest wait for a condition has seen, as the end of a sentence, or ""."""
         value = self._values.get(condition.text)
         printed, missing_pods = self.details(condition)
         if self.is_behind(condition):
             missing = max(part.observer.missing_revision() for part in self.parts(condition))
-            text += f"; the observer has not seen {f'revision {missing}' if missing else 'any objects'} yet"
-        elif outcome != "ok" and (nothing := self.unseen(condition) or self._unmatched(condition)):
-            text += f"; {nothing}"
-        elif outcome != "ok" and printed:
-            text += f"; {printed}"
-        elif outcome != "ok" and missing_pods:
-            text += f" ({'; '.join(missing_pods[:5])}{'; ...' if len(missing_pods) > 5 else ''})"
-        elif outcome != "ok" and type(value) in (int, float):
-            text += f"; seen: {value:g}"
-        about = CACHED_KINDS.get(condition.subject) or ("operations" if condition.subject == "operations" else "")
-        log, cluster = self.observer.context.log, "" if condition.cluster == HUB else condition.cluster
-        log.add_timeline_event(text, place, outcome, self.revision(condition), about, in_vain)
-        log.timeline_events[-1] = replace(log.timeline_events[-1], cluster=cluster)
+            return f"; the observer has not seen {f'revision {missing}' if missing else 'any objects'} yet"
+        if outcome == "ok":
+            return ""
+        if seen := self.unseen(condition) or self._unmatched(condition) or printed:
+            return f"; {seen}"
+        if missing_pods:
+            return f" ({'; '.join(missing_pods[:5])}{'; ...' if len(missing_pods) > 5 else ''})"
+        return f"; seen: {value:g}" if type(value) in (int, float) else ""
 
     async def record_baseline(self, conditions: Sequence[Condition]) -> None:
         """Called before a fault is injected: remember the holders of the roles and leases in these conditions, so that
@@ -491,9 +501,12 @@ class ConditionEvaluator:
 
     async def operations(self, c: Condition) -> ConditionValue:
         if c.predicate in ("answering", "failing"):
-            ended = self.observer.context.log.answered[self._ended_before.get(id(c), 0) :]
-            latest = [ok == (c.predicate == "answering") for name, ok in reversed(ended) if c.name in ("", name)]
-            return float([*latest, False].index(False)) if latest else None
+            (read, streak), ended = self._streaks.get(id(c), (0, None)), self.observer.context.log.answered
+            for name, ok in ended[read:]:
+                if c.name in ("", name):
+                    streak = (streak or 0.0) + 1 if ok == (c.predicate == "answering") else 0.0
+            self._streaks[id(c)] = len(ended), streak
+            return streak
         by_workload = self.observer.context.log.operation_counts
         counts = [by_workload.get(c.name, {})] if c.name else list(by_workload.values())
         wanted = ("ok", "failed", "unknown") if c.predicate == "count" else (c.predicate,)
@@ -537,6 +550,11 @@ CACHED_KINDS = {
 """Subjects that are judged on the observer's cache, with their kind."""
 SET_FIELDS = {"ready": "readyReplicas", "available": "availableReplicas", "updated": "updatedReplicas"}
 DAEMON_FIELDS = {"ready": "numberReady", "available": "numberAvailable", "updated": "updatedNumberScheduled"}
+
+
+def as_asked(c: Condition, never: bool = False) -> AskedCondition:
+    """Returns a condition as a run records it."""
+    return AskedCondition(c.subject, c.name, c.predicate, c.operator, c.value, c.negated, c.where, never)
 
 
 def is_rolled_out(obj: Mapping[str, Any]) -> bool:

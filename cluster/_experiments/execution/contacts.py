@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from cluster._base.cluster_names import in_world
+from cluster._base.cluster_names import HUB, in_world
 from cluster._experiments.history.run import Contact, ObjectEvent
 from cluster._kubernetes.api import meta, views
 from cluster._world.faults import OUTSIDE
@@ -35,12 +35,12 @@ class ContactRecorder:
 
     def dials(self, workload: Workload, site: str, ip: str, port: int) -> None:
         """Notes an address to which a client in the run's own process connects from the machine `site`, if any."""
-        machine = in_world(workload.cluster, site) if site else OUTSIDE
+        machine = in_world(workload.cluster or HUB, site) if site else OUTSIDE
         self._dialled[workload.name or workload.type, machine, f"{ip}:{port}"] = None
 
     def runs_in(self, workload: Workload, pod: str, now: float) -> None:
         """Notes that a client runs in a pod. Its connections are then those of that pod."""
-        label, pod = workload.name or workload.type, in_world(workload.cluster, pod)
+        label, pod = workload.name or workload.type, in_world(workload.cluster or HUB, pod)
         known = self._in_pods.get((label, pod)) or Contact("", label, "", pod, "", now, now)
         self._in_pods[label, pod] = replace(known, until=now)
 

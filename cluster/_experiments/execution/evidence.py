@@ -11,6 +11,7 @@ from bisect import bisect_right
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from math import inf
+from typing import Any
 
 from cluster._base.cluster_names import split
 from cluster._experiments.checkers.fault_windows import merge_windows
@@ -63,14 +64,20 @@ def proof_of(links: Iterable[LinkCount]) -> Proof:
 
 
 def _out_of_reach(links: Iterable[LinkCount]) -> list[LinkCount]:
-    return [link for link in links if link.dst.startswith(OUT_OF_REACH)]
+    return [link for link in links if link.out_of_reach]
+
+
+def link_of(row: Sequence[Any]) -> LinkCount:
+    """Decodes a count as the worlds and the actions pass it on. Its second field may have the mark OUT_OF_REACH."""
+    src, dst, hit, passed = row
+    return LinkCount(src, dst, hit, passed, dst.removeprefix(OUT_OF_REACH) if dst.startswith(OUT_OF_REACH) else "")
 
 
 def describe_changes(links: Sequence[LinkCount]) -> str:
     """Of links that are (thing, what happened to it): "store-0 ended". Without a hit: why there was none."""
     if missed := _out_of_reach(links):
         others = f" (and {len(missed) - 1} more)" if len(missed) > 1 else ""
-        return f"{missed[0].src}{others}: {missed[0].dst.removeprefix(OUT_OF_REACH)}"
+        return f"{missed[0].src}{others}: {missed[0].out_of_reach}"
     shown = [link for link in links if link.hit] or links
     words = [f"{link.src} {link.dst}" + (f" ({link.hit} times)" if link.hit > 1 else "") for link in shown]
     more = f" and {len(words) - MAX_NAMED} more" if len(words) > MAX_NAMED else ""
@@ -120,7 +127,7 @@ def confirm_faults(
                 ]
                 effect = describe_changes(links)
             case "done":
-                links = [LinkCount(*row) for row in result.hits] or list(fault.links)
+                links = list(map(link_of, result.hits)) or list(fault.links)
                 effect = describe_changes(links)
         found.append(replace(fault, links=tuple(links), proof=proof_of(links), effect=effect))
     unreached = {rule: r[5]["why"] for r in host_events if r[4] == "unreached" for rule in r[5]["rules"]}
@@ -158,7 +165,7 @@ def rule_links(result: ActionResult, evidence: Mapping[str, Sequence[Count]]) ->
         for src, dst, hit, passed in rows:
             pair = counts.setdefault((src, dst), [0, 0])
             pair[0], pair[1] = pair[0] + hit, pair[1] + passed
-    return [LinkCount(src, dst, *pair) for (src, dst), pair in counts.items() if not _is_observer(src)]
+    return [link_of((src, dst, *pair)) for (src, dst), pair in counts.items() if not _is_observer(src)]
 
 
 def _is_observer(name: str) -> bool:

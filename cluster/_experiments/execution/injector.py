@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Awaitable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Container, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -19,7 +19,7 @@ from cluster._base.cluster_names import in_world
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.cluster_setup import RESHAPING_ACTIONS, check_supported
 from cluster._experiments.execution.context import RunContext
-from cluster._experiments.execution.evidence import rule_links
+from cluster._experiments.execution.evidence import link_of, rule_links
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.nemesis.containers import ON_PODS
 from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
@@ -34,6 +34,7 @@ from cluster._experiments.scenario.target import names_machines_by_pods, names_p
 from cluster._experiments.scenario.yaml_source import FileError
 from cluster._world.container_rules import OUT_OF_REACH
 from cluster._world.member_world import renamed
+from cluster._world.ruleset import Count
 
 Entry = str | Mapping[str, Any]
 """One entry of a timeline, as YAML text or as data: {"kill": "leader:store"}."""
@@ -67,18 +68,19 @@ async def act(action: ActionContext) -> ActionResult:
         return await _act(action)
     action.observer = action.observer.in_cluster(cluster)
     action.context, action.resolver = action.observer.context, TargetResolver(action.observer)
+    hosts = await action.context.world.host_statuses()
     try:
-        return _in_world(await _act(action), cluster)
+        return _in_world(await _act(action), cluster, hosts)
     finally:
-        action.half_done = action.half_done and _in_world(action.half_done, cluster)
+        action.half_done = action.half_done and _in_world(action.half_done, cluster, hosts)
 
 
-def _in_world(own: ActionResult, cluster: str) -> ActionResult:
+def _in_world(own: ActionResult, cluster: str, hosts: Container[str]) -> ActionResult:
     """Returns the result of an action in a member under the names of the world, as its journal and rules have them."""
     rename = partial(in_world, cluster)
 
     def hits() -> list[tuple[str, str, int, int]]:
-        return [(row[0] if " " in row[0] else rename(row[0]), *row[1:]) for row in own.hits]
+        return [(rename(row[0]) if row[0] in hosts or row[0] in own.targets else row[0], *row[1:]) for row in own.hits]
 
     async def undo_own() -> None:
         await undo(own)
@@ -105,14 +107,16 @@ async def _act(action: ActionContext) -> ActionResult:
     result.installed = action.installed
     result.hits += action.out_of_reach
     if ACTIONS[name].group in ("clock", "disk") and names_machines_by_pods(targets):
-        why = f"its containers have a {ACTIONS[name].group} of their own; name them with pod: or pods:"
+        remedy = "name them with pod: or pods:" if name in ON_PODS else f"{name} cannot reach them"
+        why = f"its containers have a {ACTIONS[name].group} of their own; {remedy}"
         result.hits.append((", ".join(target.text for target in targets), OUT_OF_REACH + why, 0, 1))
     return result
 
 
-def out_of_reach(rows: Iterable[Sequence[Any]]) -> dict[str, str]:
+def out_of_reach(rows: Iterable[Count | LinkCount]) -> dict[str, str]:
     """Returns the reason for each host or container that these rows of evidence show to be out of reach."""
-    return {src: dst.removeprefix(OUT_OF_REACH) for src, dst, *_ in rows if dst.startswith(OUT_OF_REACH)}
+    links = (row if isinstance(row, LinkCount) else link_of(row) for row in rows)
+    return {link.src: link.out_of_reach for link in links if link.out_of_reach}
 
 
 def describe_missed(missed: Mapping[str, str]) -> list[str]:

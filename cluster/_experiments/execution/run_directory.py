@@ -127,7 +127,7 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
     try:
         meta = _meta(data["meta"])
         strikes = tuple(_strike(row) for row in data["strikes"])
-        moments = tuple(_moment(row) for row in data["moments"])
+        moments = tuple(_moment(row, meta) for row in data["moments"])
         contacts = tuple(Contact(**row) for row in data.get("contacts", ()))
         gaps = tuple(Gap(**row) for row in data.get("gaps", ()))
         members = {name: _member(directory, name, row) for name, row in data.get(_MEMBERS, {}).items()}
@@ -246,7 +246,7 @@ def _meta(data: dict[str, Any]) -> Meta:
     known = {field.name for field in fields(Meta)}
     values = {name: value for name, value in data.items() if name in known}
     values["phases"] = {name: tuple(span) for name, span in values.get("phases", {}).items()}
-    values |= {name: tuple(values.get(name, ())) for name in ("stand_ins", "own_images")}
+    values |= {name: tuple(values.get(name, ())) for name in ("stand_ins", "own_images", "api_workloads")}
     return Meta(**values)
 
 
@@ -255,12 +255,23 @@ def _strike(data: dict[str, Any]) -> InjectedFault:
     rest["evictions"] = tuple(Eviction(**row | {"budgets": tuple(row["budgets"])}) for row in data.get("evictions", ()))
     rest["objects"] = tuple(map(tuple, data.get("objects", ())))
     groups = tuple(tuple(group) for group in data["groups"])
-    return InjectedFault(
-        **{**data, **rest, "groups": groups, "links": tuple(LinkCount(**row) for row in data["links"])}
+    return InjectedFault(**{**data, **rest, "groups": groups, "links": tuple(map(_link, data["links"]))})
+
+
+def _link(data: dict[str, Any]) -> LinkCount:
+    """Earlier releases kept a count as the worlds pass it on."""
+    from cluster._experiments.execution.evidence import link_of  # a slow import that few commands need
+
+    return (
+        LinkCount(**data) if "out_of_reach" in data else link_of([data[key] for key in ("src", "dst", "hit", "passed")])
     )
 
 
-def _moment(data: dict[str, Any]) -> TimelineEvent:
+def _moment(data: dict[str, Any], meta: Meta) -> TimelineEvent:
+    if "role" not in data:
+        from cluster._experiments.execution.old_timelines import with_values  # a slow import that few folders need
+
+        return with_values(TimelineEvent(**data), meta.problem)
     condition = AskedCondition(**data["condition"]) if data.get("condition") else None
     return TimelineEvent(**{**data, "condition": condition, "objects": tuple(map(tuple, data.get("objects", ())))})
 

@@ -3,6 +3,7 @@ seconds since the run began."""
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any
@@ -52,6 +53,7 @@ class RunLog:
         self.counting = False
         """Whether the timeline has begun."""
         self.on_operation: list[Callable[[], None]] = []
+        self._waiting: dict[str, list[asyncio.Future[None]]] = {}
         """Called when an operation ends."""
         self._on_progress = on_progress
         self._phase = ""
@@ -79,6 +81,10 @@ class RunLog:
         seen = f" at revision {revision}" if revision else ""
         self.report_progress(f"{text}{f': {outcome}' if outcome else ''}{seen}")
 
+    def amend_timeline_event(self, **values: Any) -> None:
+        """Gives the event that has just been added more of its values."""
+        self.timeline_events[-1] = replace(self.timeline_events[-1], **values)
+
     def count_operation(self, workload: str, outcome: str) -> None:
         if self.counting:
             counts = self.operation_counts.setdefault(workload, {})
@@ -87,6 +93,14 @@ class RunLog:
             self.answered.append(self._shared.setdefault(answered, answered))
         for callback in list(self.on_operation):
             callback()
+        for future in self._waiting.pop(workload, ()):
+            future.set_result(None)
+
+    async def wait_operation(self, workload: str, timeout: float) -> None:
+        """Waits until an operation of this workload has ended, for at most `timeout` seconds."""
+        future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self._waiting.setdefault(workload, []).append(future)
+        await asyncio.wait((future,), timeout=timeout)
 
     # ── faults ───────────────────────────────────────────────────────────────────────────────────────────────
 

@@ -23,7 +23,7 @@ from cluster._experiments.execution.run_log import ProgressCallback, RunLog, ign
 from cluster._experiments.execution.timeline import Timeline
 from cluster._experiments.execution.workloads.runner import WorkloadRunner
 from cluster._experiments.history.record import Operation
-from cluster._experiments.history.run import EVENT_SPOOLING, ContainerLog, Marks, MemberRecord, Meta, Run
+from cluster._experiments.history.run import EVENT_SPOOLING, ContainerLog, Marks, MemberRecord, Meta, Role, Run
 from cluster._experiments.scenario import inspection
 from cluster._experiments.scenario.model import Condition, Scenario, Step
 from cluster._kubernetes.topology import upstream_programs
@@ -122,13 +122,14 @@ class Runner:
         within = self.scenario.steady.within
         end = loop.time() + within
         for condition in self.scenario.steady.conditions:
-            if await self._steady("steady state", condition, end - loop.time()) != "ok":
-                seen = self.log.timeline_events[-1].text.removeprefix("steady state: ")
+            if (outcome := await self._steady("steady", condition, end - loop.time())) != "ok":
+                seen = condition.text + self._timeline.conditions.remark(condition, outcome)
                 raise TimeoutError(f"the steady state was not reached within {within:g} s: {seen}")
 
-    async def _steady(self, label: str, condition: Condition, within: float) -> str:
+    async def _steady(self, role: Role, condition: Condition, within: float) -> str:
+        label = "steady state" if role == "steady" else "steady state again"
         text, place = f"{label}: {condition.text}", condition.place or self.scenario.place
-        return await self._timeline.conditions.expect(condition, max(0.0, within), text, place)
+        return await self._timeline.conditions.expect(condition, max(0.0, within), text, place, role=role)
 
     async def _heal(self) -> None:
         """Undo all faults, whatever happened before. Then check the steady state again, if the run had no problem."""
@@ -154,7 +155,7 @@ class Runner:
         loop = asyncio.get_running_loop()
         end = loop.time() + self.scenario.steady.after
         for condition in self.scenario.steady.conditions:
-            await self._steady("steady state again", condition, end - loop.time())
+            await self._steady("steady again", condition, end - loop.time())
 
     async def _settle(self) -> None:
         self.log.start_phase("settle")
@@ -292,6 +293,7 @@ class Runner:
             federation=self._federation(),
             traced=self.log.traffic.traced,
             untraced=self.log.traffic.untraced,
+            api_workloads=tuple(each.name or each.type for each in scenario.workloads if each.type == "objects"),
         )
 
 

@@ -16,11 +16,11 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution import injector
 from cluster._experiments.execution.conditions import ConditionEvaluator
 from cluster._experiments.execution.context import RunContext
-from cluster._experiments.execution.evidence import describe_changes, proof_of
+from cluster._experiments.execution.evidence import describe_changes, link_of, proof_of
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.targets import Drawn, TargetResolver
-from cluster._experiments.history.run import InjectedFault, LinkCount
+from cluster._experiments.history.run import AT_ONCE, InjectedFault
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Condition, Step
 from cluster._experiments.scenario.semantics import walk_steps
@@ -39,6 +39,7 @@ class ActiveFault:
     entry: str
     result: ActionResult
     expires: float = math.inf
+    in_force_at: float = -math.inf
 
 
 class Timeline:
@@ -202,6 +203,7 @@ class Timeline:
         # In a timeline without faults, the condition is what the scenario tests, and its failure is a violation.
         if outcome == "violated" and self.abort and any(map(_is_fault, walk_steps(self.context.scenario.timeline))):
             self._log.problem = self._log.problem or f"{step.place}: {self._log.timeline_events[-1].text}"
+            self._log.amend_timeline_event(ended_run=True)
             self.abort()
 
     async def _run_action(self, step: Step, act: ActionContext, path: str) -> None:
@@ -238,15 +240,17 @@ class Timeline:
                 args=result.args,
                 rules=result.rules,
                 installing=self._log.now() - max(since, act.since) if result.rules else 0.0,
-                links=tuple(LinkCount(*row) for row in result.hits),
+                links=tuple(map(link_of, result.hits)),
                 error=error,
                 may_miss=id(step) in self._may_miss,
                 evictions=result.evictions,
+                objects=result.objects,
+                planned=step.lasting,
             )
         )
         self.results[number] = result
         if result.undo is not None:
-            fault = ActiveFault(number, step.name, result)
+            fault = ActiveFault(number, step.name, result, in_force_at=self._log.now())
             self._active_faults.append(fault)
             if step.lasting > 0:
                 fault.expires = max(since, act.since) + step.lasting
@@ -254,11 +258,13 @@ class Timeline:
 
     def _log_write(self, step: Step, result: ActionResult, error: str) -> None:
         """A write that changed nothing leaves the run unknown, as a fault that hit nothing does."""
-        links = [LinkCount(*row) for row in result.hits]
+        links = list(map(link_of, result.hits))
         if not error and (proof := proof_of(links)) != "confirmed":
             error = f"{proof}: {describe_changes(links)}"
         text = f"{result.name}: {error}" if error else result.name
         self._log.add_timeline_event(text, step.place, self._outcome_of_miss(step) if error else "", result.revision)
+        if not error:
+            self._log.amend_timeline_event(role="change", objects=result.objects)
 
     def _outcome_of_miss(self, step: Step) -> Literal["", "unknown"]:
         return "" if id(step) in self._may_miss else "unknown"
@@ -294,6 +300,8 @@ class Timeline:
                 return
             self._log.problem = self._log.problem or f"{fault.result.name} could not be undone: {error}"
         self._log.end_fault(fault.number)
+        if _is_brief(fault, began, self._log.faults[fault.number]):
+            self._log.update_fault(fault.number, healed_at_once=True)
         if fault.result.rules:
             self._log.update_fault(fault.number, healing=self._log.now() - began)
 
@@ -305,6 +313,12 @@ class Timeline:
         for last_try in (False, True):
             for fault in reversed(list(self._active_faults)):
                 await self._undo(fault, last_try)
+
+
+def _is_brief(fault: ActiveFault, undone_at: float, logged: InjectedFault) -> bool:
+    """Returns whether a fault had no time to act. A drain has done its work by the time at which it is in force."""
+    lasted = logged.planned if undone_at == fault.expires else undone_at - fault.in_force_at
+    return lasted < AT_ONCE and not logged.evictions
 
 
 def _is_fault(step: Step) -> bool:

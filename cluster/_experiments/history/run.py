@@ -6,9 +6,9 @@ read and written by `cluster._experiments.execution.run_directory`.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from operator import attrgetter
+from operator import attrgetter, eq, ge, gt, le, lt, ne
 from typing import Any, Literal
 
 from cluster._base.spool import Spooling
@@ -18,6 +18,9 @@ from cluster._world.journal import Record
 Proof = Literal["confirmed", "not confirmed", "nothing to hit", "out of reach"]
 """Whether a fault took effect. "confirmed": it hit messages, requests or processes; "not confirmed": it let them all
 pass; "nothing to hit": there were none; "out of reach": this machine cannot apply it to all that it names."""
+AT_ONCE = 0.1
+"""A fault that is undone within so many seconds was healed at once: few clients send a request in that time."""
+COMPARE: Mapping[str, Callable[[Any, Any], bool]] = {"=": eq, "!=": ne, "<": lt, "<=": le, ">": gt, ">=": ge}
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +69,8 @@ class Meta:
     """Whether the run has recorded its `contacts`. Earlier releases did not."""
     untraced: str = ""
     """Why some connections of pods are missing from the `contacts` all the same."""
+    api_workloads: tuple[str, ...] = ()
+    """The names of the workloads whose operations go to the apiservers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,6 +151,10 @@ class AskedCondition:
     negated: bool = False
     where: str = ""
     never: bool = False
+
+    def is_met_by(self, count: float) -> bool:
+        """Returns whether a condition that compares a number is ok with this one."""
+        return COMPARE[self.operator](count, self.value) is (self.negated is self.never)
 
 
 @dataclass(frozen=True, slots=True)

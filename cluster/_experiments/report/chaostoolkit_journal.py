@@ -13,7 +13,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from cluster._experiments.checkers.checker import CheckResult, Verdict
-from cluster._experiments.history.run import InjectedFault, Run, TimelineEvent
+from cluster._experiments.history.run import InjectedFault, Role, Run, TimelineEvent
 from cluster._experiments.report.explanation import explanation_lines
 from cluster._experiments.report.verdict import could_not_start, outcome_word, reason
 
@@ -34,7 +34,7 @@ def write_journal(
     status "failed" and does not deviate, as an experiment whose steady state is not met at its start."""
     began = datetime.fromisoformat(run.meta.began) if run.meta.began else datetime.fromisoformat("1970-01-01T00:00:00Z")
     when = _Timestamps(began, run.meta.seconds)
-    before, after = _steady(run.moments, BEFORE, when), _steady(run.moments, AFTER, when)
+    before, after = _steady(run.moments, "steady", when), _steady(run.moments, "steady again", when)
     checks = [_check(judged, when) for judged in verdict.results]
     if could_not_start(verdict):
         probes = [*(before["probes"] if before else ()), _false_start(run, verdict, when)]
@@ -93,13 +93,13 @@ def _provider(func: str, arguments: Mapping[str, Any]) -> dict[str, Any]:
     return {"type": "python", "module": "capstan", "func": func, "arguments": dict(arguments)}
 
 
-def _steady(moments: Sequence[TimelineEvent], prefix: str, when: _Timestamps) -> dict[str, Any] | None:
+def _steady(moments: Sequence[TimelineEvent], role: Role, when: _Timestamps) -> dict[str, Any] | None:
     """The steady state with a probe for each condition; None if the run has no events about it."""
     probes = []
     for moment in moments:
-        if not moment.text.startswith(prefix):
+        if moment.role != role:
             continue
-        condition = moment.text.removeprefix(prefix)
+        condition = moment.text.removeprefix(BEFORE if role == "steady" else AFTER)
         activity: Activity = {"type": "probe", "name": condition, "tolerance": True}
         activity["provider"] = _provider("await_", {"condition": condition})
         met = moment.outcome == "ok"
@@ -126,7 +126,7 @@ def _check(judged: CheckResult, when: _Timestamps) -> dict[str, Any]:
 
 def _activities(run: Run, when: _Timestamps) -> list[dict[str, Any]]:
     found = [(strike.since, _strike(strike, when)) for strike in run.strikes]
-    found += [(m.time, _moment(m, when)) for m in run.moments if not m.text.startswith((BEFORE, AFTER))]
+    found += [(m.time, _moment(m, when)) for m in run.moments if m.role not in ("steady", "steady again")]
     return [activity for _, activity in sorted(found, key=lambda pair: pair[0])]
 
 

@@ -10,7 +10,7 @@ from cluster._experiments.checkers.checker import CheckResult, Verdict
 from cluster._experiments.checkers.registry import grounds_of
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.explanation import explanation_lines
-from cluster._experiments.report.verdict import could_not_start, outcome_word
+from cluster._experiments.report.verdict import could_not_start, limits, outcome_word
 
 _NOT_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 """Characters that XML 1.0 cannot contain, not even as references."""
@@ -54,7 +54,9 @@ def _properties(run: Run, verdict: Verdict) -> dict[str, str]:
         "outcome": verdict.outcome,
         "reason": verdict.reason,
         "complete": "true" if meta.complete else "false",
-    } | ({"runtime": verdict.runtime} if verdict.runtime else {})
+    }
+    optional = {"runtime": verdict.runtime, "subject": verdict.subject, "untested": "; ".join(verdict.untested)}
+    found |= {name: value for name, value in optional.items() if value}
     for judged in verdict.results:
         for name, value in judged.finding.figures.items():
             found[f"{judged.finding.check}.{name}"] = f"{value:g}"
@@ -64,14 +66,14 @@ def _properties(run: Run, verdict: Verdict) -> dict[str, str]:
 def _case(suite: ElementTree.Element, scenario: str, judged: CheckResult) -> ElementTree.Element:
     finding = judged.finding
     case = ElementTree.SubElement(suite, "testcase", classname=_clean(scenario), name=_clean(finding.check), time="0")
-    text = "\n".join([finding.summary, *map(str, finding.because), f"examined: {finding.looked_at}"])
+    text = "\n".join([finding.sentence, *map(str, finding.because), f"examined: {finding.looked_at}"])
     expected = "" if judged.expected == "ok" else f" (expected: {judged.expected})"
     if judged.as_expected:
         out = ElementTree.SubElement(case, "system-out")
         out.text = _clean(f"{finding.outcome}{expected}: {text}")
         return case
     tag = "error" if finding.outcome == "unknown" else "failure"
-    wrong = ElementTree.SubElement(case, tag, type=finding.outcome, message=_clean(f"{finding.summary}{expected}"))
+    wrong = ElementTree.SubElement(case, tag, type=finding.outcome, message=_clean(f"{finding.sentence}{expected}"))
     wrong.text = _clean(text)
     return case
 
@@ -88,13 +90,14 @@ def _whole(suite: ElementTree.Element, run: Run, verdict: Verdict) -> ElementTre
     elif not run.meta.complete:
         moments.insert(0, f"the run did not finish: {run.meta.problem or 'it was interrupted'}")
     explanation = explanation_lines(run, verdict)
+    headline = verdict.reason + limits(verdict)
     by_checks = any(not judged.as_expected for judged in verdict.results)
     if moments or (verdict.outcome != "holds" and not by_checks):
         tag = "failure" if verdict.outcome == "violated" else "error"
-        wrong = ElementTree.SubElement(case, tag, type=outcome_word(verdict), message=_clean(verdict.reason))
+        wrong = ElementTree.SubElement(case, tag, type=outcome_word(verdict), message=_clean(headline))
         wrong.text = _clean("\n".join([*(moments or [verdict.reason]), *explanation]))
-    elif explanation:
-        ElementTree.SubElement(case, "system-out").text = _clean("\n".join(explanation))
+    elif explanation or verdict.untested:
+        ElementTree.SubElement(case, "system-out").text = _clean("\n".join([headline, *explanation]))
     return case
 
 

@@ -21,7 +21,7 @@ from cluster._experiments.report.explanation import explanation_lines
 from cluster._experiments.report.fault_bands import fault_bands
 from cluster._experiments.report.page import downgrade_incomplete
 from cluster._experiments.report.printable import printable
-from cluster._experiments.report.verdict import could_not_start, outcome_word, reason, runtime_text
+from cluster._experiments.report.verdict import could_not_start, limits, outcome_word, reason, runtime_text, tag
 from cluster._world.journal import JOURNAL_SPOOLING
 
 _COLOURS = {"holds": "32", "ok": "32", "violated": "31", "unknown": "33"}
@@ -61,7 +61,7 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
         rest.append(f"replay: {meta.replay}")
     # That a check is unknown says nothing new about a run that could not start.
     results = [r for r in verdict.results if r.finding.outcome != "unknown" or not could_not_start(verdict)]
-    first = f"{word}  " + printable(f"{meta.title or meta.scenario}: {reason(verdict)}")
+    first = f"{word}  " + printable(f"{meta.title or meta.scenario}: {reason(verdict)}{limits(verdict)}")
     text = "\n".join([first, *map(printable, head), *_checks(results, painted), *map(printable, rest)])
     return _each_error_once(text, run)
 
@@ -79,8 +79,11 @@ def _failed_conditions(run: Run, verdict: Verdict) -> list[str]:
     """Returns them as the verdict has judged them. The one that kept the run from starting is in the first line."""
     if could_not_start(verdict) and not run.meta.complete:
         return []
-    moments = grounds_of(run, verdict.results).run.moments
-    return [f"  {m.time:.1f} s  {m.outcome}: {m.text}" for m in moments if m.outcome in ("violated", "unknown")]
+    grounds = grounds_of(run, verdict.results)
+    failed = [
+        (m, grounds.subjects.of_event(m).name) for m in grounds.run.moments if m.outcome in ("violated", "unknown")
+    ]
+    return [f"  {m.time:.1f} s  {m.outcome}: {m.text}{tag(subject)}" for m, subject in failed]
 
 
 def _checks(judged: Sequence[CheckResult], painted: Callable[[str, str], str]) -> list[str]:
@@ -91,7 +94,7 @@ def _checks(judged: Sequence[CheckResult], painted: Callable[[str, str], str]) -
         expected = "" if j.as_expected and j.expected == "ok" else f" (expected: {j.expected})"
         word = painted(finding.outcome, f"{finding.outcome:<8}")
         seen = f" (up to revision {finding.revision})" if finding.revision else ""
-        lines.append(f"  {word}  " + printable(f"{finding.check:<{width}}  {finding.summary}{seen}{expected}"))
+        lines.append(f"  {word}  " + printable(f"{finding.check:<{width}}  {finding.sentence}{seen}{expected}"))
         if not j.as_expected:
             lines += [
                 printable(f"            {sentence}")

@@ -5,36 +5,43 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args
 
 from cluster._base.errors import UsageError
 from cluster._base.formats import remedy_for
 from cluster._base.program import command_line
-from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
-from cluster._experiments.checkers.grounds import COULD_NOT_START
+from cluster._experiments.checkers.checker import COULD_NOT_START, About, CheckResult, Finding, Ground, Verdict
 
 FORMAT = 1
 OUTCOMES = ("holds", "violated", "unknown")
 CHECK_OUTCOMES = ("ok", "violated", "unknown")
 
 _FINDING = ("check", "said", "summary", "looked_at", "because", "evidence", "figures", "revision")
-_JUDGED = (*_FINDING, "expected", "reason", "as_expected")
-_VERDICT = ("format", "outcome", "status", "reason", "checks", "run", "runtime", "caveats")
+_SUBJECT = ("subject", "about", "missing", "stand_in")
+_JUDGED = (*_FINDING, *_SUBJECT, "expected", "reason", "as_expected")
+_VERDICT = ("format", "outcome", "status", "reason", "checks", "run", "runtime", "caveats", "untested", *_SUBJECT)
 _WITHOUT_CONTAINERS = "pods were plain processes, without real images or files of their own (docs/containers.md)"
 
 
 def to_data(verdict: Verdict) -> dict[str, Any]:
     """Returns {"format": 1, "outcome", "status" (0, 1, 2), "reason", "checks": [one object for each check]}, and
-    "runtime" if real pods ran, and "caveats" if something stood in for the real thing.
+    "runtime" if real pods ran, and "caveats" if something stood in for the real thing. The verdict and each check have
+    their "subject", "about", "missing" and "stand_in", and the verdict has "untested", unless these are empty.
 
     Tuples become lists, infinite numbers and NaN become null, and values without a JSON type become text."""
+    optional = {"runtime": verdict.runtime, "caveats": list(verdict.caveats), "untested": list(verdict.untested)}
     return {
         "format": FORMAT,
         "outcome": verdict.outcome,
         "status": verdict.status,
         "reason": verdict.reason,
+        **_subject(verdict),
         "checks": [_judged(judged) for judged in verdict.results],
-    } | {name: value for name, value in (("runtime", verdict.runtime), ("caveats", list(verdict.caveats))) if value}
+    } | {name: value for name, value in optional.items() if value}
+
+
+def _subject(judged: Finding | Verdict) -> dict[str, str]:
+    return {name: getattr(judged, name) for name in _SUBJECT if getattr(judged, name)}
 
 
 def runtime_text(verdict: Verdict) -> str:
@@ -43,7 +50,7 @@ def runtime_text(verdict: Verdict) -> str:
 
 
 def could_not_start(verdict: Verdict) -> bool:
-    return verdict.outcome == "unknown" and verdict.reason.startswith(f"{COULD_NOT_START}: ")
+    return verdict.could_not_start
 
 
 def outcome_word(verdict: Verdict) -> str:
@@ -54,6 +61,16 @@ def outcome_word(verdict: Verdict) -> str:
 def reason(verdict: Verdict) -> str:
     """Returns the reason, for a text that begins with `outcome_word`."""
     return verdict.reason.removeprefix(f"{outcome_word(verdict)}: ")
+
+
+def tag(subject: str) -> str:
+    """Returns a subject as it stands at the end of a line, or "" for none."""
+    return f" [{subject}]" if subject else ""
+
+
+def limits(verdict: Verdict) -> str:
+    """Returns the end of a verdict's first line: whom it is about, and what the run has not tested."""
+    return tag(verdict.subject) + (f"; not tested: {'; '.join(verdict.untested)}" if verdict.untested else "")
 
 
 def headline(verdict: Verdict) -> str:
@@ -73,6 +90,7 @@ def _judged(judged: CheckResult) -> dict[str, Any]:
         "expected": judged.expected,
         "as_expected": judged.as_expected,
         "summary": finding.summary,
+        **_subject(finding),
         "reason": judged.reason,
         "looked_at": finding.looked_at,
         "because": [str(sentence) for sentence in finding.because],
@@ -118,9 +136,22 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
             remedy=f"evaluate the run again: {command_line('check', Path(place).parent)}",
         )
     reason, runtime = (str(fields.get(name, "")) for name in ("reason", "runtime"))
-    given = fields.get("caveats")
-    caveats = tuple(map(str, given)) if isinstance(given, list) else ()
-    return Verdict(outcome, reason, judged, runtime, caveats)  # type: ignore[arg-type]
+    caveats, untested = _texts(fields.get("caveats")), _texts(fields.get("untested"))
+    subject = _read_subject(fields, place)
+    if not subject and outcome == "unknown" and reason.startswith(f"{COULD_NOT_START}: "):
+        subject["missing"] = "start"  # earlier releases said it only in words
+    return Verdict(outcome, reason, judged, runtime, caveats, untested=untested, **subject)  # type: ignore[arg-type]
+
+
+def _texts(data: Any) -> tuple[str, ...]:
+    return tuple(map(str, data)) if isinstance(data, list) else ()
+
+
+def _read_subject(fields: Mapping[str, Any], place: str) -> dict[str, Any]:
+    for name, known in (("about", get_args(About)), ("missing", get_args(Ground))):
+        if name in fields:
+            _word(fields, name, known, place)
+    return {name: str(fields[name]) for name in _SUBJECT if name in fields}
 
 
 def _read_judged(data: Any, place: str) -> CheckResult:
@@ -137,6 +168,7 @@ def _read_judged(data: Any, place: str) -> CheckResult:
         evidence=_object(fields.get("evidence") or {}, f"{place}.evidence"),
         figures={k: v for k, v in _object(fields.get("figures") or {}, f"{place}.figures").items() if v is not None},
         revision=revision if type(revision := fields.get("revision")) is int else 0,
+        **_read_subject(fields, place),
     )
     expected = _word(fields, "expected", CHECK_OUTCOMES, place)
     return CheckResult(finding, expected, str(fields.get("reason", "")))  # type: ignore[arg-type]

@@ -54,7 +54,17 @@ def fields_without_effect(scenario: Scenario) -> Iterator[tuple[str, str]]:
 
 def _early_waits(steps: Sequence[Step]) -> Iterator[tuple[str, str]]:
     for before, step in pairwise(steps):
-        if before.every and not before.blocking and step.action == "await" and step.at is None and not step.after:
+        if before.blocking or step.at is not None or step.after:
+            continue
+        if (
+            before.lasting
+            and step.action == "heal"
+            and not step.when
+            and step.args.get("name") in (None, "", before.name)
+        ):
+            text = f"heal ends the {before.action} at once, and not after its `for`"
+            yield step.place, f"{text}; give the {before.action} `blocking: true`, or leave out the heal"
+        if before.every and step.action == "await":
             yield step.place, f"await begins with the first {before.action}; `blocking: true` there waits for the last"
 
 

@@ -6,14 +6,17 @@ A refused operation of the store certainly had no effect; an unanswered one may 
 
 from __future__ import annotations
 
+import math
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 
 from cluster._base.errors import REASONS
-from cluster._experiments.checkers.checker import Check, Finding, nothing_to_check
+from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.clients.requests import (
     Request,
+    Silence,
     answers,
     by_group,
     format_answers,
@@ -61,46 +64,91 @@ def _side(run: Run, request: Request) -> str:
     return side_of(run, replace(o, start=request.due) if o.turns and run.strikes else o)
 
 
+@dataclass(frozen=True, slots=True)
+class _Measurement:
+    """The requests that count, the shares of their outcomes, and which limits those break.
+
+    `late` answers came when the fault was over, and `left_out` requests were interrupted."""
+
+    requests: Sequence[Request]
+    answered: float
+    refused: float
+    unanswered: float
+    silence: Silence
+    late: int
+    left_out: int
+    too_few: bool
+    too_many: bool
+    too_long: bool
+
+
 def _check_availability(run: Run, options: Options) -> Finding:
+    found = _measure(run, options)
+    if found is None:
+        return nothing_to_check("availability", matching_operations(run))
+    figures = {"answered": found.answered, "refused": found.refused, "unanswered": found.unanswered}
+    figures["silence"] = found.silence.seconds
+    summary, sentences = _summary(found, options), _describe(run, found.requests, found.left_out)
+    finding = Finding("availability", "ok", summary, len(found.requests), sentences, {}, figures)
+    if all(options[limit] is None for limit in ("atLeast", "atMost", "within")):
+        return replace(finding, outcome="unknown", summary=f"{summary}; no limit is set")
+    return _violation(finding, found) if found.too_few or found.too_many or found.too_long else finding
+
+
+def _measure(run: Run, options: Options) -> _Measurement | None:
+    """Decides whether the limits are kept. Returns None if no request counts."""
     chosen, unfinished = counted_windows(run, options["during"]), interrupted(run)
     matching = [r for r in requests_of(run.operations) if of_these_clients(run, r, options)]
     left_out = {r.number for r in matching if r.number in unfinished and in_any_window(r.due, chosen)}
     matching = [r for r in matching if r.number not in unfinished]
     requests = [r for r in matching if in_any_window(r.due, chosen)]
     if not requests:
-        return nothing_to_check("availability", matching_operations(run))
-    silence = longest_silence(run, matching, chosen)
-    answered, refused, unanswered = (sum(r.outcome == o for r in requests) / len(requests) for o in OUTCOMES)
-    figures = {"answered": answered, "refused": refused, "unanswered": unanswered, "silence": silence.seconds}
-    least, most, within = options["atLeast"], options["atMost"], options["within"]
-    http = all(r.operation.asks_service for r in requests)
-    summary = (
-        f"{percent(answered, least, most)} of {len(requests)} operations were answered, "
-        f"{percent(refused)} {'failed' if http else 'were refused'}, {percent(unanswered)} got no answer"
-    )
-    summary += f" ({format_answers(requests, 3)})" if http else ""
+        return None
+    silence, counts = longest_silence(run, matching, chosen), Counter(r.outcome for r in requests)
+    answered, refused, unanswered = (counts[outcome] / len(requests) for outcome in OUTCOMES)
     # An answer that came when the fault was over does not show that the system answers during the fault.
     late = sum(r.outcome == "ok" and not in_any_window(r.operation.end, chosen) for r in requests)
-    in_time = (sum(r.outcome == "ok" for r in requests) - late) / len(requests)
-    low, high = least is not None and answered < least, most is not None and in_time > most
-    if most is not None and answered > most and not high:
-        summary += f"; {counted(late, 'answer')} came only when the fault was over"
-    long = within is not None and silence.seconds > within
-    summary += f"; at least {percent(least, answered)} must be answered" if low else ""
-    summary += f"; at most {percent(most, answered)} may be answered" if high else ""
-    summary += f"; the longest time without an answer was {silence}"
-    summary += f", more than {apart(within, silence.seconds, digits=2)} s" if long else ""
-    sentences = _describe(run, requests, len(left_out))
-    if least is None and most is None and within is None:
-        return Finding("availability", "unknown", f"{summary}; no limit is set", len(requests), sentences, {}, figures)
-    if not (low or high or long):
-        return Finding("availability", "ok", summary, len(requests), sentences, {}, figures)
-    shown = [r for r in requests if (r.outcome == "ok") is high and (low or high or r.due >= silence.since)]
+    least, most, within = options["atLeast"], options["atMost"], options["within"]
+    return _Measurement(
+        requests,
+        answered,
+        refused,
+        unanswered,
+        silence,
+        late,
+        len(left_out),
+        too_few=least is not None and answered < least,
+        too_many=most is not None and (counts["ok"] - late) / len(requests) > most,
+        too_long=within is not None and silence.seconds > within,
+    )
+
+
+def _summary(found: _Measurement, options: Options) -> str:
+    least, most, answered = options["atLeast"], options["atMost"], found.answered
+    of_service = all(r.operation.asks_service for r in found.requests)
+    text = (
+        f"{percent(answered, least, most)} of {len(found.requests)} operations were answered, "
+        f"{percent(found.refused)} {'failed' if of_service else 'were refused'}, "
+        f"{percent(found.unanswered)} got no answer"
+    )
+    text += f" ({format_answers(found.requests, 3)})" if of_service else ""
+    if most is not None and answered > most and not found.too_many:
+        text += f"; {counted(found.late, 'answer')} came only when the fault was over"
+    text += f"; at least {percent(least, answered)} must be answered" if found.too_few else ""
+    text += f"; at most {percent(most, answered)} may be answered" if found.too_many else ""
+    text += f"; the longest time without an answer was {found.silence}"
+    text += f", more than {apart(options['within'], found.silence.seconds, digits=2)} s" if found.too_long else ""
+    return text
+
+
+def _violation(finding: Finding, found: _Measurement) -> Finding:
+    """Returns the finding as a violation, with the requests that show it and what they were told."""
+    since = -math.inf if found.too_few or found.too_many else found.silence.since
+    shown = [r for r in found.requests if (r.outcome == "ok") is found.too_many and r.due >= since]
     evidence = {"operations": list(dict.fromkeys(r.number for r in shown))[:50]}
-    if not high:
-        failures = answers(r for r in requests if r.outcome != "ok")
-        sentences += [f"{count} times {_explain(error)}" for error, count in failures[:5]]
-    return Finding("availability", "violated", summary, len(requests), sentences, evidence, figures)
+    failures = [] if found.too_many else answers(r for r in found.requests if r.outcome != "ok")
+    because = [*finding.because, *(f"{count} times {_explain(error)}" for error, count in failures[:5])]
+    return replace(finding, outcome="violated", because=because, evidence=evidence)
 
 
 def of_these_clients(run: Run, request: Request, options: Options) -> bool:
@@ -157,6 +205,15 @@ CLIENT_OPTIONS: Mapping[str, Option] = {
     "during": DURING_OPTION,
 }
 
+
+def _vary(check: Check, options: Options) -> Check:
+    """With `atMost` it expects the faults to have an effect. Only if it wants no answer at any time, as under a policy,
+    does it need no answer before the faults."""
+    if options["atMost"] is None:
+        return check
+    return replace(check, needs=replace(check.needs, effect=True, answers=options["during"] != "all"))
+
+
 CHECKS: Mapping[str, Check] = {
     "availability": Check(
         "The share of answered requests, and the longest time without an answer, are within the limits.",
@@ -170,5 +227,9 @@ CHECKS: Mapping[str, Check] = {
             ),
             "within": Option("duration", "the longest time that a workload may go without an answer at any site"),
         },
+        about="store",
+        needs=Needs(clients=("register", "append"), requests="all"),
+        clusters="together",
+        vary=_vary,
     )
 }

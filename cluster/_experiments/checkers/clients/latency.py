@@ -6,7 +6,7 @@ import math
 from collections.abc import Mapping, Sequence
 
 from cluster._base.quantiles import percentile
-from cluster._experiments.checkers.checker import Check, Finding, nothing_to_check
+from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.clients.availability import CLIENT_OPTIONS, of_these_clients
 from cluster._experiments.checkers.clients.requests import Request, interrupted, matching_operations, requests_of
 from cluster._experiments.checkers.fault_windows import counted_windows, in_any_window
@@ -72,5 +72,8 @@ CHECKS: Mapping[str, Check] = {
             "atMost": Option("duration", "the most that the percentile may be"),
             **CLIENT_OPTIONS,
         },
+        about="store",
+        needs=Needs(clients=("register", "append"), requests="answered"),
+        clusters="together",
     )
 }

@@ -152,6 +152,7 @@ CHECKS: Mapping[str, Check] = {
         _check_lock_exclusive,
         ("operations",),
         {"holders": Option("integer", "the fewest clients that must have held a lock; fewer is unknown", 1, above=0)},
+        about="store",
     ),
     "lease-not-early": Check(
         "No lease expires before its time.",
@@ -162,5 +163,6 @@ CHECKS: Mapping[str, Check] = {
                 "number", "rate of the fastest clock that the store may have; 1 is true time", 1.0, above=0
             )
         },
+        about="store",
     ),
 }

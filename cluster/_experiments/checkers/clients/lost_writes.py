@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from cluster._experiments.checkers.checker import Check, CheckOutcome, Finding, summarize
+from cluster._experiments.checkers.checker import Check, CheckOutcome, Finding, Needs, summarize
 from cluster._experiments.checkers.clients.sessions import written_value
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.numbers import counted
@@ -416,11 +416,21 @@ CHECKS: Mapping[str, Check] = {
         _check_lost_writes,
         ("operations", "finals"),
         {"atMost": Option("integer", "the number of acknowledged writes that may be lost", 0, above=-1)},
+        about="store",
+        needs=Needs(clients=("register", "append")),
     ),
     "phantom-writes": Check(
         "No read returns a value that was never written, or whose write was refused.",
         _check_phantom_writes,
         ("operations", "finals"),
+        about="store",
+        needs=Needs(clients=("register",)),
     ),
-    "duplicated-writes": Check("No write takes effect twice.", _check_duplicated_writes, ("operations", "watches")),
+    "duplicated-writes": Check(
+        "No write takes effect twice.",
+        _check_duplicated_writes,
+        ("operations", "watches"),
+        about="store",
+        needs=Needs(clients=("register", "append")),
+    ),
 }

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from cluster._experiments.checkers.checker import Check, Finding, nothing_to_check
+from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run
@@ -228,7 +228,8 @@ def _check(guarantee: str) -> Check:
     def judge(run: Run, options: Options) -> Finding:
         return _check_guarantees(guarantee, (guarantee,), run, options)
 
-    return Check(f"Session guarantee: {MEANINGS[guarantee]}.", judge, OPERATIONS, {"mode": MODE})
+    doc = f"Session guarantee: {MEANINGS[guarantee]}."
+    return Check(doc, judge, OPERATIONS, {"mode": MODE}, about="store", needs=Needs(clients=("register",)))
 
 
 def _check_all(run: Run, options: Options) -> Finding:
@@ -243,6 +244,8 @@ CHECKS: Mapping[str, Check] = {
         _check_all,
         OPERATIONS,
         {"guarantees": Option("words", "the guarantees to check", GUARANTEES, GUARANTEES), "mode": MODE},
+        about="store",
+        needs=Needs(clients=("register",)),
     ),
     **{guarantee: _check(guarantee) for guarantee in GUARANTEES},
 }

@@ -14,7 +14,7 @@ from fnmatch import fnmatchcase
 from typing import Any
 
 from cluster._base.quantiles import percentile
-from cluster._experiments.checkers.checker import Check, Finding, nothing_to_check
+from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.clients.sessions import written_value
 from cluster._experiments.checkers.fault_windows import DURING_OPTION, counted_windows, in_any_window, side_of
 from cluster._experiments.checkers.numbers import apart, percent
@@ -190,5 +190,7 @@ CHECKS: Mapping[str, Check] = {
             "versions": Option("integer", "the most writes by which a read may be behind", above=-1),
             "share": Option("share", "the greatest share of reads that may be stale"),
         },
+        about="store",
+        needs=Needs(clients=("register",)),
     )
 }

@@ -194,16 +194,19 @@ CHECKS: Mapping[str, Check] = {
         "All watchers of the store get the same events, each once and in the order of revisions.",
         _check_watch_order,
         ("watches",),
+        about="store",
     ),
     "watch-complete": Check(
         "No watcher of the store misses an event, except in gaps that the store announces after a compaction.",
         _check_watch_complete,
         ("watches", "operations"),
         {"within": Option("duration", "changes so close to the end of the run may be missing", 2.0)},
+        about="store",
     ),
     "watch-resumable": Check(
         "A watch from a past revision gets the same events again, unless it is refused (workload option `rewinds`).",
         _check_watch_resumable,
         ("watches", "operations"),
+        about="store",
     ),
 }

@@ -5,10 +5,10 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from cluster._base.cluster_names import HUB
-from cluster._experiments.checkers.checker import Check, Finding, nothing_to_check
+from cluster._experiments.checkers.checker import Check, Finding, Needs, PodChoice, nothing_to_check
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.federation.losses import (
     separates,
@@ -247,11 +247,18 @@ def _running_since(run: Run, loss: _Loss, binding: Object, wanted: Mapping[str, 
     return first if first is not None and all_run(max(first, loss.seconds - _EARLY)) else None
 
 
+def _vary(check: Check, options: Options) -> Check:
+    return replace(check, needs=replace(check.needs, pods=PodChoice(name=options["workload"])))
+
+
 CHECKS: Mapping[str, Check] = {
     NAME: Check(
         "A lost member is noticed, tainted and evicted, and its pods run in others, each when the settings predict it.",
         _check,
         ("records", "events", "strikes", "moments"),
         {"workload": Option("text", "a Deployment or StatefulSet of the hub, such as shop/web; empty: all", "")},
+        needs=Needs(time="faults", effect=True),
+        clusters="compared",
+        vary=_vary,
     )
 }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, nothing_to_check
+from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.federation.state import (
     State,
@@ -71,5 +71,7 @@ CHECKS: Mapping[str, Check] = {
             "within": Option("duration", "time that they may disagree after the last fault or change", 5.0),
             "kinds": Option("words", "compare only objects of these kinds; empty: all", ()),
         },
+        needs=Needs(time="end"),
+        clusters="compared",
     )
 }

@@ -88,5 +88,6 @@ CHECKS: Mapping[str, Check] = {
         "While a hub is away and after its return, no copy in a member is created, changed or deleted.",
         _check,
         ("events", "strikes", "moments"),
+        clusters="compared",
     )
 }

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
-from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, nothing_to_check
+from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, Needs, PodChoice, nothing_to_check
 from cluster._experiments.checkers.federation.running import PODS, PodRun, by_cluster, pod_runs, selected_by, span
 from cluster._experiments.checkers.federation.state import bound_to, is_divided, targets_of
 from cluster._experiments.checkers.numbers import counted
@@ -131,11 +132,18 @@ def _describe(run: Run, what: str, first: PodRun, second: PodRun) -> str:
     )
 
 
+def _vary(check: Check, options: Options) -> Check:
+    return replace(check, needs=replace(check.needs, pods=PodChoice(labels=options["pods"], name=options["job"])))
+
+
 CHECKS: Mapping[str, Check] = {
     NAME: Check(
         "Over all members, no two pods of a singleton run at a time, and no second copy of a Job repeats its work.",
         _check,
         ("records", "events", "strikes"),
         {"pods": PODS, "job": Option("text", "a Job instead, such as report or shop/report", "")},
+        needs=Needs(kinds=("Pod", "Job", names.BINDING)),
+        clusters="compared",
+        vary=_vary,
     )
 }

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import groupby, pairwise
 
-from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, nothing_to_check
+from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, Needs, PodChoice, nothing_to_check
 from cluster._experiments.checkers.federation.running import (
     PODS,
     PodRun,
@@ -109,6 +109,10 @@ def _too_few(
         )
 
 
+def _vary(check: Check, options: Options) -> Check:
+    return replace(check, needs=replace(check.needs, pods=PodChoice(labels=options["pods"])))
+
+
 CHECKS: Mapping[str, Check] = {
     NAME: Check(
         "The number of pods that really run in all members together stays within its bounds.",
@@ -120,5 +124,8 @@ CHECKS: Mapping[str, Check] = {
             "atMost": Option("integer", "the most that may run", above=-1),
             "slack": Option("duration", "time for which the number may be outside the bounds", 0.0),
         },
+        needs=Needs(kinds=("Pod",)),
+        clusters="compared",
+        vary=_vary,
     )
 }

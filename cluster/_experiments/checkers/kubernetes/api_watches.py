@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from cluster._experiments.checkers.checker import Check, Finding
+from cluster._experiments.checkers.checker import Check, Finding, Needs
 from cluster._experiments.checkers.object_checks import (
     ObjectCache,
     ViolationCollector,
@@ -188,5 +188,6 @@ CHECKS: Mapping[str, Check] = {
         check_observer_monotonic,
         ("events", "records"),
         {"within": Option("duration", "writes so close to the end of the run may be missing", 2.0)},
+        needs=Needs(kinds=None),
     ),
 }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from cluster._experiments.checkers.checker import Check, Finding
+from cluster._experiments.checkers.checker import Check, Finding, Needs
 from cluster._experiments.checkers.object_checks import Object, ViolationCollector, describe_object, observer_events
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
@@ -64,7 +64,10 @@ def check_scale_down(run: Run, options: Options) -> Finding:
 
 CHECKS: Mapping[str, Check] = {
     "autoscaler-in-bounds": Check(
-        "An autoscaler asks for at least minReplicas and at most maxReplicas pods.", check_bounds, ("events",)
+        "An autoscaler asks for at least minReplicas and at most maxReplicas pods.",
+        check_bounds,
+        ("events",),
+        needs=Needs(kinds=("HorizontalPodAutoscaler",)),
     ),
     "autoscaler-shrinks-late": Check(
         "An autoscaler takes pods away only when it has not wanted more for a while.",
@@ -74,5 +77,6 @@ CHECKS: Mapping[str, Check] = {
             "window": Option("duration", "that while, where `behavior` names none", 15.0),
             "slack": Option("duration", "how late a change may be seen", 1.0),
         },
+        needs=Needs(kinds=("HorizontalPodAutoscaler",)),
     ),
 }

@@ -13,7 +13,7 @@ import math
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from cluster._experiments.checkers.checker import Check, Finding
+from cluster._experiments.checkers.checker import Check, Finding, Needs
 from cluster._experiments.checkers.object_checks import (
     Object,
     ObjectCache,
@@ -359,21 +359,37 @@ CHECKS: Mapping[str, Check] = {
     "one-incarnation": Check("A container runs once at a time, and on one node only.", check_one_incarnation, RECORDS),
     "addresses-distinct": Check("No two running pods have the same address.", check_pod_ips_distinct, RECORDS),
     "ended-with-their-pods": Check(
-        "The containers of a deleted pod are stopped.", check_orphans_stopped, BOTH, {**WITHIN, **RECONNECT}
+        "The containers of a deleted pod are stopped.",
+        check_orphans_stopped,
+        BOTH,
+        {**WITHIN, **RECONNECT},
+        needs=Needs(kinds=("Pod", "Node")),
     ),
     "deleted-pods-end": Check(
         "A deleted pod is removed within its grace period.",
         check_graceful_termination,
         BOTH,
         {**AFTER_GRACE, **RECONNECT},
+        needs=Needs(kinds=("Pod", "Node")),
     ),
-    "own-status": Check("The status of a pod is about its own containers.", check_status_uid, EVENTS),
+    "own-status": Check(
+        "The status of a pod is about its own containers.", check_status_uid, EVENTS, needs=Needs(kinds=("Pod",))
+    ),
     "ready-after-probe": Check(
-        "No container is ready before its readiness probe can have succeeded.", check_readiness_probe, BOTH
+        "No container is ready before its readiness probe can have succeeded.",
+        check_readiness_probe,
+        BOTH,
+        needs=Needs(kinds=("Pod",)),
     ),
-    "restart-policy": Check("Containers are restarted only as restartPolicy says.", check_restart_policy, BOTH),
+    "restart-policy": Check(
+        "Containers are restarted only as restartPolicy says.", check_restart_policy, BOTH, needs=Needs(kinds=("Pod",))
+    ),
     "ready-again": Check(
-        "At the end of the run every pod whose containers run is ready.", check_status_restored, BOTH, WITHIN
+        "At the end of the run every pod whose containers run is ready.",
+        check_status_restored,
+        BOTH,
+        WITHIN,
+        needs=Needs(kinds=("Pod", "Node"), time="end"),
     ),
     "crash-backoff": Check(
         "Restarts of a crashing container are delayed by an increasing back-off.", check_crash_backoff, RECORDS

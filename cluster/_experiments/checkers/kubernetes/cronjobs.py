@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from cluster._experiments.checkers.checker import Check, Finding
+from cluster._experiments.checkers.checker import Check, Finding, Needs
 from cluster._experiments.checkers.object_checks import (
     Object,
     ObjectCache,
@@ -63,5 +63,6 @@ CHECKS: Mapping[str, Check] = {
         "A CronJob creates one Job for each time at most, and with Forbid none while another runs.",
         _check_runs,
         ("events",),
+        needs=Needs(kinds=("Job", "CronJob")),
     ),
 }

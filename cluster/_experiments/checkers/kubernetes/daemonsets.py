@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from cluster._experiments.checkers.checker import Check, Finding, Violation
+from cluster._experiments.checkers.checker import Check, Finding, Needs, Violation
 from cluster._experiments.checkers.kubernetes.scheduling import SchedulerView
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import (
@@ -134,5 +134,6 @@ CHECKS: Mapping[str, Check] = {
         _check_daemonset_coverage,
         ("events",),
         {"within": Option("duration", "time that a missing pod may take after the last change", 8.0)},
+        needs=Needs(kinds=("Pod", "Node", "DaemonSet")),
     ),
 }

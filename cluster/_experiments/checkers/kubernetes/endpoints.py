@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from cluster._experiments.checkers.checker import Check, Finding
+from cluster._experiments.checkers.checker import Check, Finding, Needs
 from cluster._experiments.checkers.object_checks import Object, ObjectCache, ViolationCollector, observer_events
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
@@ -83,5 +83,6 @@ CHECKS: Mapping[str, Check] = {
         check_endpoints_ready,
         ("events",),
         {"within": Option("duration", "time that the endpoint may stay ready", 3.0)},
+        needs=Needs(kinds=("Pod", "Node", "EndpointSlice")),
     ),
 }

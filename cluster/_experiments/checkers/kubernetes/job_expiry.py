@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from cluster._experiments.checkers.checker import Check, Finding
+from cluster._experiments.checkers.checker import Check, Finding, Needs
 from cluster._experiments.checkers.object_checks import Object, ViolationCollector, describe_object, observer_events
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
@@ -43,5 +43,6 @@ CHECKS: Mapping[str, Check] = {
             "within": Option("duration", "how late it may be", 10.0),
             "slack": Option("duration", "how early it may be: stamps have whole seconds", 2.0),
         },
+        needs=Needs(kinds=("Job",)),
     ),
 }

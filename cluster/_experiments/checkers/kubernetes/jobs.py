@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from cluster._experiments.checkers.checker import Check, Finding, Violation
+from cluster._experiments.checkers.checker import Check, Finding, Needs, Violation
 from cluster._experiments.checkers.object_checks import (
     Object,
     RawWatchEvent,
@@ -164,5 +164,6 @@ CHECKS: Mapping[str, Check] = {
         _check_counting,
         ("events",),
         {"within": Option("duration", "time that counting an ended pod may take", 8.0)},
+        needs=Needs(kinds=("Pod", "Job")),
     ),
 }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from cluster._experiments.checkers.checker import Check, Finding
+from cluster._experiments.checkers.checker import Check, Finding, Needs
 from cluster._experiments.checkers.object_checks import ViolationCollector, journal_events, observer_events
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
@@ -74,5 +74,6 @@ CHECKS: Mapping[str, Check] = {
         check_lease_holders,
         ("records", "events"),
         {"slack": Option("duration", "time that a request may take from the old leader to the apiserver", 0.3)},
+        needs=Needs(kinds=("Lease",)),
     ),
 }

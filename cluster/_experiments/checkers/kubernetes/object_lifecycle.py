@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from cluster._experiments.checkers.checker import Check, Finding
+from cluster._experiments.checkers.checker import Check, Finding, Needs
 from cluster._experiments.checkers.object_checks import (
     Object,
     ObjectCache,
@@ -234,6 +234,7 @@ CHECKS: Mapping[str, Check] = {
         "A pod on a node is marked for deletion before it is removed (for runs without forced deletions).",
         check_graceful_deletion,
         EVENTS,
+        needs=Needs(kinds=("Pod", "Node")),
     ),
     "foreground-waits": Check(
         "With foreground deletion an owner is removed after its dependents.", check_foreground_deletion, EVENTS
@@ -244,6 +245,7 @@ CHECKS: Mapping[str, Check] = {
         check_garbage_collected,
         EVENTS,
         {"within": Option("duration", "time after the last owner's deletion", 3.0)},
+        needs=Needs(time="end"),
     ),
     "controllers-spare": Check(
         "No controller deletes an object without owners, or with one that exists.",

@@ -10,7 +10,7 @@ import math
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from cluster._experiments.checkers.checker import Check, Finding, nothing_to_check
+from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.fault_windows import explain_faults, fault_end
 from cluster._experiments.checkers.kubernetes.containers import ContainerRun, container_runs
 from cluster._experiments.checkers.object_checks import ObjectCache, describe_object, observer_events
@@ -168,11 +168,13 @@ CHECKS: Mapping[str, Check] = {
         "No two pods of the same name run at the same time, on whatever nodes.",
         _check_one_running_pod,
         ("records", "events", "strikes"),
+        needs=Needs(kinds=("Pod", "Node")),
     ),
     "terminating-explained": Check(
         "Every pod that stays Terminating has a known reason, such as a finalizer or a lost node.",
         _check_terminating_pods,
         ("events", "strikes"),
         {"within": Option("duration", "time after the grace period", 2.0)},
+        needs=Needs(kinds=("Pod", "Node")),
     ),
 }

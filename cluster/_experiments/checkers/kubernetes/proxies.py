@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from cluster._experiments.checkers.checker import Check, Finding
+from cluster._experiments.checkers.checker import Check, Finding, Needs
 from cluster._experiments.checkers.fault_windows import fault_end, faults_affecting
 from cluster._experiments.checkers.kubernetes.containers import RECONNECT, connected_windows
 from cluster._experiments.checkers.kubernetes.endpoints import SERVICE
@@ -160,11 +160,13 @@ CHECKS: Mapping[str, Check] = {
         check_policies,
         ("records",),
         {"within": Option("duration", "time that a node may be behind", 5.0)},
+        needs=Needs(policies=True),
     ),
     "proxies-follow": Check(
         "No proxy sends connections to an address without a ready pod.",
         check_proxy_routes,
         ("records", "events"),
         {"within": Option("duration", "time that the proxy has to notice", 5.0), **RECONNECT},
+        needs=Needs(kinds=("Pod", "Node", "EndpointSlice")),
     ),
 }

@@ -9,7 +9,7 @@ from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from cluster._experiments.checkers.checker import Check, Finding
+from cluster._experiments.checkers.checker import Check, Finding, Needs
 from cluster._experiments.checkers.kubernetes.scheduling import SchedulerView
 from cluster._experiments.checkers.object_checks import (
     Object,
@@ -289,29 +289,34 @@ CHECKS: Mapping[str, Check] = {
         check_replicas_not_exceeded,
         EVENTS,
         SLACK,
+        needs=Needs(kinds=("Pod", "ReplicaSet", "ReplicationController")),
     ),
     "replicas-reached": Check(
         "At the end each ReplicaSet, ReplicationController and StatefulSet has its number of pods.",
         check_replicas_reached,
         EVENTS,
         {"within": Option("duration", "time that the controller has after the last change", 4.0)},
+        needs=Needs(kinds=("Pod", "ReplicaSet", "ReplicationController", "StatefulSet"), time="end"),
     ),
     "rollout-surge": Check(
         "During a rollout a Deployment's ReplicaSets ask for at most replicas and maxSurge.",
         check_rollout_surge,
         EVENTS,
         SLACK,
+        needs=Needs(kinds=("ReplicaSet", "Deployment")),
     ),
     "rollout-available": Check(
         "During a rollout at most maxUnavailable pods are missing (for runs whose faults take no pods away).",
         check_rollout_available,
         EVENTS,
         SLACK,
+        needs=Needs(kinds=("Pod", "ReplicaSet", "Deployment")),
     ),
     "evicted-by-the-rules": Check(
         "Pods are evicted only after their tolerationSeconds, and never while no node is Ready.",
         check_evictions,
         EVENTS,
         SLACK,
+        needs=Needs(kinds=("Pod", "Node", "Event")),
     ),
 }

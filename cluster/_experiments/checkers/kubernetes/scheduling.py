@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 
-from cluster._experiments.checkers.checker import Check, Finding, Violation, nothing_to_check, summarize
+from cluster._experiments.checkers.checker import Check, Finding, Needs, Violation, nothing_to_check, summarize
 from cluster._experiments.checkers.object_checks import (
     Object,
     ObjectCache,
@@ -380,26 +380,47 @@ def check_bound_once(run: Run, _: Options) -> Finding:
 SLACK = {"slack": Option("duration", "how stale the scheduler's cache may be", 2.0)}
 EVENTS = ("events",)
 CHECKS: Mapping[str, Check] = {
-    "bound-once": Check("A pod is bound to a node at most once.", check_bound_once, EVENTS),
-    "taints-respected": Check("Pods are bound only to nodes whose taints they tolerate.", check_taints, EVENTS, SLACK),
+    "bound-once": Check(
+        "A pod is bound to a node at most once.", check_bound_once, EVENTS, needs=Needs(kinds=("Pod",))
+    ),
+    "taints-respected": Check(
+        "Pods are bound only to nodes whose taints they tolerate.",
+        check_taints,
+        EVENTS,
+        SLACK,
+        needs=Needs(kinds=("Pod", "Node")),
+    ),
     "placed-as-asked": Check(
         "Pods are bound only to nodes that match their nodeSelector and required node affinity.",
         check_node_affinity,
         EVENTS,
         SLACK,
+        needs=Needs(kinds=("Pod", "Node")),
     ),
-    "bound-to-what-is": Check("Pods are bound only to nodes that exist.", check_node_exists, EVENTS, SLACK),
+    "bound-to-what-is": Check(
+        "Pods are bound only to nodes that exist.", check_node_exists, EVENTS, SLACK, needs=Needs(kinds=("Pod", "Node"))
+    ),
     "no-overcommit": Check(
-        "The pods bound to a node request no more than its allocatable resources.", check_resources_fit, EVENTS
+        "The pods bound to a node request no more than its allocatable resources.",
+        check_resources_fit,
+        EVENTS,
+        needs=Needs(kinds=("Pod", "Node")),
     ),
     "nothing-new-on-not-ready-nodes": Check(
-        "No pod is bound to a node that is not Ready, unless it tolerates that.", check_node_ready, EVENTS, SLACK
+        "No pod is bound to a node that is not Ready, unless it tolerates that.",
+        check_node_ready,
+        EVENTS,
+        SLACK,
+        needs=Needs(kinds=("Pod", "Node")),
     ),
-    "ports-distinct": Check("No two pods on a node use the same host port.", check_host_ports, EVENTS),
+    "ports-distinct": Check(
+        "No two pods on a node use the same host port.", check_host_ports, EVENTS, needs=Needs(kinds=("Pod", "Node"))
+    ),
     "scheduled-if-it-fits": Check(
         "At the end of the run no pod is unscheduled while a node has room for it.",
         check_pending_pods,
         EVENTS,
         {"within": Option("duration", "time that the scheduler has for it", 8.0)},
+        needs=Needs(kinds=("Pod", "Node", "PersistentVolumeClaim", "PersistentVolume"), time="end"),
     ),
 }

@@ -9,7 +9,7 @@ import math
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from cluster._experiments.checkers.checker import Check, Finding
+from cluster._experiments.checkers.checker import Check, Finding, Needs
 from cluster._experiments.checkers.object_checks import Object, ViolationCollector, describe_object, observer_events
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import ObjectEvent, Run
@@ -116,11 +116,13 @@ CHECKS: Mapping[str, Check] = {
         _check_order,
         ("events",),
         SLACK,
+        needs=Needs(kinds=("Pod", "StatefulSet")),
     ),
     "statefulset-partition": Check(
         "During a rollout new pods below the partition have the old revision, all others the new one.",
         _check_partition,
         ("events",),
         SLACK,
+        needs=Needs(kinds=("Pod", "StatefulSet")),
     ),
 }

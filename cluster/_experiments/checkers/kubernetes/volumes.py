@@ -11,7 +11,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Mapping
 
-from cluster._experiments.checkers.checker import Check, Finding, nothing_to_check
+from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.fault_windows import explain_faults
 from cluster._experiments.checkers.kubernetes.containers import ContainerRun, container_runs
 from cluster._experiments.checkers.object_checks import (
@@ -193,16 +193,19 @@ CHECKS: Mapping[str, Check] = {
         "No two nodes have a ReadWriteOnce disk mounted for writing in running containers at the same time.",
         _check_one_writer,
         ("records", "events", "strikes"),
+        needs=Needs(kinds=None),
     ),
     "claims-keep-volumes": Check(
         "A volume serves one claim and stays as long as that; a claim stays as long as a pod runs with it.",
         _check_kept,
         ("events",),
+        needs=Needs(kinds=("Pod", "PersistentVolumeClaim", "PersistentVolume")),
     ),
     "volumes-settle": Check(
         "In the end no binding is half done, and what is not claimed any more is reclaimed as its policy says.",
         _check_settled,
         ("records", "events"),
         {"within": Option("duration", "time for the controllers", 4.0)},
+        needs=Needs(kinds=("Pod", "Node", "PersistentVolumeClaim", "PersistentVolume"), time="end"),
     ),
 }

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from cluster._experiments.checkers.checker import Check, CheckOutcome, Finding, nothing_to_check
+from cluster._experiments.checkers.checker import Check, CheckOutcome, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.linearizability.lock_models import LeaseModel, LockModel
 from cluster._experiments.checkers.linearizability.models import CasRegister, Model
 from cluster._experiments.checkers.linearizability.revisions import find_conflicts, has_revisions
@@ -222,8 +222,21 @@ OPTIONS = {
         above=0,
     ),
 }
+
+
+def _vary(check: Check, options: Options) -> Check:
+    """Only Capstan's store has locks and leases."""
+    return replace(check, needs=Needs()) if options["model"] in ("lock", "lease") else check
+
+
 CHECKS: Mapping[str, Check] = {
     NAME: Check(
-        "There is one order of all operations that explains every answer.", check_linearizable, ("operations",), OPTIONS
+        "There is one order of all operations that explains every answer.",
+        check_linearizable,
+        ("operations",),
+        OPTIONS,
+        about="store",
+        needs=Needs(clients=("register",)),
+        vary=_vary,
     )
 }

@@ -5,7 +5,7 @@ from __future__ import annotations
 from array import array
 from collections.abc import Mapping, Sequence
 
-from cluster._experiments.checkers.checker import Check, Finding, nothing_to_check
+from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.checkers.transactions.anomalies import MODELS, describe_anomaly, weakest_forbidding_models
 from cluster._experiments.checkers.transactions.cycles import EDGE_NAMES, PROCESS, REALTIME, RW, WR, WW, Cycle
@@ -122,5 +122,7 @@ CHECKS: Mapping[str, Check] = {
         check_list_append,
         ("operations",),
         {"model": Option("word", "the consistency model to check", "strict-serializable", tuple(MODELS))},
+        about="store",
+        needs=Needs(clients=("append",)),
     )
 }

@@ -42,6 +42,8 @@ class ActionResult:
     undo: Undo | None = None
     revision: int = 0
     evictions: tuple[Eviction, ...] = ()
+    objects: tuple[tuple[str, str], ...] = ()
+    """The kind and the name, with its namespace, of each object that it has changed."""
     installed: dict[str, Rule] = field(default_factory=dict, init=False, repr=False, compare=False)
 
 

@@ -55,6 +55,7 @@ def _result(act: ActionContext, name: str, writes: Sequence[Write], effect: str 
         hits=[change(w.name, w.changed, effect if w.before else "created", otherwise) for w in writes],
         evidence="done",
         revision=max((revision_of(write.after) for write in writes), default=0),
+        objects=tuple((write.kind.kind, key_of(write.after)) for write in writes if write.changed),
     )
 
 

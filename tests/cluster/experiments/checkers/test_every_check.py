@@ -123,7 +123,7 @@ VIOLATIONS = {
         run(strikes=[strike("loss", 5, 6, proof="not confirmed", links=(LinkCount("a", "b", 0, 4),))]),
         "at 5.0 s: not confirmed (0 hit, 4 let through)",
     ),
-    "steady-state": (run(moments=[TimelineEvent(9, "steady state again: it", "", "violated")]), "not hold at 9.0 s"),
+    "steady-state": (run(moments=[TimelineEvent(9, "it", "", "violated", role="steady again")]), "not hold at 9.0 s"),
     "converged": (
         run(finals={"store": {"a": {"revision": 5, "hash": "h"}, "b": {"revision": 4, "hash": "i"}}}),
         "2 replicas are at 2 different revisions",

@@ -8,7 +8,6 @@ import pytest
 from cluster._base.config import PROFILES, FederationMembers
 from cluster._base.errors import UsageError
 from cluster._entrances.ui.world_picture import WorldPicture
-from cluster._experiments.checkers.clusters import OF_FEDERATION
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster._experiments.history.run import Gap, MemberRecord, ObjectEvent, TimelineEvent
 from cluster._experiments.report.beliefs import Beliefs
@@ -452,7 +451,10 @@ def test_a_gap_in_a_member_is_a_gap_of_the_federation(name):
 @pytest.mark.parametrize(
     ("shape", "check", "problem"),
     [
-        *(("{}", name, f"{name} needs a federation") for name in OF_FEDERATION),
+        *(
+            ("{}", name, f"{name} needs a federation")
+            for name in [name for name, check in CHECKS.items() if check.clusters == "compared"]
+        ),
         ("{members: [a]}", "runs-once", "needs either `pods` or `job`"),
         ("{members: [a]}", "{runs-once: {pods: '=,('}}", "is no selector"),
         ("{members: [a]}", "{replicas-over-clusters: {atMost: 1}}", "needs `pods`"),

@@ -5,8 +5,8 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._experiments.checkers import grounds, own_clients
 from cluster._experiments.checkers.checker import Finding
+from cluster._experiments.checkers.options import Options
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster._experiments.execution.observer import KINDS
 from cluster._experiments.history.run import Gap, TimelineEvent
@@ -16,7 +16,12 @@ from tests.cluster.experiments.checkers.test_every_check import OPTIONS, VIOLATI
 
 PLACEHOLDER = {"name": "c", "image": "shop:1", "imageID": "placeholder://shop", "state": {"running": {}}}
 WEB = obj("Pod", "web", 1, spec={"containers": [{"name": "c", "image": "shop:1"}]})
-OF_EVENTS = [n for n, c in CHECKS.items() if "events" in c.looks_at and n not in grounds.WITHOUT_HISTORY]
+NEEDS = {name: check.needs for name, check in CHECKS.items()}
+NEEDS["failover"] = CHECKS["failover"].with_options(Options({"workload": "web"})).needs
+OF_EVENTS = [name for name, check in CHECKS.items() if "events" in check.looks_at and NEEDS[name].kinds is not None]
+AT_THE_END = [name for name, needs in NEEDS.items() if needs.time == "end"]
+READ_BY = {name: needs.clients for name, needs in NEEDS.items() if needs.clients}
+MEASURES = [name for name, needs in NEEDS.items() if needs.requests]
 OF_APPLICATION = ["failover", "availability", "latency"]
 APPEND = (("append", "x", 1),)
 OPERATIONS_OF = {
@@ -62,11 +67,12 @@ def not_rolled_out(case):
 
 
 def stopped(case):
-    return with_meta(replace(not_rolled_out(case), strikes=()), complete=False, problem="f:1: await it")
+    moments = (TimelineEvent(1, "await it", "f:1", "violated", ended_run=True),)
+    return with_meta(replace(case, moments=moments, strikes=()), complete=False, problem="f:1: await it")
 
 
 def kinds_of(name):
-    return grounds.READS.get(name) or KINDS
+    return NEEDS[name].kinds or KINDS
 
 
 STAND_INS = [
@@ -81,7 +87,7 @@ GROUNDS = [
     *((name, change, "could not start") for name in OF_FAULTS for change in FALSE_STARTS),
     *((name, gap(kind), f"a gap in its view of {kind} objects") for name in OF_EVENTS for kind in kinds_of(name)),
     *((name, *stand_in) for name in OF_APPLICATION for stand_in in STAND_INS),
-    *((name, lambda case: with_meta(case, complete=False), "did not reach its end") for name in grounds.AT_THE_END),
+    *((name, lambda case: with_meta(case, complete=False), "did not reach its end") for name in AT_THE_END),
     ("policies-follow", *STAND_INS[-1]),
 ]
 
@@ -113,6 +119,7 @@ def test_no_check_is_ok_without_one_of_its_grounds(name, content):
         assert (finding.outcome, verdict.status) == ("unknown", 2), reason
         assert reason in finding.summary
         assert reason in verdict.reason
+        assert finding.missing == verdict.missing != ""
 
 
 @pytest.mark.parametrize("name", [name for name in OF_EVENTS if name != "failover"])
@@ -131,11 +138,11 @@ def test_a_stand_in_violates_no_check_of_the_application(name):
 def with_own_client(name, *, fails="", **report):
     """Returns a run with a client of each type that the check reads, beside a healthy workload of the store."""
     operations = [write(1, 1, 2, workload="store")]
-    for type in own_clients.READ_BY[name]:
+    for type in READ_BY[name]:
         for kind, value, result in OPERATIONS_OF[type]:
             failed = {"outcome": "fail", "error": "NOAUTH"} if fails in (kind, "all") else {}
             operations.append(op(kind, value, 3, 4, result, workload=type, **failed))
-    own = {type: type for type in own_clients.READ_BY[name]}
+    own = {type: type for type in READ_BY[name]}
     return with_meta(run(operations=operations, finals={"clients": dict.fromkeys(own, report)}), own_clients=own)
 
 
@@ -146,7 +153,7 @@ def reading(case, value):
 
 
 @pytest.mark.parametrize("outcome", ["ok", "violated"])
-@pytest.mark.parametrize("name", own_clients.READ_BY)
+@pytest.mark.parametrize("name", READ_BY)
 def test_every_check_of_an_own_client_rests_on_the_application_and_the_client(name, outcome, monkeypatch):
     monkeypatch.setitem(CHECKS, name, replace(CHECKS[name], judge=lambda *_: Finding(name, outcome, "it is", 1)))
 
@@ -160,10 +167,10 @@ def test_every_check_of_an_own_client_rests_on_the_application_and_the_client(na
         (with_own_client(name, problem="line 3 of its output"), "line 3 of its output"),
     ]
     if outcome == "ok":
-        kinds = [kind for type in own_clients.READ_BY[name] for kind, *_ in OPERATIONS_OF[type]]
-        failing = ["all"] if name in own_clients.MEASURES else kinds
+        kinds = [kind for type in READ_BY[name] for kind, *_ in OPERATIONS_OF[type]]
+        failing = ["all"] if name in MEASURES else kinds
         cases += [(with_own_client(name, fails=kind), "x NOAUTH)") for kind in failing]
-    if outcome == "ok" and name not in own_clients.MEASURES:
+    if outcome == "ok" and name not in MEASURES:
         cases += [(reading(with_own_client(name), value), "returned a value that was written") for value in (None, 9)]
     for case, reason in cases:
         assert finding(case).outcome == "unknown", reason
@@ -175,11 +182,12 @@ def test_each_check_that_reads_registers_or_lists_is_known_to_rest_on_own_client
     of_locks_and_watches = {"lock-exclusive", "lease-not-early", "watch-order", "watch-complete", "failover"}
     of_locks_and_watches.add("watch-resumable")
     reading = {name for name, check in CHECKS.items() if "operations" in check.looks_at}
-    assert reading - of_locks_and_watches == set(own_clients.READ_BY)
+    assert reading - of_locks_and_watches == set(READ_BY)
 
 
-def test_each_check_of_events_names_its_kinds():
-    assert set(OF_EVENTS) == set(grounds.READS)
+def test_only_a_check_of_events_names_kinds():
+    assert {name for name, needs in NEEDS.items() if needs.kinds} <= set(OF_EVENTS)
+    assert len(AT_THE_END) == 6
 
 
 def test_a_gap_counts_only_where_a_check_rests_on_it(content):

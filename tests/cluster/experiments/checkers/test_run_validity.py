@@ -25,15 +25,10 @@ def test_faults_must_take_effect() -> None:
 
 
 def test_the_steady_state_must_hold_again() -> None:
-    before, after = (
-        TimelineEvent(1, "steady state: store has a leader", "", "ok"),
-        "steady state again: store has a leader",
-    )
-    assert run_check("steady-state", run(moments=[before, TimelineEvent(9, after, "", "ok")])).outcome == "ok"
-    assert (
-        run_check("steady-state", run(moments=[before, TimelineEvent(9, after, "", "violated")])).outcome == "violated"
-    )
-    assert run_check("steady-state", run(moments=[before, TimelineEvent(9, after, "", "unknown")])).outcome == "unknown"
+    before = TimelineEvent(1, "store has a leader", "", "ok", role="steady")
+    for outcome in ("ok", "violated", "unknown"):
+        after = TimelineEvent(9, "store has a leader", "", outcome, role="steady again")
+        assert run_check("steady-state", run(moments=[before, after])).outcome == outcome
 
 
 A, B = "store-0", "store-1"

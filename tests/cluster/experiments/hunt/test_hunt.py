@@ -66,7 +66,9 @@ def test_it_holds_only_if_every_check_has_judged_some_run():
 
 
 def test_it_gives_up_if_no_run_can_start():
-    hunt = hunted(lambda seed: holds(seed, outcome="unknown", reason="could not start: no pod"), range(1000))
+    hunt = hunted(
+        lambda seed: holds(seed, outcome="unknown", reason="could not start: no pod", could_not_start=True), range(1000)
+    )
     assert (hunt.outcome, hunt.doubt) == ("unknown", "seed 0: could not start: no pod")
     assert hunt.statistics.done < 10
 

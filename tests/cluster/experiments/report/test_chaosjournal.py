@@ -26,10 +26,10 @@ RUN = Run(
         InjectedFault("s3", "kill", "kill store-1", "cut.yaml:14", 7.0, 7.0, error="store-1 does not run"),
     ),
     moments=(
-        TimelineEvent(1.0, "steady state: store has a leader", "cut.yaml:5", "ok"),
+        TimelineEvent(1.0, "steady state: store has a leader", "cut.yaml:5", "ok", role="steady"),
         TimelineEvent(5.0, "await store is writable", "cut.yaml:11", "ok"),
         TimelineEvent(9.0, "over", "cut.yaml:15"),
-        TimelineEvent(16.0, "steady state again: store has a leader", "cut.yaml:5", "ok"),
+        TimelineEvent(16.0, "steady state again: store has a leader", "cut.yaml:5", "ok", role="steady again"),
     ),
 )
 HOLDS = CheckResult(Finding("linearizable", "ok", "one order explains all", 40))
@@ -98,7 +98,9 @@ def test_an_unknown_check_is_not_met() -> None:
 
 
 def test_a_missing_steady_state_fails_and_one_that_does_not_return_deviates() -> None:
-    never = replace(RUN, moments=(TimelineEvent(1.0, "steady state: store has a leader", "", "violated"),))
+    never = replace(
+        RUN, moments=(TimelineEvent(1.0, "steady state: store has a leader", "", "violated", role="steady"),)
+    )
     assert write_journal(never, Verdict("unknown", ""))["status"] == "failed"
     gone = replace(RUN, moments=(*RUN.moments[:-1], replace(RUN.moments[-1], outcome="violated")))
     journal = write_journal(gone, Verdict("violated", ""))

@@ -5,11 +5,14 @@ from dataclasses import replace
 import pytest
 
 from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
-from cluster._experiments.history.run import TimelineEvent
+from cluster._experiments.execution.conditions import as_asked
+from cluster._experiments.history.run import ContainerLog, ObjectEvent, TimelineEvent
 from cluster._experiments.report.explanation import explanation_lines
+from cluster._experiments.scenario.condition import parse
 from tests.cluster.experiments.checkers.runs import op, read, run, run_check, strike, write
 
 OWN = {"workload": "db"}
+DB = "pod/default/db-0"
 FINAL = {**OWN, "mode": "final", "client": "final"}
 
 
@@ -114,6 +117,21 @@ def test_a_loss_is_explained_with_the_faults_around_it():
     assert text == "Violation of lost-writes from 2.5 s to 3.5 s:\n  The fault `kill it` struck at 5.0 s."
 
 
+def test_a_stale_read_is_named_with_the_write_that_it_missed_and_with_nothing_later():
+    history = (write(1, 11, 12, **OWN), write(2, 13, 14, **OWN), read(1, 15, 16, **OWN))
+    probes = [(time, f"probe {time} ok") for time in (1, 2, 3, 13)]
+    log = ContainerLog("default/db-0", "c", False, (*probes, (14, "lost the leader"), (20, "too late")))
+    pod = {"metadata": {"name": "db-0", "namespace": "default", "uid": "1", "resourceVersion": "1"}, "spec": {}}
+    case = own("register", *history, strikes=[strike("kill", 12, 12), strike("pause", 19, 20)])
+    case = replace(case, logs=(log,), events=(ObjectEvent(0, "Pod", "ADDED", pod),))
+    lines = explained(case, "linearizable").split("\nWhat was seen")[0].splitlines()
+    assert lines[1:3] == [
+        "  The fault `kill it` struck at 12.0 s.",
+        f"  The {history[2].sentence()} is stale: it missed the {history[1].sentence()}.",
+    ]
+    assert lines[4:] == ["    | lost the leader"]
+
+
 def test_an_outage_is_explained_but_not_each_conflict():
     refused = {5, 20, *range(40, 60), 80}
     history = [appended(n, n / 10, **({"outcome": "fail", "error": "no"} if n in refused else {})) for n in range(99)]
@@ -173,7 +191,7 @@ def test_a_swap_from_an_older_value_proves_a_loss(history, left, lost, judged):
     ],
 )
 def test_no_loss_is_ok_only_for_writes_that_were_exposed_to_each_fault(type, history, faults, outcome):
-    finding = run_check("lost-writes", own(type, *history, strikes=[strike("kill", *each) for each in faults]))
+    finding = run_check("lost-writes", own(type, *history, strikes=[strike("kill", *each, DB) for each in faults]))
     assert finding.outcome == outcome
     remedy = "before `kill it` ended at 3.0 s; put `await: operations of db ok >= 100` before that fault"
     assert (remedy in finding.summary) == (outcome == "unknown")
@@ -210,9 +228,10 @@ def test_the_writes_of_one_workload_do_not_vouch_for_another():
 )
 def test_a_workload_that_is_never_answered_needs_a_check_or_condition_of_its_own(availability, condition, outcome):
     refused = read(None, 1, 2, key="http/web", workload="other", site="worker-1", outcome="fail", error="HTTP 401")
-    moments = [TimelineEvent(2, f"await {condition}", "f:1", "ok", about="operations")] if condition else []
+    asked = as_asked(parse(condition)) if condition else None
+    moments = [TimelineEvent(2, "await it", "f:1", "ok", about="operations", condition=asked)] if asked else []
     case = own(
-        "register", refused, put(3, 2, key="z", site="worker-0"), moments=moments, strikes=[strike("kill", 3, 4)]
+        "register", refused, put(3, 2, key="z", site="worker-0"), moments=moments, strikes=[strike("kill", 3, 4, DB)]
     )
     check = ManualCheckRequest("availability", availability) if availability else ManualCheckRequest("faults-hit")
     verdict = evaluate(case, [check])

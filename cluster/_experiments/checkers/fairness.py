@@ -1,0 +1,194 @@
+"""Decides whether a run has tested the subjects of its checks, and says what it has left untested.
+
+    fair      A fault or a write of the timeline touched the application, a fault named the control plane, or there was
+              no fault at all. In the last two cases the verdict says so.
+    unfair    No client reached a pod, the faults missed the application, or a fault was weaker than its name.
+
+Only an ok needs a fair run. A violation is one whatever the faults did.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from cluster._base.cluster_names import split
+from cluster._experiments.checkers.application import (
+    Application,
+    changes_touching,
+    machines_of,
+    pods_under,
+    touch_of,
+)
+from cluster._experiments.checkers.checker import STORE, Missing
+from cluster._experiments.checkers.fault_windows import machine_of
+from cluster._experiments.checkers.inventory import SeenPod
+from cluster._experiments.checkers.subjects import Subjects
+from cluster._experiments.history.run import AT_ONCE, InjectedFault, Run
+from cluster._world.faults import POD
+
+NO_FAULT, NO_HIT, NO_POD = "there was no fault", "no fault hit anything", "no pod was touched"
+_OF_CONTROL_PLANE = ("api", "cloud", "alarm", "ambush")
+"""These actions need no target to mean the control plane."""
+_OF_CLOCKS = ("clockJump", "clockDrift", "clockStrobe")
+_WRITABLE = ("persistentVolumeClaim", "ephemeral", "hostPath", "emptyDir")
+_MOST_NAMED = 3
+
+
+@dataclass(frozen=True, slots=True)
+class Weakness:
+    """A fault that did less to an application than its name says. With `of_data`, only checks of data depend on it."""
+
+    fault: InjectedFault
+    lacking: str
+    remedy: str = ""
+    of_data: bool = False
+
+    @property
+    def sentence(self) -> str:
+        return f"`{self.fault.name}` {self.lacking}"
+
+
+def unfair_to(run: Run, application: Application, *, judges_data: bool, wants_answers: bool) -> Missing | None:
+    """Returns why an ok would say nothing about the application. Unless it `wants_answers`, a check may be about
+    clients that cannot get through to the pods."""
+    if not application.reached and (wants_answers or not application.pods):
+        clients = ", ".join(application.workloads)
+        return Missing("reach", f"no client of {clients} reached a pod; check the address to which they connect")
+    faults = _hitting(run)
+    aimed = (touch_of(run, application, fault) or names_control_plane(run, fault) for fault in faults)
+    if faults and not any(aimed) and not changes_touching(run, application):
+        text = f"no fault touched {application.title}: {_listed(faults)} hit something else"
+        return Missing("touch", f"{text}; aim at its pods, their connections or their nodes")
+    for each in weaknesses(run, application):
+        if judges_data or not each.of_data:
+            return Missing("strength", "; ".join(filter(None, (each.sentence, each.remedy))))
+    return None
+
+
+def unfair_to_store(run: Run, subjects: Subjects) -> Missing | None:
+    """Returns a missing ground if the faults have touched pods, and neither the store nor its clients."""
+    faults = _hitting(run)
+    if _touch_store(run, faults) or not any(_meets_any_pod(run, subjects, fault) for fault in faults):
+        return None
+    text = f"the faults touched only pods and their nodes, and the checks judge only {STORE}"
+    remedy = "give the workload a `client`, or add a workload of the type http with the check availability"
+    return Missing("touch", f"{text}; to judge an application, {remedy}")
+
+
+def names_control_plane(run: Run, fault: InjectedFault) -> bool:
+    """Returns whether its entry means the control plane. A shape without `of` divides the masters only by default."""
+    if fault.action in _OF_CONTROL_PLANE:
+        return True
+    if fault.objects or any(name.startswith(POD) for name in fault.targets):
+        return False
+    if fault.args.get("shape") and not fault.args.get("of"):
+        return fault.args["shape"] == "minority-with-leader"
+    return not all(map(_is_worker, machines_of(run, fault))) if fault.targets else bool(fault.args.get("kinds"))
+
+
+def weaknesses(run: Run, application: Application) -> Iterator[Weakness]:
+    for fault in _hitting(run):
+        under = pods_under(run, application.members, fault)
+        if fault.action == "poweroff" and any(map(_has_volume, under)):
+            yield Weakness(fault, "lost nothing in volumes, where a power cut loses what was not synced", of_data=True)
+        elif under and fault.action in _OF_CLOCKS:
+            yield Weakness(fault, "did not change the clocks of containers", "name them with pod: or pods:")
+        elif under and _harms_disks(fault) and _takes_whole_machine(run, fault):
+            remedy = "use `disk` on pods, or delete a pod with its claim"
+            yield Weakness(fault, "did not touch the containers there or their files", remedy)
+        if fault.healed_at_once and fault.planned > AT_ONCE and touch_of(run, application, fault):
+            remedy = "give it `blocking: true`, or leave out the `heal`"
+            yield Weakness(fault, f"was healed at once, and not after {fault.planned:g} s", remedy)
+
+
+def _harms_disks(fault: InjectedFault) -> bool:
+    return fault.action in ("disk", "loseUnsynced") or fault.args.get("disk", "keep") != "keep"
+
+
+def _takes_whole_machine(run: Run, fault: InjectedFault) -> bool:
+    """A machine stands for its kubelet and its proxy. Who names only one of them does not mean the containers."""
+    return len(fault.targets) > len(machines_of(run, fault))
+
+
+def _has_volume(pod: SeenPod) -> bool:
+    return any(kind in volume for volume in pod.object["spec"].get("volumes") or () for kind in _WRITABLE)
+
+
+# ── what was not tested ──────────────────────────────────────────────────────────────────────────────────────
+
+
+def untested(run: Run, subjects: Subjects, applications: Sequence[Application], *, store: bool) -> tuple[str, ...]:
+    """Returns a clause for each thing that a reader would take for tested. `applications` are those that checks have
+    judged, and `store` says that the other checks judge the store only."""
+    if not subjects.has_cluster or "timeline" not in (run.meta.phases or ("timeline",)):
+        return ()
+    faults, found = _hitting(run), list[str]()
+    if not faults and not any(each.role == "change" for each in run.moments):
+        found.append(NO_HIT if run.strikes else NO_FAULT)
+    elif applications:
+        found += _untouched(run, applications)
+    if store and faults and not _touch_store(run, faults):
+        found.append(f"no fault touched {STORE}")
+    found += _unjudged(run, subjects, applications)
+    weak = [each for application in applications for each in weaknesses(run, application)]
+    found += [each.sentence for each in weak]
+    if brief := [f for f in faults if f.healed_at_once and all(each.fault is not f for each in weak)]:
+        found.append(f"{_listed(brief)} was healed at once")
+    found += [f"it is not known which pods the clients used ({a.unseen})" for a in applications if a.unseen]
+    return tuple(dict.fromkeys(found))
+
+
+def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[str]:
+    faults = _hitting(run)
+    touches = [[touch_of(run, application, fault) for fault in faults] for application in applications]
+    spared = [a for a, own in zip(applications, touches, strict=True) if "pods" not in own]
+    spared = [each for each in spared if not changes_touching(run, each)]
+    if len(spared) == len(applications):
+        yield NO_POD if faults else f"{NO_FAULT}, and {NO_POD}"
+        return
+    yield from (f"{NO_POD} in {each.title}" for each in spared)
+    aside = [fault for at, fault in enumerate(faults) if not any(own[at] == "pods" for own in touches)]
+    if aside := [fault for fault in aside if not names_control_plane(run, fault)]:
+        yield f"{_listed(aside)} touched no pod of the application"
+
+
+def _unjudged(run: Run, subjects: Subjects, applications: Sequence[Application]) -> Iterator[str]:
+    judged = {name for application in applications for name in application.workloads}
+    if idle := [name for name in subjects.asking_pods if name not in judged]:
+        yield f"no check judges the answers to {', '.join(idle)}"
+    if not run.meta.asks_pods and any(_meets_any_pod(run, subjects, fault) for fault in _hitting(run)):
+        yield "no client asked the pods"
+
+
+def _meets_any_pod(run: Run, subjects: Subjects, fault: InjectedFault) -> bool:
+    if fault.objects or any(name.startswith(POD) for name in fault.targets):
+        return not fault.objects or any(kind == "Pod" for kind, _ in fault.objects)
+    if not any(map(_is_worker, machines_of(run, fault))):
+        return False  # which spares most runs the inventory
+    return any(not pod.is_addon for pod in pods_under(run, subjects.inventory.pods, fault))
+
+
+def _touch_store(run: Run, faults: Sequence[InjectedFault]) -> bool:
+    """Returns whether a fault may have met the control plane, or a client of the store on a worker."""
+    sites = {machine_of(run, o.site) for o in run.operations if not o.asks_service and not _is_own(run, o.workload)}
+    machines = [machines_of(run, fault) if fault.targets else {""} for fault in faults if not fault.objects]
+    return any(not _is_worker(machine) or machine in sites for each in machines for machine in each)
+
+
+def _is_own(run: Run, workload: str) -> bool:
+    return workload in run.meta.own_clients
+
+
+def _is_worker(machine: str) -> bool:
+    return split(machine)[1].startswith("worker-")
+
+
+def _hitting(run: Run) -> list[InjectedFault]:
+    return [fault for fault in run.strikes if not fault.error and fault.proof != "nothing to hit"]
+
+
+def _listed(faults: Sequence[InjectedFault]) -> str:
+    names = list(dict.fromkeys(f"`{fault.name}`" for fault in faults))
+    more = f" and {len(names) - _MOST_NAMED} more" if len(names) > _MOST_NAMED else ""
+    return ", ".join(names[:_MOST_NAMED]) + more

@@ -1,0 +1,31 @@
+"""Checks that a node can be drained."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from cluster._experiments.checkers.checker import Check, Finding, Needs, summarize
+from cluster._experiments.checkers.options import Options
+from cluster._experiments.history.run import Eviction, InjectedFault, Run
+
+
+def _check_drains_end(run: Run, _: Options) -> Finding:
+    tried = [(fault, eviction) for fault in run.strikes for eviction in fault.evictions]
+    refused = [_describe(fault, eviction) for fault, eviction in tried if not eviction.evicted]
+    return summarize("drains-end", refused, len(tried), "evictions")
+
+
+def _describe(fault: InjectedFault, eviction: Eviction) -> str:
+    budgets = f", which the budget {' and '.join(eviction.budgets)} covers" if eviction.budgets else ""
+    return f"{fault.name} at {fault.since:.1f} s could not evict pod {eviction.pod} from {eviction.node}{budgets}"
+
+
+CHECKS: Mapping[str, Check] = {
+    "drains-end": Check(
+        "Every `drain` and `evict` evicted all its pods within its time limit.",
+        _check_drains_end,
+        ("strikes",),
+        needs=Needs(faults=False),
+        clusters="together",
+    )
+}

@@ -1,0 +1,218 @@
+"""Every check has a subject, and an ok about an application needs clients and a fault that reached it."""
+
+from dataclasses import replace
+
+import pytest
+
+from cluster._experiments.checkers.application import application_of, faults_touching
+from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
+from cluster._experiments.history.run import AskedCondition, Contact, LinkCount, TimelineEvent
+from cluster._experiments.report.junit import junit
+from cluster._experiments.report.summary import summary
+from cluster._experiments.report.verdict import from_data, to_data
+from tests.cluster.experiments.checkers.runs import MACHINES, obj, read, run, seen, strike, write
+
+CLAIM = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data-db-0"}}]}
+SETTINGS = {"volumes": [{"name": "settings", "configMap": {"name": "settings"}}]}
+AVAILABLE, LINEARIZABLE = ManualCheckRequest("availability", {"atLeast": "99%"}), ManualCheckRequest("linearizable")
+
+
+def pod(name, node, owner="", namespace="default", placeholder=False, **spec):
+    app = name.rpartition("-")[0]
+    meta = {"namespace": namespace, "labels": {"app": app}}
+    meta["ownerReferences"] = [{"kind": "StatefulSet", "name": owner, "controller": True}] if owner else []
+    container = {"name": "c", "image": f"{app}:1"}
+    status = [container | {"imageID": "placeholder://it", "state": {"running": {}}}] if placeholder else []
+    spec = {"nodeName": node, "containers": [container], **spec}
+    return obj("Pod", name, 1, meta=meta, spec=spec, status={"containerStatuses": status})
+
+
+def service(name, namespace="default"):
+    return obj("Service", name, 1, meta={"namespace": namespace}, spec={"selector": {"app": name}})
+
+
+def contact(pod, source="", service=""):
+    return Contact(source, "" if source else "shop", service, pod, "127.0.0.9:80", 1, 2)
+
+
+OBJECTS = [
+    *(service("web"), pod("web-0", "worker-0", **SETTINGS), pod("web-1", "worker-0")),
+    *(pod("db-0", "worker-1", "db", **CLAIM), pod("db-1", "worker-1", "db")),
+    pod("agent-0", "worker-2", namespace="other"),
+]
+CONTACTS = [contact("default/web-0", service="default/web"), contact("default/db-0", source="default/web-0")]
+
+
+def shop(*strikes, objects=OBJECTS, contacts=CONTACTS, own=True, traced=True, found=1, **parts):
+    """Returns a run in which a client writes and reads through web, which uses db. An agent stands by."""
+    operations = [write(1, 1, 2, workload="shop"), read(found, 8, 9, workload="shop")]
+    events = [seen(0, "ADDED", each) for each in objects]
+    case = run(operations=operations, strikes=strikes, events=events, contacts=contacts if own else (), **parts)
+    machines = {**MACHINES, **{f"proxy-{n}": f"worker-{n}" for n in range(3)}}
+    clients = {"shop": "register"} if own else {}
+    return replace(case, meta=replace(case.meta, asks_pods=own, own_clients=clients, traced=traced, machines=machines))
+
+
+def fault(action, *targets, **more):
+    return strike(action, 3, 6, *targets, **more)
+
+
+def outcomes(case):
+    return [result.finding.outcome for result in evaluate(case, [AVAILABLE, LINEARIZABLE]).results]
+
+
+def test_an_application_is_what_its_clients_reached_with_its_replicas_and_dependencies():
+    found = application_of(shop(contacts=[*CONTACTS, contact("default/db-0", source="other/agent-0")]))
+    assert found.pods == {"default/web-0", "default/web-1", "default/db-0", "default/db-1"}
+    assert (found.services, found.nodes) == ({"default/web"}, {"worker-0", "worker-1"})
+    assert (found.volumes, found.title) == ({"default/data-db-0"}, "application web")
+
+
+def test_the_ingress_controller_does_not_join_the_applications_behind_it():
+    ingress = [service("kube-ingress", "kube-system"), pod("kube-ingress-0", "worker-2", namespace="kube-system")]
+    contacts = [contact("kube-system/kube-ingress-0", service="kube-system/kube-ingress")]
+    contacts += [contact(name, source="kube-system/kube-ingress-0") for name in ("default/web-0", "other/agent-0")]
+    request = read(200, 1, 2, key="http/shop.test", workload="shop", service="default/web")
+    case = replace(shop(objects=[*OBJECTS, *ingress], contacts=contacts), operations=(request,))
+    assert application_of(case).pods == {"kube-system/kube-ingress-0", "default/web-0", "default/web-1"}
+
+
+def cut(*links):
+    return fault("partition", "pod/default/db-0", "pod/other/agent-0", links=tuple(LinkCount(*each) for each in links))
+
+
+HALVES = fault("partition", "master-0", "master-1", "master-2", args={"shape": "halves"})
+FAULTS = {
+    "a dependency": (fault("kill", "pod/default/db-0"), True, "holds", ()),
+    "a replica that was never reached": (fault("evict", "pod/default/db-1"), True, "holds", ()),
+    "its connection": (cut(("pod/default/web-0", "tcp:pod/default/db-0", 1, 0)), True, "holds", ()),
+    "its lookups": (fault("dns", "pod/default/web-0"), True, "holds", ()),
+    "a drain": (fault("drain", "worker-0"), True, "holds", ()),
+    "its ConfigMap": (fault("delete", objects=(("ConfigMap", "default/settings"),)), True, "holds", ()),
+    "its kubelet": (fault("kill", "kubelet-0"), True, "holds", ("no pod was touched",)),
+    "the store's leader": (fault("kill", "store-1"), False, "holds", ("no pod was touched",)),
+    "halves of the masters": (replace(HALVES, args={"shape": "halves", "of": ["masters"]}), False, "holds", None),
+    "halves by default": (HALVES, False, "unknown", None),
+    "another pod": (fault("kill", "pod/other/agent-0"), False, "unknown", None),
+    "another pod of the same name": (fault("delete", objects=(("Pod", "other/web-0"),)), False, "unknown", None),
+    "another node": (fault("poweroff", "worker-2", "kubelet-2"), False, "unknown", None),
+    "another's connection": (cut(("pod/other/agent-0", "tcp:master-0", 1, 0)), False, "unknown", None),
+}
+
+
+@pytest.mark.parametrize(("struck", "touches", "outcome", "untested"), FAULTS.values(), ids=FAULTS)
+def test_an_ok_needs_a_fault_that_touched_the_application_or_named_the_control_plane(
+    struck, touches, outcome, untested
+):
+    case = shop(struck)
+    verdict = evaluate(case, [AVAILABLE, LINEARIZABLE])
+    assert faults_touching(case, application_of(case)) == (struck,) * touches
+    assert (verdict.outcome, verdict.missing) == (outcome, "touch" * (outcome == "unknown"))
+    assert verdict.untested == (("no pod was touched",) if untested is None else untested)
+    assert outcomes(shop(struck, found=7))[1] == "violated"
+
+
+@pytest.mark.parametrize(
+    ("changed", "untested"),
+    [
+        (None, ("there was no fault",)),
+        (("StatefulSet", "default/db"), ()),
+        (("NetworkPolicy", "default/deny"), ()),
+        (("Deployment", "default/else"), ("there was no fault, and no pod was touched",)),
+    ],
+)
+def test_a_run_without_a_fault_is_a_measurement_and_a_rollout_is_an_experiment(changed, untested):
+    moments = [TimelineEvent(3, "it", "f:1", role="change", objects=(changed,))] if changed else []
+    verdict = evaluate(shop(moments=moments), [AVAILABLE])
+    assert (verdict.outcome, verdict.untested) == ("holds", untested)
+
+
+def test_a_fault_that_missed_is_named_beside_one_that_touched():
+    verdict = evaluate(shop(fault("kill", "pod/default/db-0"), fault("pause", "pod/other/agent-0")), [AVAILABLE])
+    assert (verdict.outcome, verdict.untested) == ("holds", ("`pause it` touched no pod of the application",))
+
+
+def test_a_client_that_reached_no_pod_says_nothing_about_the_application():
+    lookup = contact("kube-system/kube-dns-0", service="kube-system/kube-dns")
+    verdict = evaluate(shop(fault("kill", "pod/default/db-0"), contacts=[lookup]), [AVAILABLE, LINEARIZABLE])
+    assert [(r.finding.outcome, r.finding.missing) for r in verdict.results] == [("unknown", "reach")] * 2
+    assert "no client of shop reached a pod" in verdict.reason
+
+
+@pytest.mark.parametrize(
+    ("struck", "outcome"),
+    [
+        (fault("restart", "pod/default/db-0"), "unknown"),
+        (fault("poweroff", "worker-1", "kubelet-1"), "unknown"),
+        (fault("poweroff", "master-1", "store-1"), "holds"),
+    ],
+)
+def test_checks_of_the_store_alone_do_not_judge_faults_on_pods(struck, outcome):
+    verdict = evaluate(shop(struck, own=False), [AVAILABLE, LINEARIZABLE, ManualCheckRequest("faults-hit")])
+    assert (verdict.outcome, verdict.about, verdict.subject) == (outcome, "store", "Capstan's store")
+
+
+WEAKER = {
+    "power cut": (fault("poweroff", "worker-1", "kubelet-1"), ["ok", "unknown"]),
+    "wipe": (fault("kill", "kubelet-1", "proxy-1", args={"disk": "wipe"}), ["unknown", "unknown"]),
+    "clock": (fault("clockJump", "worker-1"), ["unknown", "unknown"]),
+    "healed at once": (fault("pause", "pod/default/db-0", healed_at_once=True, planned=20), ["unknown", "unknown"]),
+    "healed at once as written": (fault("pause", "pod/default/db-0", healed_at_once=True), ["ok", "ok"]),
+}
+
+
+@pytest.mark.parametrize(("struck", "expected"), WEAKER.values(), ids=WEAKER)
+def test_a_fault_that_is_weaker_than_its_name_says_so(struck, expected):
+    assert outcomes(shop(struck)) == expected
+    assert any(struck.name in clause for clause in evaluate(shop(struck), [AVAILABLE]).untested)
+    assert outcomes(shop(struck, found=7))[1] == "violated"
+
+
+def test_a_power_cut_without_volumes_and_the_wipe_of_a_kubelet_are_what_they_say():
+    assert (
+        outcomes(shop(fault("poweroff", "worker-0"), fault("kill", "kubelet-1", args={"disk": "wipe"}))) == ["ok"] * 2
+    )
+
+
+@pytest.mark.parametrize(
+    ("name", "namespace", "traced", "counts"),
+    [("agent-1", "other", True, False), ("db-0", "default", True, True), ("agent-1", "other", False, True)],
+)
+def test_a_placeholder_counts_only_for_what_depends_on_its_pod(name, namespace, traced, counts):
+    asked = TimelineEvent(1, "it", "f:1", "ok", about="EndpointSlice", condition=AskedCondition("endpoints", "web"))
+    objects = [*OBJECTS, pod(name, "worker-1", namespace=namespace, placeholder=True)]
+    case = shop(objects=objects, traced=traced, contacts=CONTACTS if traced else (), found=7, moments=[asked])
+    verdict = evaluate(case, [LINEARIZABLE])
+    assert (verdict.outcome, verdict.missing) == (("unknown", "real") if counts else ("violated", ""))
+    assert (len(verdict.caveats), verdict.stand_in) == (counts, f"{name[:-2]}:1" * counts)
+    assert evaluate(case, [ManualCheckRequest("faults-hit", expect="unknown")]).missing == "real" * counts
+
+
+@pytest.mark.parametrize(("struck", "outcome"), [(fault("kill", "pod/other/agent-0"), "holds"), (HALVES, "unknown")])
+def test_any_pod_may_be_the_application_of_a_run_without_contacts(struck, outcome):
+    verdict = evaluate(shop(struck, contacts=(), traced=False), [AVAILABLE])
+    assert verdict.outcome == outcome
+    assert verdict.untested[-1].startswith("it is not known which pods the clients used")
+
+
+def test_every_line_of_a_verdict_names_its_subject():
+    replicas = dict.fromkeys(("store-0", "store-1"), {"hash": "a", "revision": 1})
+    case = shop(fault("kill", "kubelet-0"), finals={"store": replicas})
+    verdict = evaluate(case, [AVAILABLE, ManualCheckRequest("converged"), ManualCheckRequest("faults-hit")])
+    first, *lines = summary(case, verdict).splitlines()
+    assert first.endswith("[application web]; not tested: no pod was touched; no fault touched Capstan's store")
+    for subject, line in zip(("application web", "Capstan's store", "the cluster"), lines[1:], strict=False):
+        assert f"  {subject}: " in line
+        assert f"ok: {subject}: " in junit(case, verdict)
+    assert "not tested: no pod was touched" in junit(case, verdict)
+    assert to_data(from_data(to_data(verdict))) == to_data(verdict)
+    assert from_data(to_data(verdict)).untested == verdict.untested
+
+
+def test_the_checks_of_the_members_and_clients_of_the_store_are_about_it():
+    of_store = {name for name, check in CHECKS.items() if check.about == "store"}
+    assert of_store >= {
+        name for name, check in CHECKS.items() if {"finals", "watches", "operations"} & {*check.looks_at}
+    }
+    assert of_store >= {"one-leader-per-term", "failover"}
+    assert of_store.isdisjoint({"bound-once", "watch-tells-all", "faults-hit"})
