@@ -87,8 +87,7 @@ class StalenessIndex:
         for key, writes in written.items():
             writes.sort(key=attrgetter("start"))
             self._starts[key] = [write.start for write in writes]
-            earliest = accumulate(reversed(writes), lambda one, other: one if one.end < other.end else other)
-            self._earliest[key] = list(earliest)[::-1]
+            self._earliest[key] = list(accumulate(reversed(writes), _ending_first))[::-1]
 
     def staleness(self, read: Operation) -> float:
         """Seconds for which the value had certainly been overwritten when the read began; 0 for a read that is not
@@ -139,6 +138,10 @@ class Ledger(StalenessIndex):
         ages = tuple(sorted(filter(None, map(self.staleness, sent))))
         lost = sum(self.fate(operation) == "lost" for operation in sent)
         return AvailabilityRow(period, strike, side, operation_label(requests[0].operation), *counts, ages, lost)
+
+
+def _ending_first(one: Operation, other: Operation) -> Operation:
+    return one if one.end < other.end else other
 
 
 def _value(operation: Operation) -> tuple[Any] | None:

@@ -136,6 +136,8 @@ def _note(workload: WorkloadHistory, time: float, spread: Spread, run: Run) -> N
 def clusters_of(run: Run, *, journal: bool = True) -> dict[str, Run]:
     """Returns the run of the hub and of each member, as if it had stood alone.
 
-    The records of messages are left out, and without `journal` all records are."""
-    whole = replace(run, records=notes(run.records) if journal else ())
+    The records of messages are left out, and without `journal` all records are. So are the contacts, because they
+    lead from one cluster into another."""
+    meta = replace(run.meta, traced=False)
+    whole = replace(run, meta=meta, records=notes(run.records) if journal else (), contacts=())
     return {name: of_cluster(whole, name) for name in (HUB, *run.members)}

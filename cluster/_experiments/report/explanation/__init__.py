@@ -1,6 +1,8 @@
 """Says why a run failed, from nothing but its record, so that a run's folder gives the same explanation again.
 
 section     a part of the explanation, and its form for the terminal
+scope       the Services, pods and faults of the subject, to which an explanation is limited
+faults      the faults with which each part begins, and what they struck
 scenes      what was seen when a condition failed
 outages     when an application did not answer, which clients got what, and what was behind it
 own_clients why a client of the user could not work, and what happened around a violation that it saw
@@ -17,13 +19,14 @@ from cluster._base.cluster_names import HUB, MEMBERS
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.history.members import cluster_of_client
 from cluster._experiments.history.run import Run
+from cluster._experiments.report.counterexample import valid_indexes
 from cluster._experiments.report.explanation.outages import outages
 from cluster._experiments.report.explanation.own_clients import client_problems, violations
 from cluster._experiments.report.explanation.scenes import last_scene, scenes
 from cluster._experiments.report.explanation.section import Section, as_lines
 from cluster._experiments.report.federation import clusters_of
 
-__all__ = ["Section", "explain", "explanation_lines"]
+__all__ = ["Section", "explain", "explanation_lines", "violation_times"]
 
 
 def explain(run: Run, verdict: Verdict) -> list[Section]:
@@ -39,7 +42,19 @@ def explain(run: Run, verdict: Verdict) -> list[Section]:
 
     if holds:
         return [*violations(run, verdict), *each(outages)]
-    return [*each(client_problems), *violations(run, verdict), *([*each(scenes), *each(outages)] or each(last_scene))]
+    first = min(violation_times(run, verdict), default=None)
+    seen = [*each(scenes), *each(outages)] or each(lambda part: last_scene(part, verdict, first))
+    return [*each(client_problems), *violations(run, verdict), *seen]
+
+
+def violation_times(run: Run, verdict: Verdict) -> list[float]:
+    """Returns the time of the last operation and of the last record in the evidence of each violated check."""
+    times = []
+    for finding in (judged.finding for judged in verdict.results if judged.finding.outcome == "violated"):
+        operations = valid_indexes(finding.evidence.get("operations"), run.operations)
+        records = valid_indexes(finding.evidence.get("records"), run.records)
+        times += [*(run.operations[n].start for n in operations[-1:]), *(run.records[n][0] for n in records[-1:])]
+    return times
 
 
 def _parts(run: Run, holds: bool) -> dict[str, Run]:

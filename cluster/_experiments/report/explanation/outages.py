@@ -1,7 +1,7 @@
 """Finds the times in which an application did not answer, and says which clients got what and what was behind it.
 
-The record does not say which pod a request went to, nor why a pod answered as it did. So a sentence begins with "Cause"
-only for requests that were refused by a Service without endpoints, and otherwise with "At the same time".
+The faults come first. The record does not say why a pod answered as it did, so a sentence begins with "Cause" only for
+requests that were refused by a Service without endpoints, and otherwise with "At the same time".
 """
 
 from __future__ import annotations
@@ -12,15 +12,17 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
 
-from cluster._experiments.checkers.clients.requests import interrupted, requests_of, workload_of
+from cluster._experiments.checkers.application import changes_touching
+from cluster._experiments.checkers.clients.requests import EXPIRED, interrupted, requests_of, workload_of
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import Object, ObjectCache
 from cluster._experiments.checkers.observation import Observation, observation_of
-from cluster._experiments.history.record import Operation
+from cluster._experiments.history.record import FailureKind, Operation
 from cluster._experiments.history.run import InjectedFault, Run
-from cluster._experiments.report.explanation import own_clients, pods, services
-from cluster._experiments.report.explanation.section import Section, section
+from cluster._experiments.report.explanation import faults, own_clients, pods, services
+from cluster._experiments.report.explanation.scope import Scope, is_of_application, scope_of
+from cluster._experiments.report.explanation.section import Excerpt, Section, section
 from cluster._experiments.report.explanation.services import ServiceHistory
 from cluster._experiments.report.templates import some_of
 from cluster._kubernetes.api import meta
@@ -73,18 +75,18 @@ def outages(run: Run) -> list[Section]:
 
 def _find(run: Run) -> Iterator[Outage]:
     by_target: dict[tuple[str, str], list[Operation]] = {}
-    own = run.meta.own_clients
-    of_pods = own or any(operation.is_http for operation in run.operations)
+    of_pods = any(is_of_application(run, operation) for operation in run.operations)
     for due in requests_of(run.operations, interrupted(run)) if of_pods else ():
-        if due.operation.is_http or due.operation.workload in own:
+        if is_of_application(run, due.operation):
             error = "" if due.outcome == "ok" else due.error or "no answer"
-            request = replace(due.operation, start=due.due, outcome=due.outcome, error=error)
-            target = request.key.removeprefix("http/") if request.is_http else f"workload {request.workload}"
+            failure = None if error == EXPIRED else due.operation.failure
+            request = replace(due.operation, start=due.due, outcome=due.outcome, error=error, failure=failure)
+            target = request.key.partition("/")[2] if request.asks_service else f"workload {request.workload}"
             by_target.setdefault((target, request.service), []).append(request)
     for (target, _), requests in by_target.items():
         requests.sort(key=lambda request: request.start)
         failed: list[Operation] = []
-        for request in requests if requests[0].is_http else _without_single_failures(requests):
+        for request in requests if requests[0].asks_service else _without_single_failures(requests):
             if request.outcome != "ok":
                 failed.append(request)
             elif failed and request.start - failed[-1].start > CALM:
@@ -110,41 +112,26 @@ def _without_single_failures(requests: Sequence[Operation]) -> list[Operation]:
 def _explain(run: Run, outage: Outage, seen: Observation, histories: Sequence[ServiceHistory]) -> Section:
     since, until = outage.since, outage.until
     objects = pods.objects_at(seen.events, (since + until) / 2)
-    # Folders of earlier releases have only the Service's name, without its namespace.
-    wanted = outage.failed[0].service or outage.target
-    asked = [history for history in histories if wanted in (history.key, history.key.partition("/")[2])]
-    histories = [*asked, *(history for history in histories if history not in asked)]
+    scope, never = scope_of(run, histories, outage.requests), _never_answered(outage)
+    if never:  # what a pod has never reached is not known, and may be the reason
+        scope = scope.with_its_namespaces(histories)
+    had_worked = len(never) < len({_workload(request) for request in outage.failed})
+    near = faults.in_force(run, scope, since - AFTERMATH, _end(outage)) if had_worked else []
     blind = any(gap.kind == "EndpointSlice" and gap.since < until and since < gap.until for gap in seen.gaps)
-    faults = [
-        f for f in run.strikes if not f.error and f.since <= _end(outage) and since - AFTERMATH <= fault_end(f, run)
+    sentences = [
+        *_faults(run, near, outage, seen, scope),
+        *(_writes(run, outage, scope) if had_worked else ()),
+        *_answers(outage),
+        *_from_the_start(run, outage, never, histories),
+        *_services(outage, scope, objects, never=bool(never), blind=blind),
+        *(_departures(outage, scope) if had_worked and not near else ()),
     ]
-    never = _never_answered(outage)
-    unwell = pods.unwell(objects, run)
-    sentences = [*_answers(outage), *_from_the_start(run, outage, never, histories)]
-    for history in histories:
-        empty = list(_without_endpoints(outage, history, proven=asked == [history] and not blind))
-        sentences += empty
-        if (empty or never) and (service := objects.by_kind("Service").get(history.key)):
-            found = list(services.mistakes(service, objects))
-            is_closed = never and history in asked and all(r.error.startswith("connection") for r in outage.failed)
-            sentences += found or (services.target_ports(service) if is_closed and not empty else ())
-    if len(never) < len({_workload(request) for request in outage.failed}):
-        for fault in faults[:MAX_NAMED]:
-            sentences += _fault(run, fault, outage, pods.objects_at(seen.events, fault.since), histories)
-        if len(faults) > MAX_NAMED:
-            sentences.append(f"{SAME_TIME} there were more faults: {some_of([f.name for f in faults[MAX_NAMED:]])}.")
-        sentences += _changes(run, outage, histories if not faults else ())
-    if blind:
-        sentences.append("The observer missed changes of endpoints in that time, so there may have been more.")
     # Probes often fail while an application starts. That explains nothing about one that has answered since.
     began = -math.inf if never else run.meta.phases.get("timeline", (-math.inf,))[0]
-    sentences += [*pods.describe(unwell, objects), *pods.warnings(run, max(began, since - AFTERMATH), until, unwell)]
-    # The terminal has room for few logs, and a pod on a lost node has the least to say.
-    broken = [group.pod for group in unwell if not pods.is_on_lost_node(group.pod, objects)]
-    servers = _servers(run, outage, _tiers(asked, histories, faults), objects)
-    speaking = {meta.key_of(pod): pod for pod in (*broken, *servers, *(group.pod for group in unwell))}
-    logs = pods.excerpts(run, [pods.Replicas(pod, 1) for pod in speaking.values()], since, until)
-    logs += own_clients.error_logs(run, outage.failed[0].workload, since, _end(outage))
+    unwell = pods.unwell(objects, run, scope)
+    sentences += pods.describe(unwell, objects)
+    sentences += pods.warnings(run, max(began, since - AFTERMATH), until, unwell, scope)
+    logs = _logs(run, outage, unwell, _tiers(scope, near), objects)
     return section(f"Outage of {outage.target} from {since:.1f} s to {until:.1f} s", since, until, sentences, logs)
 
 
@@ -159,6 +146,15 @@ def _end(outage: Outage) -> float:
 
 def _workload(request: Operation) -> str:
     return workload_of(request) or request.client
+
+
+def _kind(request: Operation) -> FailureKind | None:
+    return request.failure.kind if request.failure else None
+
+
+def _status(request: Operation) -> int:
+    """Returns the HTTP status of a failed request's answer, or 0."""
+    return request.failure.status if request.failure else 0
 
 
 def _answers(outage: Outage) -> Iterator[str]:
@@ -193,9 +189,9 @@ def _from_the_start(
             f"Check the Service or host, the namespace, the port and the path that it asks for. {there}"
         )
         first = outage.failed[0]
-        if first.workload and not first.service and first.error == "HTTP 404":  # earlier releases recorded neither
+        if first.workload and not first.service and _status(first) == 404:  # earlier releases recorded neither
             yield f"No rule of an Ingress or an HTTPRoute led the host {outage.target} and its path to one Service."
-        if any(request.error.endswith("without the expected text") for request in outage.failed):
+        if any(_kind(request) == "text" for request in outage.failed):
             yield "Some answers had the expected status. Compare the option `text` with what the application writes."
     elif run.strikes and outage.failed[0].end < min(fault.since for fault in run.strikes):
         yield "The outage began before the first fault."
@@ -204,18 +200,50 @@ def _from_the_start(
 # ── what was behind it ───────────────────────────────────────────────────────────────────────────────────────
 
 
-def _without_endpoints(outage: Outage, history: ServiceHistory, proven: bool) -> Iterator[str]:
+def _faults(run: Run, near: Sequence[InjectedFault], outage: Outage, seen: Observation, scope: Scope) -> Iterator[str]:
+    sites = {request.site for request in outage.failed}
+    for fault in near[: faults.MAX_NAMED]:
+        yield faults.sentence(run, fault)
+        until = max(fault_end(fault, run), _end(outage))
+        yield from faults.victims(fault, scope, pods.objects_at(seen.events, fault.since), sites, until)
+    yield from faults.unnamed(near)
+
+
+def _writes(run: Run, outage: Outage, scope: Scope) -> Iterator[str]:
+    """Yields the timeline's writes to objects, which harm an application as faults do."""
+    since, until = outage.since - AFTERMATH, _end(outage)
+    changes = changes_touching(run, scope.application) if scope.application else run.moments
+    writes = [m for m in changes if m.revision and not m.outcome and since <= m.time <= until]
+    for moment in writes[:MAX_NAMED]:
+        yield f"The timeline did `{moment.text}` at {moment.time:.1f} s."
+
+
+def _services(outage: Outage, scope: Scope, objects: ObjectCache, *, never: bool, blind: bool) -> Iterator[str]:
+    """Yields when the Services had no endpoints, and their mistakes. `never` says that a workload was never answered,
+    and `blind` that the observer missed changes of endpoints."""
+    is_closed = never and all(_kind(request) == "connection" for request in outage.failed)
+    for history in scope.services:
+        spans = _empty_spans(outage, history, is_asked=history in scope.asked)[:MAX_NAMED]
+        empty = list(_without_endpoints(outage, history.key, spans, proven=scope.asked == [history] and not blind))
+        yield from empty
+        if (empty or never) and (service := objects.by_kind("Service").get(history.key)):
+            found = list(services.mistakes(service, objects))
+            yield from found
+            if is_closed and history in scope.asked and not found and not empty:
+                yield from services.target_ports(service)
+    if blind:
+        yield "The observer missed changes of endpoints in that time, so there may have been more."
+
+
+def _without_endpoints(outage: Outage, key: str, spans: Sequence[services.Span], proven: bool) -> Iterator[str]:
     """Describes the times in which the Service had no ready endpoint. `proven` means that the clients asked this
     Service, and that the observer missed nothing."""
-    spans = [
-        span for span in history.spans if not span.pods and span.since <= outage.until and outage.since < span.until
-    ]
-    for span in spans[:MAX_NAMED]:
+    for span in spans:
         sent = [request for request in outage.requests if span.since <= request.start < span.until]
         state = "had no ready endpoint" if span.exists else "did not exist"
-        fact = f"Service {history.key} {state} {_during(span.since, span.until)}"
+        fact = f"Service {key} {state} {faults.during(span.since, span.until)}"
         # An HTTP status shows that a request has reached a pod all the same, through a stale table or while it ended.
-        reached = [request for request in sent if not request.error or request.error.startswith("HTTP")]
+        reached = [request for request in sent if request.outcome == "ok" or _status(request)]
         refused = len(sent) - len(reached)
         if proven and refused and not any(span.since + LAG < request.start < span.until - LAG for request in reached):
             yield f"Cause of {counted(refused, 'failure')}: {fact}."
@@ -223,85 +251,45 @@ def _without_endpoints(outage: Outage, history: ServiceHistory, proven: bool) ->
             yield f"{SAME_TIME} {fact}."
 
 
-def _during(since: float, until: float) -> str:
-    return f"from {since:.1f} s to {f'{until:.1f} s' if math.isfinite(until) else 'the end'}"
+def _empty_spans(outage: Outage, history: ServiceHistory, *, is_asked: bool) -> list[services.Span]:
+    """Returns the times without an endpoint that overlap the outage. One that had lasted a while when requests were
+    still answered cannot have begun the outage, unless they went to this very Service through a stale proxy."""
+    answered = [r.start for r in outage.requests if r.outcome == "ok" and r.start < outage.since]
+    harmless = answered[-1] - CALM if answered and not is_asked else -math.inf
+    spans = (span for span in history.spans if not span.pods and outage.since < span.until)
+    return [span for span in spans if harmless <= span.since <= outage.until]
 
 
-def _fault(
-    run: Run, fault: InjectedFault, outage: Outage, objects: ObjectCache, histories: Sequence[ServiceHistory]
-) -> Iterator[str]:
-    """Yields when the fault was in force, and which clients, endpoints and connections it struck."""
-    end = fault_end(fault, run)
-    when = f"was in force {_during(fault.since, end)}" if end - fault.since >= 0.1 else f"struck at {end:.1f} s"
-    yield f"{SAME_TIME} the fault `{fault.name}` {when}."
-    struck = _struck(fault)
-    if sites := sorted({request.site for request in outage.failed} & struck):
-        yield f"  It struck the clients' own machine: {some_of(sites)}."
-    for history in histories:
-        ready, known = history.ready_at(fault.since), objects.by_kind("Pod")
-        hit = [key for key in sorted(ready) if key in known and _names_of(known[key], fault) & struck]
-        share = "the only ready endpoint" if len(ready) == 1 else f"one of {len(ready)} ready endpoints"
-        for key in hit[:MAX_NAMED]:
-            left = history.left_at(key, fault.since)
-            kept = f"until {left:.1f} s" if left <= max(end, _end(outage)) else "all the while"
-            pod = pods.placed(known[key], objects)
-            yield f"  It struck pod {pod}, {share} of Service {history.key}, which listed it as ready {kept}."
-        if len(hit) > MAX_NAMED:
-            yield f"  In all it struck {len(hit)} of the {len(ready)} ready endpoints of Service {history.key}."
-    yield from _connections(fault)
-
-
-def _struck(fault: InjectedFault) -> set[str]:
-    """Returns its targets. A partition names every side, and counts as striking all but a largest one."""
-    if fault.action != "partition" or not fault.groups:
-        return set(fault.targets)
-    sizes = sorted(map(len, fault.groups))
-    spared = sizes[-1] if sizes.count(sizes[-1]) == 1 else 0
-    return {name for group in fault.groups if len(group) != spared for name in group}
-
-
-def _names_of(pod: Object, fault: InjectedFault) -> set[str]:
-    """Returns the names by which the fault's targets may mean this pod. `delete` has the namespace as an argument."""
-    names = {f"pod/{meta.key_of(pod)}", (pod.get("spec") or {}).get("nodeName", "")}
-    in_namespace = fault.args.get("namespace", "default") == meta.namespace_of(pod)
-    return names | {f"pod/{meta.name_of(pod)}"} if in_namespace else names
-
-
-def _connections(fault: InjectedFault) -> Iterator[str]:
-    by_server: dict[str, Counter[str]] = {}
-    for link in fault.links:
-        if link.hit and link.dst.startswith(("tcp:", "udp:")):
-            by_server.setdefault(link.dst[4:], Counter())[link.src] += link.hit
-    for server, clients in sorted(by_server.items(), key=lambda pair: (-pair[1].total(), pair[0]))[:MAX_NAMED]:
-        yield f"  It hit {counted(clients.total(), 'connection')} to {server}, from {some_of(sorted(clients))}."
-
-
-def _changes(run: Run, outage: Outage, histories: Sequence[ServiceHistory]) -> Iterator[str]:
-    """Yields the timeline's writes to objects, and the pods that left the endpoints of these Services."""
-    since, until = outage.since - AFTERMATH, _end(outage)
-    writes = [m for m in run.moments if m.revision and not m.outcome and since <= m.time <= until]
-    for moment in writes[:MAX_NAMED]:
-        yield f"{SAME_TIME} the timeline did `{moment.text}` at {moment.time:.1f} s."
-    for history in histories:
-        if gone := [f"{pod} at {time:.1f} s" for time, pod in history.departures(since, until)]:
+def _departures(outage: Outage, scope: Scope) -> Iterator[str]:
+    for history in scope.services:
+        left = history.departures(outage.since - AFTERMATH, _end(outage))
+        if gone := [f"{pod} at {time:.1f} s" for time, pod in left]:
             yield f"{SAME_TIME} Service {history.key} lost ready endpoints: {some_of(gone)}."
 
 
-def _tiers(
-    asked: Sequence[ServiceHistory], histories: Sequence[ServiceHistory], faults: Sequence[InjectedFault]
-) -> list[ServiceHistory]:
-    """Returns the Services that the clients asked, and then the others of their namespace, which these may depend on.
-    Of the others, those come first whose pods had connections that a fault hit."""
-    hit = {link.src.removeprefix("pod/") for fault in faults for link in fault.links if link.hit}
-    namespaces = {history.key.partition("/")[0] for history in asked}
-    others = [each for each in histories if each not in asked and (not asked or each.key.split("/")[0] in namespaces)]
-    return [*asked, *sorted(others, key=lambda each: not any(span.pods & hit for span in each.spans))]
+def _logs(
+    run: Run, outage: Outage, unwell: Sequence[pods.Replicas], tiers: Sequence[ServiceHistory], objects: ObjectCache
+) -> list[Excerpt]:
+    # The terminal has room for few logs, and a pod on a lost node has the least to say.
+    broken = [group.pod for group in unwell if not pods.is_on_lost_node(group.pod, objects)]
+    servers = _servers(run, outage, tiers, objects)
+    speaking = {meta.key_of(pod): pod for pod in (*broken, *servers, *(group.pod for group in unwell))}
+    logs = pods.excerpts(run, [pods.Replicas(pod, 1) for pod in speaking.values()], outage.since, outage.until)
+    return logs + own_clients.error_logs(run, outage.failed[0].workload, outage.since, _end(outage))
+
+
+def _tiers(scope: Scope, near: Sequence[InjectedFault]) -> list[ServiceHistory]:
+    """Returns the Services that the clients asked, and then the application's others. Of these, those come first whose
+    pods had connections that a fault hit."""
+    hit = {link.src.removeprefix("pod/") for fault in near for link in fault.links if link.hit}
+    others = [each for each in scope.services if each not in scope.asked]
+    return [*scope.asked, *sorted(others, key=lambda each: not any(span.pods & hit for span in each.spans))]
 
 
 def _servers(run: Run, outage: Outage, tiers: Sequence[ServiceHistory], objects: ObjectCache) -> list[Object]:
     """Returns the pod of each Service that wrote the most during the outage. If there were bad answers, its log may say
     why."""
-    if not any(request.error.startswith("HTTP") or not request.is_http for request in outage.failed):
+    if not any(_status(request) or not request.asks_service for request in outage.failed):
         return []
     written = Counter(log.pod for log in run.logs for time, _ in log.lines if outage.since <= time <= outage.until)
     known, chosen = objects.by_kind("Pod"), list[str]()

@@ -3,23 +3,29 @@
 from __future__ import annotations
 
 import math
+import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from cluster._experiments.checkers import own_clients
 from cluster._experiments.checkers.checker import Finding, Verdict
-from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.object_checks import observer_events
+from cluster._experiments.checkers.registry import check_named
 from cluster._experiments.history.record import FINAL_MODE, Operation
-from cluster._experiments.history.run import Run
-from cluster._experiments.report.explanation import pods, services
+from cluster._experiments.history.run import ContainerLog, Run
+from cluster._experiments.report.availability import StalenessIndex
+from cluster._experiments.report.explanation import faults, pods, services
+from cluster._experiments.report.explanation.scope import SYSTEM, Scope, scope_of
 from cluster._experiments.report.explanation.section import Excerpt, Section, section
 from cluster._experiments.report.templates import some_of
 
 AROUND = 5.0
-"""Seconds before and after the operations of a violation in which faults and logs are shown."""
-MAX_FAULTS = 4
+"""Seconds before a violation, and after the last write that was lost, in which faults are shown."""
+ROUTINE = 3
+"""A line of a log is routine if it came so many times before any fault that is shown."""
 MAX_MISTAKES = 4
+_NUMBER = re.compile(r"\d+")
 
 
 def client_problems(run: Run) -> Iterator[Section]:
@@ -35,6 +41,9 @@ def client_problems(run: Run) -> Iterator[Section]:
         sentences = [f"{why if report['problem'] else why[0].upper() + why[1:]}."]
         if not any(o.outcome == "ok" and o.workload == workload for o in run.operations):
             sentences += _ways_to_the_system(run)
+        else:
+            scope = scope_of(run, (), (o for o in run.operations if o.workload == workload))
+            sentences[:0] = faults.listed(run, faults.in_force(run, scope, 0.0, run.meta.seconds))
         end = run.meta.seconds
         yield section(f"The clients of the workload {workload}", end, end, sentences, error_logs(run, workload))
 
@@ -67,7 +76,7 @@ def violations(run: Run, verdict: Verdict) -> Iterator[Section]:
         found = [
             o for n in numbers if (o := run.operations[n]).workload in run.meta.own_clients and o.mode != FINAL_MODE
         ]
-        is_new = finding.check not in own_clients.MEASURES and tuple(numbers) not in shown
+        is_new = not check_named(finding.check).needs.requests and tuple(numbers) not in shown
         if finding.outcome == "violated" and found and is_new:
             shown.add(tuple(numbers))
             yield _violation(run, finding, found)
@@ -76,22 +85,40 @@ def violations(run: Run, verdict: Verdict) -> Iterator[Section]:
 def _violation(run: Run, finding: Finding, found: Sequence[Operation]) -> Section:
     since = finding.figures.get("lostFrom", min(o.start for o in found))
     until = finding.figures.get("lostUntil", max(o.start if o.end == math.inf else o.end for o in found))
-    sites = sorted({o.site for o in found} - {""})
-    sentences = [f"The operations that show it came from clients on {some_of(sites)}."] if sites else []
-    near = (f for f in run.strikes if f.since <= until + AROUND and since - AROUND <= fault_end(f, run))
-    faults = [fault for fault in near if not fault.error]
-    for fault in faults[:MAX_FAULTS]:
-        end = fault_end(fault, run)
-        when = f"was in force from {fault.since:.1f} s to" if end - fault.since >= 0.1 else "struck at"
-        sentences.append(f"The fault `{fault.name}` {when} {end:.1f} s.")
-    if not faults:
-        return section(_title(finding, since, until), since, until, [*sentences, "No fault was near that time."], ())
-    first, last = min(since, faults[0].since), until + AROUND
-    written = Counter(log.pod for log in run.logs if log.pod for time, _ in log.lines if first <= time <= last)
-    known = pods.objects_at(observer_events(run), run.meta.seconds).by_kind("Pod")
-    busiest = [known[key] for key, _ in written.most_common() if key in known and not key.startswith("kube-system/")]
-    logs = pods.excerpts(run, [pods.Replicas(pod, 1) for pod in busiest], first, last)
+    # A write is lost after it was acknowledged, and no operation tells when. Any other violation is over by `until`.
+    last = until + AROUND if "lostUntil" in finding.figures else until
+    scope = scope_of(run, (), found)
+    near = faults.in_force(run, scope, since - AROUND, last)
+    sentences = faults.listed(run, near) or [f"No fault was in force then, or in the {AROUND:g} s before."]
+    sentences += _stale_reads(run, found)
+    if sites := sorted({o.site for o in found} - {""}):
+        sentences.append(f"The operations that show it came from clients on {some_of(sites)}.")
+    logs = _unusual_logs(run, scope, min(since, near[0].since), last) if near else []
     return section(_title(finding, since, until), since, until, sentences, logs)
+
+
+def _stale_reads(run: Run, found: Sequence[Operation]) -> list[str]:
+    """Returns a sentence on the first of the operations that is a stale read, with the write that it missed."""
+    index = StalenessIndex(run.operations)
+    for read in found:
+        if missed := index.first_missed(read):
+            return [f"The {read.sentence()} is stale: it missed the {missed.sentence()}."]
+    return []
+
+
+def _unusual_logs(run: Run, scope: Scope, since: float, until: float) -> list[Excerpt]:
+    """Returns what the busiest pods wrote in that time, without their routine, such as the lines about probes."""
+    logs = tuple(_without_routine(log, since) for log in run.logs if log.pod and scope.has("Pod", log.pod))
+    written = Counter(log.pod for log in logs for time, _ in log.lines if since <= time <= until)
+    known = pods.objects_at(observer_events(run), run.meta.seconds).by_kind("Pod")
+    busiest = [known[key] for key, _ in written.most_common() if key in known and not key.startswith(f"{SYSTEM}/")]
+    return pods.excerpts(replace(run, logs=logs), [pods.Replicas(pod, 1) for pod in busiest], since, until)
+
+
+def _without_routine(log: ContainerLog, since: float) -> ContainerLog:
+    """Leaves out the lines that the container had written several times before `since`, apart from their numbers."""
+    before = Counter(_NUMBER.sub("", text) for time, text in log.lines if time < since)
+    return replace(log, lines=tuple(line for line in log.lines if before[_NUMBER.sub("", line[1])] < ROUTINE))
 
 
 def _title(finding: Finding, since: float, until: float) -> str:

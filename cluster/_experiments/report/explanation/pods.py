@@ -11,6 +11,7 @@ from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import Object, ObjectCache
 from cluster._experiments.checkers.stand_ins import EVENTS
 from cluster._experiments.history.run import ObjectEvent, Run
+from cluster._experiments.report.explanation.scope import Scope
 from cluster._experiments.report.explanation.section import Excerpt
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.pod_health import container_statuses, is_well, restarts
@@ -44,13 +45,13 @@ def replicas(pods: Iterable[Object]) -> list[Replicas]:
     return [Replicas(group[0], len(group)) for group in groups.values()]
 
 
-def unwell(objects: ObjectCache, run: Run) -> list[Replicas]:
+def unwell(objects: ObjectCache, run: Run, scope: Scope) -> list[Replicas]:
     """Returns the pods that need a closer look. On a cluster that was up already, earlier restarts do not count."""
     before: dict[str, int] = {}
     for event in run.events:
         if event.kind == "Pod" and meta.uid_of(event.object) not in before:
             before[meta.uid_of(event.object)] = restarts(event.object)
-    known = objects.by_kind("Pod").values()
+    known = (pod for key, pod in objects.by_kind("Pod").items() if scope.has("Pod", key))
     return replicas(pod for pod in known if not is_well(pod, before.get(meta.uid_of(pod), 0)))
 
 
@@ -99,8 +100,8 @@ def _details(pod: Object, objects: ObjectCache) -> Iterator[str]:
             yield f"container {status['name']} waits: {waiting['message']}"
 
 
-def warnings(run: Run, since: float, until: float, groups: Sequence[Replicas]) -> list[str]:
-    """Returns the Warning Events of that time: those of the given pods, and those of objects that are no pods."""
+def warnings(run: Run, since: float, until: float, groups: Sequence[Replicas], scope: Scope) -> list[str]:
+    """Returns the Warning Events of that time: those of the given pods, and those of the scope's other objects."""
     uids = {meta.uid_of(group.pod) for group in groups[:MAX_GROUPS]}
     latest: dict[tuple[str, str, str], Object] = {}
     for seen in run.events:
@@ -110,8 +111,9 @@ def warnings(run: Run, since: float, until: float, groups: Sequence[Replicas]) -
         if event.get("type") != "Warning" or event.get("reason") in EVENTS:  # the verdict names stand-ins itself
             continue
         about = event.get("involvedObject") or {}
-        if about.get("uid") in uids if about.get("kind") == "Pod" else not _before_the_run(event, run):
-            name = f"{about.get('kind')} {meta.key_of({'metadata': about})}"
+        kind, place = about.get("kind", ""), meta.key_of({"metadata": about})
+        if about.get("uid") in uids if kind == "Pod" else scope.has(kind, place) and not _before_the_run(event, run):
+            name = f"{kind} {place}"
             # A failed pull has two Events of one reason, of which only the first says why.
             key = (name, str(event.get("reason")), str(event.get("message"))[:12])
             latest[key] = event

@@ -1,15 +1,16 @@
-"""Describes what was seen when a condition failed, or else at the end of a run that does not hold."""
+"""Describes what was seen when a condition failed, or else when a check was violated."""
 
 from __future__ import annotations
 
 import math
-import re
 from collections.abc import Iterator, Sequence
 
+from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.grounds import OF_PODS
 from cluster._experiments.checkers.object_checks import Object, ObjectCache, observer_events
 from cluster._experiments.history.run import Run, TimelineEvent
-from cluster._experiments.report.explanation import pods, services
+from cluster._experiments.report.explanation import faults, pods, services
+from cluster._experiments.report.explanation.scope import Scope, around, scope_of
 from cluster._experiments.report.explanation.section import Section, section
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.table_convertor import table
@@ -29,40 +30,62 @@ def scenes(run: Run) -> list[Section]:
             if not failures or moment.time - failures[-1][0].time > TOGETHER:
                 failures.append([])
             failures[-1].append(moment)
-    found = [_scene(run, f"What was seen at {each[-1].time:.1f} s", each) for each in failures[:MAX_SCENES]]
+    timed = ((each[-1].time, each) for each in failures[:MAX_SCENES])
+    found = [_scene(run, f"What was seen at {time:.1f} s", time, each, _scope(run, each)) for time, each in timed]
     return [scene for scene in found if scene.sentences]
 
 
-def last_scene(run: Run) -> list[Section]:
-    """Returns one for the end of the run, or none if all pods were well then."""
-    scene = _scene(run, "What was seen at the end of the run", ())
+def last_scene(run: Run, verdict: Verdict, time: float | None) -> list[Section]:
+    """Returns one for the time of a violation, or for the end of the run if that is not known. There is none if the
+    subject's pods were well then, or if the verdict is about the store, which no pod can harm."""
+    if verdict.about == "store":
+        return []
+    title = "What was seen at " + ("the end of the run" if time is None else f"{time:.1f} s")
+    scope = scope_of(run, services.histories(observer_events(run))) if verdict.about == "application" else Scope()
+    scene = _scene(run, title, run.meta.seconds if time is None else time, (), scope)
     return [scene] if scene.sentences else []
 
 
-def _scene(run: Run, title: str, failed: Sequence[TimelineEvent]) -> Section:
-    time = failed[-1].time if failed else run.meta.seconds
+def _scene(run: Run, title: str, time: float, failed: Sequence[TimelineEvent], scope: Scope) -> Section:
     objects = pods.objects_at(observer_events(run), time)
-    groups = pods.unwell(objects, run)
-    sentences = [
+    groups = pods.unwell(objects, run, scope)
+    seen = [
         *(sentence for moment in failed for sentence in _subjects(run, moment, objects)),
         *pods.describe(groups, objects),
-        *(pods.warnings(run, time - RECENT, time, groups) if failed or groups else ()),
+        *(pods.warnings(run, time - RECENT, time, groups, scope) if failed or groups else ()),
     ]
+    near = faults.listed(run, faults.in_force(run, scope, time - RECENT, time)) if seen else []
     # A container that keeps crashing has replaced its log of that time by the end of the run.
     logs = [
         log for group in groups for log in pods.excerpts(run, [group], -math.inf, time) or pods.excerpts(run, [group])
     ]
-    return section(title, time, time, sentences, logs[: 2 * pods.MAX_GROUPS])
+    return section(title, time, time, [*near, *seen], logs[: 2 * pods.MAX_GROUPS])
+
+
+def _scope(run: Run, failed: Sequence[TimelineEvent]) -> Scope:
+    """Returns the scope of the objects that the conditions name. It is the whole cluster unless each names one that is
+    in a namespace."""
+    keys = [next(iter(_named(run, moment)), "") for moment in failed]
+    return around(run, (key.partition("/")[0] for key in keys)) if all("/" in key for key in keys) else Scope()
+
+
+def _kind(moment: TimelineEvent) -> str:
+    return "Service" if moment.about == "EndpointSlice" else moment.about
+
+
+def _named(run: Run, moment: TimelineEvent) -> dict[str, float]:
+    """Returns the key of the object that the condition names, with the time at which it was last seen before."""
+    name = moment.condition.name if moment.condition and moment.about != "Event" else ""
+    if moment.condition and moment.condition.subject == "object":
+        name = name.partition("/")[2]  # it begins with the kind
+    seen = ((meta.key_of(e.object), e.time) for e in observer_events(run, _kind(moment)) if e.time <= moment.time)
+    return {key: time for key, time in seen if name in (key, key.removeprefix("default/"))}
 
 
 def _subjects(run: Run, moment: TimelineEvent, objects: ObjectCache) -> Iterator[str]:
-    """Yields the state of each object that the condition names."""
-    words = set(re.findall(r"[\w./-]+", moment.text.partition("; ")[0]))
-    kind = "Service" if moment.about == "EndpointSlice" else moment.about
-    last_seen = {meta.key_of(e.object): e.time for e in observer_events(run, kind) if e.time <= moment.time}
-    for key, time in last_seen.items():
-        if kind == "Event" or not {key, key.removeprefix("default/")} & words:
-            continue
+    """Yields the state of the object that the condition names."""
+    kind = _kind(moment)
+    for key, time in _named(run, moment).items():
         if (obj := objects.by_kind(kind).get(key)) is None:
             yield f"{kind} {key} was deleted at {time:.1f} s."
         elif kind == "Service":

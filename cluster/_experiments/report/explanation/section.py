@@ -43,10 +43,18 @@ def _line(text: str) -> str:
     return printable(shorten(text.rstrip(), MAX_SENTENCE)).replace("\n", " ")
 
 
+def _foremost(sentences: Sequence[str]) -> list[str]:
+    """Returns those for which the terminal has room. The details of many faults, which are indented, must not crowd out
+    what the clients saw."""
+    details = [n for n, sentence in enumerate(sentences) if sentence.startswith(" ")]
+    left_out = set(details[max(SENTENCES // 2, SENTENCES - len(sentences) + len(details)) :])
+    return [sentence for n, sentence in enumerate(sentences) if n not in left_out][:SENTENCES]
+
+
 def as_lines(sections: Sequence[Section]) -> list[str]:
     lines, left_out = [], len(sections) > SECTIONS
     for part in sections[:SECTIONS]:
-        lines += [f"{part.title}:", *(f"  {sentence}" for sentence in part.sentences[:SENTENCES])]
+        lines += [f"{part.title}:", *(f"  {sentence}" for sentence in _foremost(part.sentences))]
         for log in part.logs[:LOGS]:
             lines += [f"  {log.title}:", *(f"    | {line}".rstrip() for line in log.lines[-LINES:])]
         left_out |= len(part.sentences) > SENTENCES or len(part.logs) > LOGS

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import pairwise
 
@@ -11,6 +11,7 @@ from cluster._experiments.checkers.object_checks import Object, ObjectCache
 from cluster._experiments.history.run import ObjectEvent
 from cluster._experiments.report.templates import some_of
 from cluster._kubernetes.api import meta, views
+from cluster._kubernetes.api.federation.names import IMPORTED_SERVICE
 
 SERVICE_LABEL = "kubernetes.io/service-name"
 
@@ -27,8 +28,14 @@ class Span:
 
 @dataclass(slots=True)
 class ServiceHistory:
+    """The ready endpoints of one Service over time."""
+
     key: str
     spans: list[Span] = field(default_factory=list)
+
+    @property
+    def namespace(self) -> str:
+        return self.key.partition("/")[0]
 
     def ready_at(self, time: float) -> frozenset[str]:
         return next((span.pods for span in self.spans if span.since <= time < span.until), frozenset())
@@ -52,13 +59,13 @@ class ServiceHistory:
 
 
 def histories(events: Iterable[ObjectEvent]) -> list[ServiceHistory]:
-    """Returns one for each Service that has a selector."""
+    """Returns one for each Service whose endpoints the cluster keeps."""
     found: dict[str, ServiceHistory] = {}
     exists: dict[str, bool] = {}
     slices: dict[str, dict[str, frozenset[str]]] = {}
     for event in events:
         obj = event.object
-        if event.kind == "Service" and (obj.get("spec") or {}).get("selector"):
+        if event.kind == "Service" and has_endpoints(obj):
             key = meta.key_of(obj)
             exists[key] = event.type != "DELETED"
         elif event.kind == "EndpointSlice":
@@ -72,6 +79,11 @@ def histories(events: Iterable[ObjectEvent]) -> list[ServiceHistory]:
     return [found[key] for key in sorted(found)]
 
 
+def has_endpoints(service: Object) -> bool:
+    """Says whether the cluster keeps the Service's endpoints: it has a selector, or was imported from other members."""
+    return bool((service.get("spec") or {}).get("selector")) or IMPORTED_SERVICE in meta.labels_of(service)
+
+
 def listing(known: Iterable[ServiceHistory]) -> str:
     """Returns a sentence that names the application's Services, whether or not their selectors match a pod."""
     own = [history.key for history in known if not history.key.startswith("kube-system/")]
@@ -80,8 +92,12 @@ def listing(known: Iterable[ServiceHistory]) -> str:
 
 def _ready(endpoint_slice: Object) -> Iterator[str]:
     for endpoint in endpoint_slice.get("endpoints") or ():
-        if (endpoint.get("conditions") or {}).get("ready", True) and (pod := endpoint.get("targetRef")):
+        if not (endpoint.get("conditions") or {}).get("ready", True):
+            continue
+        if pod := endpoint.get("targetRef"):
             yield f"{meta.namespace_of(endpoint_slice)}/{pod.get('name')}"
+        else:  # a pod of another member
+            yield from (endpoint.get("addresses") or ())[:1]
 
 
 def target_ports(service: Object) -> Iterator[str]:
@@ -100,16 +116,22 @@ def mistakes(service: Object, objects: ObjectCache) -> Iterator[str]:
     labelled = [pod for pod in everywhere if selector.items() <= meta.labels_of(pod).items()]
     chosen = [pod for pod in labelled if meta.namespace_of(pod) == namespace]
     if not chosen:
-        others = {
-            f"{meta.namespace_of(pod)}/{key}={value}"
-            for pod in everywhere
-            for key, value in meta.labels_of(pod).items()
-            if key in selector and (namespace == "kube-system" or meta.namespace_of(pod) != "kube-system")
-        }
+        others = _near_misses(selector, [*labelled, *(p for p in everywhere if meta.namespace_of(p) == namespace)])
         wanted = ",".join(f"{key}={value}" for key, value in selector.items())
-        there = f"; there are pods with {some_of(sorted(others))}" if others else ""
+        there = f"; there are pods with {some_of(others)}" if others else ""
         yield f"{name} selects {wanted}, which no pod in its namespace has{there}."
         return
+    yield from _undeclared_ports(service, chosen)
+
+
+def _near_misses(selector: Mapping[str, str], pods: Iterable[Object]) -> list[str]:
+    """Returns the labels of these pods that the selector asks about, each with its pod's namespace."""
+    labels = ((meta.namespace_of(pod), *label) for pod in pods for label in meta.labels_of(pod).items())
+    return sorted({f"{namespace}/{key}={value}" for namespace, key, value in labels if key in selector})
+
+
+def _undeclared_ports(service: Object, chosen: Iterable[Object]) -> Iterator[str]:
+    name = f"Service {meta.key_of(service)}"
     ports = [port for pod in chosen for each in views.containers(pod) for port in each.get("ports") or ()]
     declared = sorted({str(port[part]) for port in ports for part in ("containerPort", "name") if port.get(part)})
     for port in views.service_ports(service):

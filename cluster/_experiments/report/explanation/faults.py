@@ -1,0 +1,101 @@
+"""Describes the faults with which an explanation begins: when each was in force, and what of the subject it struck."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Collection, Iterator, Sequence
+
+from cluster._experiments.checkers.application import touch_of
+from cluster._experiments.checkers.fault_windows import fault_end
+from cluster._experiments.checkers.numbers import counted
+from cluster._experiments.checkers.object_checks import Object, ObjectCache
+from cluster._experiments.history.run import InjectedFault, Run
+from cluster._experiments.report.explanation import pods
+from cluster._experiments.report.explanation.scope import Scope
+from cluster._experiments.report.templates import some_of
+from cluster._kubernetes.api import meta
+
+MAX_NAMED = 4
+_CARRIED = {"tcp": "connection", "udp": "datagram"}
+"""What a fault's link counts, by the protocol with which its `dst` begins."""
+
+
+def in_force(run: Run, scope: Scope, since: float, until: float) -> list[InjectedFault]:
+    """Returns the faults that were in force at some time from `since` to `until`, in the order of their start.
+
+    Those that did not touch the application are left out, unless there are no others."""
+    found = [f for f in run.strikes if not f.error and f.since <= until and since <= fault_end(f, run)]
+    touching = [f for f in found if touch_of(run, scope.application, f)] if scope.application else []
+    return sorted(touching or found, key=lambda fault: fault.since)
+
+
+def during(since: float, until: float) -> str:
+    return f"from {since:.1f} s to {f'{until:.1f} s' if math.isfinite(until) else 'the end'}"
+
+
+def sentence(run: Run, fault: InjectedFault) -> str:
+    end = fault_end(fault, run)
+    when = f"was in force {during(fault.since, end)}" if end - fault.since >= 0.1 else f"struck at {end:.1f} s"
+    return f"The fault `{fault.name}` {when}."
+
+
+def unnamed(faults: Sequence[InjectedFault]) -> list[str]:
+    """Returns a sentence on those of the faults that are too many to describe."""
+    rest = [fault.name for fault in faults[MAX_NAMED:]]
+    return [f"There were more faults: {some_of(rest)}."] if rest else []
+
+
+def listed(run: Run, faults: Sequence[InjectedFault]) -> list[str]:
+    return [*(sentence(run, fault) for fault in faults[:MAX_NAMED]), *unnamed(faults)]
+
+
+def victims(
+    fault: InjectedFault, scope: Scope, objects: ObjectCache, sites: Collection[str], until: float
+) -> Iterator[str]:
+    """Yields which of the clients' machines, endpoints and connections the fault struck. `objects` are those at its
+    start, and what happened after `until` is left out. A Service's only endpoint comes first."""
+    struck, known = _struck(fault), objects.by_kind("Pod")
+    if own := sorted(struck.intersection(sites)):
+        yield f"  It struck the clients' own machine: {some_of(own)}."
+    for history in sorted(scope.services, key=lambda each: len(each.ready_at(fault.since)) != 1):
+        ready = history.ready_at(fault.since)
+        hit = [key for key in sorted(ready) if key in known and _names_of(known[key], fault) & struck]
+        share = "the only ready endpoint" if len(ready) == 1 else f"one of {len(ready)} ready endpoints"
+        for key in hit[:MAX_NAMED]:
+            left = history.left_at(key, fault.since)
+            kept = f"until {left:.1f} s" if left <= until else "all the while"
+            pod = pods.placed(known[key], objects)
+            yield f"  It struck pod {pod}, {share} of Service {history.key}, which listed it as ready {kept}."
+        if len(hit) > MAX_NAMED:
+            yield f"  In all it struck {len(hit)} of the {len(ready)} ready endpoints of Service {history.key}."
+    yield from _connections(fault, scope)
+
+
+def _struck(fault: InjectedFault) -> set[str]:
+    """Returns its targets. A partition names every side, and counts as striking all but a largest one."""
+    if fault.action != "partition" or not fault.groups:
+        return set(fault.targets)
+    sizes = sorted(map(len, fault.groups))
+    spared = sizes[-1] if sizes.count(sizes[-1]) == 1 else 0
+    return {name for group in fault.groups if len(group) != spared for name in group}
+
+
+def _names_of(pod: Object, fault: InjectedFault) -> set[str]:
+    """Returns the names by which the fault's targets may mean this pod. `delete` has the namespace as an argument."""
+    names = {f"pod/{meta.key_of(pod)}", (pod.get("spec") or {}).get("nodeName", "")}
+    in_namespace = fault.args.get("namespace", "default") == meta.namespace_of(pod)
+    return names | {f"pod/{meta.name_of(pod)}"} if in_namespace else names
+
+
+def _connections(fault: InjectedFault, scope: Scope) -> Iterator[str]:
+    by_server: dict[tuple[str, str], Counter[str]] = {}
+    for link in fault.links:
+        protocol, _, server = link.dst.partition(":")
+        # What the application's pods have sent counts, and what has come to them from a client that is no pod.
+        end = next((name.removeprefix("pod/") for name in (link.src, server) if name.startswith("pod/")), "")
+        if link.hit and protocol in _CARRIED and (not end or scope.has("Pod", end)):
+            by_server.setdefault((server, _CARRIED[protocol]), Counter())[link.src] += link.hit
+    ranked = sorted(by_server.items(), key=lambda pair: (-pair[1].total(), pair[0]))
+    for (server, what), clients in ranked[:MAX_NAMED]:
+        yield f"  It hit {counted(clients.total(), what)} to {server}, from {some_of(sorted(clients))}."
