@@ -11,12 +11,13 @@ import pytest
 
 from cluster._entrances.cli.main import main
 from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
-from cluster._experiments.history.record import NEVER, Operation
+from cluster._experiments.history.record import NEVER, Failure, Operation
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.compare import compare
 from cluster._experiments.report.page import Limits, render_report
 from cluster._world.journal import JOURNAL_SPOOLING, Record
 from tests.cluster.experiments.report.runs import cluster_run, store_run, verdict
+from tests.cluster.experiments.report.test_overview import many_services
 from tests.cluster.experiments.report.test_page import evil_finding, evil_run
 from tests.proc.browser import Browser, chromium
 from tests.proc.harness import PATIENCE
@@ -106,7 +107,7 @@ def test_the_verdict_comes_first(browser: Browser, pages: Path) -> None:
 def test_every_drawing_is_drawn(browser: Browser, pages: Path, phone: bool) -> None:
     browser.size(390, 844, phone=True) if phone else browser.size(1280, 900)
     browser.open(pages / "store.html", READY)
-    for name in ("operations", "raft", "spacetime", "network"):
+    for name in ("overview", "operations", "raft", "spacetime", "network"):
         show(browser, f"#{name}-canvas")
         assert browser.ask(DRAWN % f"#{name}-canvas") > 5, name
     for name in ("latency", "rate"):
@@ -477,12 +478,59 @@ def test_rates_and_bars_are_drawn_at_their_time(browser: Browser, tmp_path: Path
     assert "50 (98.0 %)" in text, "of 51: the one that was cut off is not counted"
 
 
+def test_thirty_services_and_their_verdict_fit_the_first_screen_of_a_laptop(browser, tmp_path):
+    run = many_services()
+    run = replace(run, strikes=tuple(replace(store_run().strikes[0], id=f"s{n}") for n in range(5)))
+    found = verdict(outcome="violated", reason="a long reason " * 90)
+    found = replace(found, subject="application shop", about="application", untested=("no pod was touched",))
+    (tmp_path / "p.html").write_text(render_report(run, found))
+    browser.size(1366, 680)
+    browser.open(tmp_path / "p.html", READY)
+    edge = "document.querySelector('#%s').getBoundingClientRect().%s"
+    assert browser.ask(edge % ("overview", "bottom")) <= browser.ask(edge % ("player", "top"))
+    assert browser.ask("capstan.Overview.rows.length") == 12
+    colours = """(() => {
+        const { panel, rows } = capstan.Overview, row = rows.find((each) => each.name === "svc-7" && each.changes);
+        const y = panel.top + row.top + row.height - 2;
+        const line = panel.context.getImageData(0, y, panel.width, 1).data;
+        const places = [100, 300].map((time) => 4 * Math.round(panel.x(time)));
+        return places.map((at) => (line[at] > line[at + 2] ? "red" : "blue"));
+    })()"""
+    assert browser.ask(colours) == ["blue", "red"]
+    browser.click_on("#overview-all")
+    assert browser.ask("capstan.Overview.rows.length") == 60
+
+
+def test_a_client_has_one_row_and_a_request_is_drawn_until_its_timeout(browser, tmp_path):
+    def lost(n):
+        request = Operation(
+            f"web-client-0{f'.{n}' if n else ''}", n, "read", "http/web", None, n / 10, NEVER, "unknown"
+        )
+        return replace(request, error="no answer within 2 s", failure=Failure(n / 10 + 2, "timeout"))
+
+    run = replace(store_run(), operations=tuple(map(lost, range(20))), strikes=())
+    run = replace(run, meta=replace(run.meta, phases={"timeline": (3.0, 5.0)}))
+    (tmp_path / "p.html").write_text(render_report(run, verdict()))
+    browser.open(tmp_path / "p.html", READY)
+    assert 2.5 < window(browser)[0] < 3.0, "a long start is left out at first"
+    browser.click_on("#overview-whole")
+    assert window(browser)[0] == 0
+    assert browser.ask("capstan.Operations.names.rows") == ["web-client-0"]
+    assert browser.ask("capstan.Operations.until(10)") == 3e6
+    assert browser.ask("capstan.Operations.words(10)[1]") == "outcome unknown after 2.000 s: no answer within 2 s"
+    assert "Space-time diagram" not in browser.ask("document.body.innerText")
+    browser.click_on("#control-plane > summary")
+    for name in ("raft", "spacetime"):
+        show(browser, f"#{name}-canvas")
+        assert browser.ask(DRAWN % f"#{name}-canvas") > 5, name
+
+
 def test_many_faults_do_not_make_the_page_taller(browser: Browser, tmp_path: Path) -> None:
     run = cluster_run()
     many = tuple(replace(run.strikes[0], id=f"s{n}") for n in range(40))
     (tmp_path / "p.html").write_text(render_report(replace(run, strikes=many), verdict()))
     browser.open(tmp_path / "p.html", READY)
-    assert browser.box("#failover")["height"] + browser.box("#operations")["height"] < 600
+    assert browser.box("#failover")["height"] + browser.box("#faults")["height"] < 600
     browser.click_on("#failover summary")
     assert browser.box("#failover")["height"] > 600
 

@@ -50,7 +50,8 @@ def drawings(finding: Finding, run: Run, limits: Limits) -> list[Drawing]:
             found.append(cycle)
     numbers = valid_indexes(evidence.get("operations"), run.operations)
     order = valid_indexes(evidence.get("order"), run.operations)
-    if numbers or order:
+    # Requests to a Service have no order to show, and the page's strip has drawn them already.
+    if order or not all(run.operations[n].asks_service for n in numbers):
         found.append(operation_lanes(numbers, order, run, limits.operations))
     if evidence.get("intervals"):
         found.append(interval_lanes(evidence["intervals"], run))

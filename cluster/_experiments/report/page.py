@@ -37,14 +37,20 @@ from cluster._experiments.report import fault_bands as faults
 from cluster._experiments.report import federation as federation_parts
 from cluster._experiments.report.counterexample import Limits
 from cluster._experiments.report.excerpt import excerpt_of, without_routine
-from cluster._experiments.report.explanation import Section, explain
+from cluster._experiments.report.explanation import Section, explain, violation_times
+from cluster._experiments.report.explanation.scope import asks_application
+from cluster._experiments.report.overview import overview_of
 from cluster._experiments.report.verdict import could_not_start, outcome_word, reason, runtime_text
 
 __all__ = ["Limits", "render_report"]
 
 SECTIONS = (
     ("verdict", "Verdict"),
+    ("why", "Why"),
     ("checks", "Checks"),
+    ("counterexample", "Counter-examples"),
+    ("clusters", "Clusters"),
+    ("faults", "Faults"),
     ("operations", "Operations"),
     ("latency", "Latency"),
     ("sides", "Availability"),
@@ -53,8 +59,10 @@ SECTIONS = (
     ("raft", "Raft"),
     ("spacetime", "Space-time"),
     ("state", "Cluster state"),
-    ("counterexample", "Counter-examples"),
+    ("run", "This run"),
+    ("control-plane", "Capstan's control plane"),
 )
+"""The id and the name of each section that a page may have, in their order. An empty one is left out."""
 
 
 def render_report(run: Run, verdict: Verdict, limits: Limits | None = None, *, around: float | None = None) -> str:
@@ -73,6 +81,7 @@ def report_in_pieces(
         excerpt = excerpt_of(run, limits.messages, _troubles(run, verdict, explanation), [b.since for b in bands])
     else:
         excerpt = excerpt_of(run, limits.messages, [around])
+    overview = overview_of(run)
     shown = without_routine(run, excerpt.periods)
     timelines = hosts.host_timelines(shown, _peers={host for link in excerpt.traffic.links for host in link})
     plots = latency.series(run.operations, run.meta.seconds)
@@ -83,31 +92,20 @@ def report_in_pieces(
     if excerpt.periods:
         edges = [0.0, *chain.from_iterable(excerpt.periods), run.meta.seconds]
         header["omitted"] = [gap for gap in zip(edges[::2], edges[1::2], strict=True) if gap[0] < gap[1]]
-    sections = [SECTIONS[0], *([("why", "Why")] if explanation else []), *SECTIONS[1:]]
+    header["overview"] = (few := overview.condensed()).data()
+    if few.rows < overview.rows:
+        header["wholeOverview"] = overview.data()
     federation = federation_parts.history_of(run) if run.members else None
     if federation:
         header["federation"] = federation.data()
-        sections.insert(sections.index(SECTIONS[2]), ("clusters", "Clusters"))
     data = column_codec.pack_in_pieces(header, tables)
     del header, tables
     values: dict[str, Any] = {
-        "sections": sections,
+        **_verdict_and_facts(run, verdict),
+        "overview": overview,
         "federation": federation,
         "explanation": explanation,
         "kept_logs": len(run.logs),
-        "word": outcome_word(verdict),
-        "unfinished": not run.meta.complete and not could_not_start(verdict),
-        "meta": run.meta,
-        "outcome": verdict.outcome,
-        "reason": reason(verdict),
-        "teaches": scenario_description(run),
-        "facts": [
-            *run_facts(run),
-            *([("Runtime", runtime_text(verdict))] if verdict.runtime else []),
-            *(("Not real", sentence) for sentence in verdict.caveats),
-        ],
-        "judged": verdict.results,
-        "violated": any(j.finding.outcome == "violated" for j in verdict.results),
         "drawn": drawn,
         "moments": grounds_of(run, verdict.results).run.moments,
         "text": run.scenario,
@@ -125,6 +123,7 @@ def report_in_pieces(
         "clocks": [layout_failover(clock) for clock in failover_clocks.node_failovers(run, excerpt.renewals)],
         "traffic": _traffic(excerpt.traffic, timelines, bool(federation)),
         "members": [host for host in timelines if host.member and (host.roles or host.life)],
+        "hosts": len(timelines),
         "roles": any(host.roles for host in timelines),
         "logs": any(host.logs for host in timelines),
         "terms": hosts.leaders_by_term(timelines),
@@ -136,18 +135,61 @@ def report_in_pieces(
         "script": templates.script(*templates.SCRIPTS),
         "css": templates.style(),
     }
-    return templates.render_in_pieces("page.html.j2", values)
+    return templates.render_in_pieces("page.html.j2", values | {"sections": _sections(run, values)})
+
+
+def _verdict_and_facts(run: Run, verdict: Verdict) -> dict[str, Any]:
+    """Returns the page's values for the verdict and for the run's description.
+
+    The page of an application `folds` away all that is about Capstan's control plane, lest it be taken for the
+    application's own."""
+    judged = {verdict.about, *(result.finding.about for result in verdict.results)}
+    folds = verdict.about != "store" and "application" in judged if verdict.about else asks_application(run)
+    facts = [*run_facts(run), *([("Runtime", runtime_text(verdict))] if verdict.runtime else [])]
+    own_facts = [fact for fact in facts if folds and fact[0] == "Engine"]
+    return {
+        "word": outcome_word(verdict),
+        "unfinished": not run.meta.complete and not could_not_start(verdict),
+        "meta": run.meta,
+        "outcome": verdict.outcome,
+        "reason": reason(verdict),
+        "subject": verdict.subject,
+        "untested": verdict.untested,
+        "caveats": verdict.caveats,
+        "teaches": scenario_description(run),
+        "facts": [fact for fact in facts if fact not in own_facts],
+        "own_facts": own_facts,
+        "folds": folds,
+        "judged": verdict.results,
+    }
+
+
+def _sections(run: Run, values: Mapping[str, Any]) -> dict[str, str]:
+    """Returns the names of the sections that have something to show and are not folded away, by id."""
+    of_control_plane = {"messages": values["sent"], "raft": values["members"], "spacetime": values["hosts"]}
+    content = {
+        "why": values["explanation"],
+        "checks": values["judged"] or values["moments"],
+        "counterexample": values["drawn"],
+        "clusters": values["federation"],
+        "faults": values["bands"],
+        "operations": run.operations,
+        "latency": run.operations,
+        "sides": values["ledger"],
+        "failover": values["clocks"],
+        **(dict.fromkeys(of_control_plane) if values["folds"] else of_control_plane),
+        "state": values["hosts"] or run.events,
+        "control-plane": values["folds"],
+    }
+    names = dict(SECTIONS) | ({"why": "What went wrong"} if values["outcome"] == "holds" else {})
+    return {id: name for id, name in names.items() if content.get(id, True)}
 
 
 def _troubles(run: Run, verdict: Verdict, explanation: Sequence[Section]) -> list[float]:
     """Returns the times of violations and outages."""
     times = [time for section in explanation for time in (section.since, section.until)]
     times += [moment.time for moment in run.moments if moment.outcome == "violated"]
-    for finding in (judged.finding for judged in verdict.results if judged.finding.outcome == "violated"):
-        operations = counterexample.valid_indexes(finding.evidence.get("operations"), run.operations)
-        records = counterexample.valid_indexes(finding.evidence.get("records"), run.records)
-        times += [*(run.operations[n].start for n in operations[-1:]), *(run.records[n][0] for n in records[-1:])]
-    return times
+    return times + violation_times(run, verdict)
 
 
 def _opening_time(run: Run, explanation: Sequence[Section], bands: Sequence[faults.Band]) -> float:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import math
+import re
 from array import array
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import islice, starmap
@@ -32,6 +33,8 @@ MESSAGE_ID_RANGE = 1 << 32
 """The higher bits of a message's id are the boot of its sender, which has a column of its own."""
 _ROWS = 2048
 """Rows that are turned into columns at once."""
+_OPEN_REQUEST = re.compile(r"(-client-\d+)\.\d+$")
+"""The requests that a client has open together are recorded under the names CLIENT, CLIENT.1, CLIENT.2 and so on."""
 
 
 class StringTable:
@@ -63,7 +66,8 @@ def explain_error(operation: Operation) -> str:
 
 
 def operations_table(operations: Iterable[Operation], header: dict[str, Any]) -> dict[str, Sequence[int]]:
-    """`took` is -1 for an operation of unknown outcome. Clients are in the order of their first operation."""
+    """`took` is the time until the client stopped waiting, or -1 if that is not known. Clients are in the order of
+    their first operation, and `rowOf` has the index in `rows` for each."""
     clients, kinds, keys, modes, sites, texts = (
         StringTable(),
         StringTable(),
@@ -77,7 +81,7 @@ def operations_table(operations: Iterable[Operation], header: dict[str, Any]) ->
     def row(number: int, o: Operation) -> tuple[int, ...]:
         if o.error:
             errors[str(texts.index_of(o.error))] = explain_error(o)
-        took = -1 if o.end == NEVER else micros(o.end) - micros(o.start)
+        took = -1 if (end := _end_of_waiting(o)) == NEVER else micros(end) - micros(o.start)
         return (
             micros(o.start), took, clients.index_of(o.client), o.process, kinds.index_of(o.kind), keys.index_of(o.key),
             OUTCOMES.index(o.outcome), modes.index_of(o.mode), sites.index_of(o.site), texts.index_of(text_of(o.value)),
@@ -87,12 +91,19 @@ def operations_table(operations: Iterable[Operation], header: dict[str, Any]) ->
     names = ("+start", "took", "client", "process", "kind", "key", "outcome", "mode", "site", "value", "result",
              "error", "label", "+number")  # fmt: skip
     table = _columns(names, starmap(row, enumerate(operations)))
+    rows = StringTable()
+    row_of = [rows.index_of(_OPEN_REQUEST.sub(r"\1", str(client))) for client in clients.list]
     header["operations"] = {
+        "rows": rows.list, "rowOf": row_of,
         "clients": clients.list, "kinds": kinds.list, "keys": keys.list, "modes": modes.list, "sites": sites.list,
         "texts": texts.list, "outcomes": list(OUTCOMES), "labels": labels.list, "errors": errors,
     }  # fmt: skip
     order = sorted(table["+number"], key=table["+start"].__getitem__)
     return _columns(names, zip(*(map(column.__getitem__, order) for column in table.values()), strict=True))
+
+
+def _end_of_waiting(operation: Operation) -> float:
+    return operation.failure.time if operation.end == NEVER and operation.failure else operation.end
 
 
 def messages_table(

@@ -20,6 +20,7 @@ from cluster._experiments.report.verdict import outcome_word, reason
 SCRIPTS = (
     "data.js",
     "view.js",
+    "overview.js",
     "operations.js",
     "charts.js",
     "raft.js",

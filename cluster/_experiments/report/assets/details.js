@@ -151,6 +151,7 @@ Object.assign(SpaceTime, {
       View.set((first - room) / 1e6, (last + room) / 1e6);
       View.point(first / 1e6);
     }
+    if (scroll) $("control-plane")?.setAttribute("open", "");
     if (scroll) $("spacetime").scrollIntoView({ behavior: "auto", block: "start" });
     View.touch();
   },

@@ -15,6 +15,7 @@ async function begin() {
   State.begin(head);
   Crowd.begin();
   Clusters.begin(head);
+  Overview.begin(head);
   Operations.begin(tables.operations, head.operations);
   Charts.begin(head.series);
   if (tables.messages.rows || head.hosts.length) SpaceTime.begin(tables.messages, head);
@@ -30,9 +31,12 @@ async function begin() {
   View.reset();
   const moment = /^#t=(\d+\.?\d*)$/.exec(location.hash);
   View.point(moment ? Number(moment[1]) : head.opens);
+  // A long start, as with real images, would leave little room for what happened afterwards.
+  const [, started = 0] = head.phases.find(([name]) => name === "timeline") || [];
+  if (started > head.seconds / 4 && View.cursor > started) View.set(started - (head.seconds - started) / 20, head.seconds);
   status.hidden = true;
-  $("player").hidden = false;
-  window.capstan = { View, State, SpaceTime, Causes, Objects, Operations, Raft, Player, Network, Charts, Clusters, head, tables, took: performance.now() - began };
+  $("player").hidden = !head.seconds;
+  window.capstan = { View, Overview, State, SpaceTime, Causes, Objects, Operations, Raft, Player, Network, Charts, Clusters, head, tables, took: performance.now() - began };
   document.documentElement.dataset.ready = "yes";
 }
 

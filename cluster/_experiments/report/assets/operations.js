@@ -1,4 +1,6 @@
 // The diagram of operations: a row for each client, a bar for each operation, coloured by its outcome.
+// A client that has several requests open at once records them under several names, which share its row. The answered
+// ones are then in the upper half of the row and the others in the lower half, so that neither hides the other.
 
 const Operations = {
   lane: 20,
@@ -7,11 +9,12 @@ const Operations = {
     this.names = names;
     const canvas = $("operations-canvas");
     if (!table.rows) return;
-    const count = names.clients.length;
-    this.lane = count > 40 ? 8 : count > 16 ? 14 : 20;
+    const count = names.rows.length;
+    this.split = names.rows.map((_, row) => names.rowOf.indexOf(row) !== names.rowOf.lastIndexOf(row));
+    this.lane = count > 40 ? 8 : count > 16 ? 14 : this.split.includes(true) ? 32 : 20;
     this.longest = 0;
     this.next = new Float64Array(table.rows);
-    const following = new Float64Array(count).fill(names.stopped);
+    const following = new Float64Array(names.clients.length).fill(names.stopped);
     for (let i = table.rows - 1; i >= 0; i--) {
       this.next[i] = following[table.client[i]];
       following[table.client[i]] = table.start[i];
@@ -19,15 +22,15 @@ const Operations = {
     }
     this.panel = new Panel(canvas, {
       height: () => TOP + STRIP * Bands.rows + count * this.lane + AXIS + 8,
-      left: (width) => (width < 600 ? 62 : 96),
+      left: (width) => (width < 600 ? 62 : 132),
       draw: (context, panel) => this.draw(context, panel),
       hit: (x, y) => Bands.at(this.panel, x, y) || this.words(this.find(x, y)),
       click: (x, y) => this.choose(this.find(x, y)),
     });
   },
 
-  // Where the bar ends, in microseconds. Without an answer it lasts until the client's next operation, or until
-  // the clients stopped.
+  // Where the bar ends, in microseconds. If the run does not say when the client stopped waiting, it lasts until the
+  // client's next operation, or until the clients stopped.
   until(i) {
     const table = this.table;
     return table.took[i] >= 0 ? table.start[i] + table.took[i] : this.next[i];
@@ -41,8 +44,8 @@ const Operations = {
   draw(context, panel) {
     const { table, names, lane } = this;
     const [low, high] = this.range();
-    const last = new Int32Array(names.clients.length).fill(-9);
-    const worst = new Int8Array(names.clients.length);
+    const last = new Int32Array(2 * names.rows.length).fill(-9);
+    const worst = new Int8Array(2 * names.rows.length);
     context.save();
     context.beginPath();
     context.rect(panel.left, 0, panel.width - panel.left, panel.height);
@@ -51,26 +54,33 @@ const Operations = {
       const left = Math.round(panel.x(table.start[i] / 1e6));
       const right = panel.x(this.until(i) / 1e6);
       if (right < panel.left) continue;
-      const client = table.client[i];
+      const row = names.rowOf[table.client[i]];
       const outcome = table.outcome[i];
+      const track = 2 * row + (this.split[row] && outcome > 0);
       // If several operations share a pixel, the worst outcome is visible.
-      if (right - left < 2 && left === last[client] && outcome <= worst[client]) continue;
-      last[client] = left;
-      worst[client] = outcome;
+      if (right - left < 2 && left === last[track] && outcome <= worst[track]) continue;
+      last[track] = left;
+      worst[track] = outcome;
       this.bar(context, panel, i, left, Math.max(1.5, right - left - 0.5), outcome);
     }
     context.restore();
-    if (lane >= 12) names.clients.forEach((name, n) => laneName(context, panel, name, this.y(panel, n) + lane / 2));
+    if (lane >= 12) names.rows.forEach((name, n) => laneName(context, panel, name, this.y(panel, n) + lane / 2));
   },
 
-  y(panel, client) {
-    return panel.top + 4 + client * this.lane;
+  y(panel, row) {
+    return panel.top + 4 + row * this.lane;
+  },
+
+  // The top and the height of an operation's bar.
+  place(panel, i) {
+    const row = this.names.rowOf[this.table.client[i]];
+    const [y, height] = [this.y(panel, row) + 1.5, this.lane - 3];
+    return this.split[row] ? [y + (this.table.outcome[i] ? height / 2 : 0), height / 2 - 0.5] : [y, height];
   },
 
   bar(context, panel, i, left, width, outcome) {
     const { table, lane } = this;
-    const y = this.y(panel, table.client[i]) + 1.5;
-    const height = lane - 3;
+    const [y, height] = this.place(panel, i);
     context.fillStyle = outcomeColour(outcome);
     if (outcome === 2) {
       context.globalAlpha = 0.3;
@@ -78,7 +88,7 @@ const Operations = {
       context.globalAlpha = 1;
       context.fillRect(left, y, Math.min(width, 2.5), height);
     } else context.fillRect(left, y, width, height);
-    if (width > 34 && lane >= 14) {
+    if (width > 34 && lane >= 14 && !this.split[this.names.rowOf[table.client[i]]]) {
       const text = this.short(i);
       if (context.measureText(text).width < width - 6) {
         context.fillStyle = outcome === 2 ? Theme.get("text") : Theme.get("on-band");
@@ -99,19 +109,19 @@ const Operations = {
     const key = names.keys[table.key[i]];
     const value = names.texts[table.value[i]];
     const result = names.texts[table.result[i]];
+    if (kind === "read" && table.outcome[i]) return `${key}: ${names.texts[table.error[i]] || "no answer"}`;
     return kind === "read" ? `${key} = ${result || "nothing"}` : kind === "write" ? `${key} := ${value}` : `${kind} ${key}`;
   },
 
   find(x, y) {
-    const { table, names } = this;
-    const client = Math.floor((y - this.panel.top - 4) / this.lane);
-    if (client < 0 || client >= names.clients.length) return -1;
+    const { table } = this;
     const time = this.panel.time(x) * 1e6;
     const slack = ((View.end - View.start) * 2e6) / this.panel.width;
     const [low, high] = this.range();
     let best = -1;
     for (let i = low; i < high; i++) {
-      if (table.client[i] !== client) continue;
+      const [top, height] = this.place(this.panel, i);
+      if (y < top - 1.5 || y > top + height + 1.5) continue;
       if (table.start[i] - slack <= time && time <= this.until(i) + slack) {
         if (best < 0 || table.outcome[i] >= table.outcome[best]) best = i;
       }
@@ -137,7 +147,7 @@ const Operations = {
       `${names.labels[table.label[i]]} of ${names.keys[table.key[i]]}${value ? `: ${value}` : ""}`,
       `${outcome}${took}${error ? `: ${error}` : ""}`,
       result || (kind === "read" && !table.outcome[i]) ? `result: ${result || "nothing"}` : "",
-      `${names.clients[table.client[i]]} (process ${table.process[i]})${site ? ` at ${site}` : ""}, started at ${seconds(start, 0.01)}`,
+      `${names.rows[names.rowOf[table.client[i]]]} (process ${table.process[i]})${site ? ` at ${site}` : ""}, started at ${seconds(start, 0.01)}`,
     ].filter(Boolean);
   },
 

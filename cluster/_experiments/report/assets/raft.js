@@ -21,7 +21,7 @@ const Raft = {
       y = top + members.length * this.lane + elections.length * this.small + 6;
       return { cluster, members, elections, terms, highest, top };
     });
-    if (!this.members.length) return;
+    if (!$("raft-canvas")) return;
     this.panel = new Panel($("raft-canvas"), {
       height: () => TOP + STRIP * Bands.rows + y + AXIS,
       left: (width) => (width < 600 ? 62 : head.federation ? 168 : 96),

@@ -134,7 +134,7 @@ class Panel {
     context.textAlign = "center";
     for (let tick = Math.ceil(View.start / step - 1e-9); tick * step <= View.end; tick++) {
       const x = this.x(tick * step);
-      const text = seconds(tick * step, step * 4);
+      const text = `${(tick * step).toFixed(Math.max(0, -Math.floor(Math.log10(step) + 1e-9)))} s`;
       const half = context.measureText(text).width / 2;
       context.fillStyle = Theme.get("grid");
       context.fillRect(Math.round(x), this.top, 1, this.bottom - this.top);
@@ -245,7 +245,9 @@ const Bands = {
       let row = ends.findIndex((end) => end <= band.since);
       if (row < 0) row = Math.min(ends.length, 3);
       ends[row] = Math.max(ends[row] || 0, band.until, band.since + View.longest / 12);
-      this.list.push({ ...band, row });
+      const before = this.list.findLast((other) => other.row === row);
+      if (before) before.next = band.since;
+      this.list.push({ ...band, row, next: Infinity });
     }
     this.rows = Math.min(4, ends.length);
   },
@@ -263,19 +265,25 @@ const Bands = {
       context.fillRect(left, TOP + band.row * STRIP, width, STRIP - 2);
       context.globalAlpha = 1;
       if (band.proof !== "confirmed") hatch(context, left, panel.top, width, panel.bottom - panel.top, colour);
-      const room = Math.min(width, panel.width - Math.max(left, panel.left));
-      if (room > 24) {
-        context.save();
-        context.beginPath();
-        context.rect(Math.max(left, panel.left), TOP + band.row * STRIP, room - 2, STRIP);
-        context.clip();
-        context.fillStyle = Theme.get("on-band");
-        context.textAlign = "left";
-        const mark = { confirmed: "", "not confirmed": "? ", "nothing to hit": "- ", "out of reach": "- ", failed: "! " }[band.proof];
-        context.fillText(mark + band.name, Math.max(left, panel.left) + 4, TOP + band.row * STRIP + STRIP / 2);
-        context.restore();
-      }
+      this.name(context, panel, band, Math.max(left, panel.left), left + width);
     }
+  },
+  // The name stands in the band, or beside one that is too short for it.
+  name(context, panel, band, left, right) {
+    const mark = { confirmed: "", "not confirmed": "? ", "nothing to hit": "- ", "out of reach": "- ", failed: "! " }[band.proof];
+    const limit = Math.min(panel.width, panel.x(band.next));
+    const inside = Math.min(right, limit) - left;
+    const beside = context.measureText(mark + band.name).width + 6 > inside && limit - right > inside;
+    const [from, room] = beside ? [right, limit - right] : [left, inside];
+    if (room <= 24) return;
+    context.save();
+    context.beginPath();
+    context.rect(from, TOP + band.row * STRIP, room - 2, STRIP);
+    context.clip();
+    context.fillStyle = Theme.get(beside ? "text" : "on-band");
+    context.textAlign = "left";
+    context.fillText(mark + band.name, from + 4, TOP + band.row * STRIP + STRIP / 2);
+    context.restore();
   },
   at(panel, x, y) {
     if (y > panel.top) return null;

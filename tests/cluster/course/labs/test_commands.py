@@ -54,7 +54,7 @@ def test_the_page_of_a_run_has_its_faults_and_operations(lab):
     assert "no rule is broken under seed 1" in lab("check mine --seed 1")
     page = Path("mine/report.html").read_text()
     assert re.search(r"confirmed: \d+ messages lost", page)
-    assert "No client operations were recorded" not in page
+    assert '<section id="operations">' in page
 
 
 @pytest.mark.usefixtures("short")

@@ -9,19 +9,23 @@ from xml.etree import ElementTree
 
 import pytest
 
+from cluster._base.framing import encode_frame
 from cluster._entrances.admin.runs import judge
 from cluster._entrances.cli.main import main
-from cluster._experiments.checkers.checker import Verdict
+from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster._experiments.execution import container_logs, run_directory
 from cluster._experiments.execution.runner import simulate
+from cluster._experiments.history.old_failures import failure_from_words
 from cluster._experiments.history.record import Operation
-from cluster._experiments.history.run import ContainerLog, Gap, LinkCount
+from cluster._experiments.history.run import Contact, ContainerLog, Gap, LinkCount
 from cluster._experiments.report.explanation import explain, explanation_lines
+from cluster._experiments.report.explanation.section import as_lines, section
 from cluster._experiments.report.junit import junit
 from cluster._experiments.report.page import render_report
 from cluster._experiments.report.summary import summary
 from cluster._experiments.scenario.reader import read
+from cluster._world.wire import pack
 from tests.cluster.experiments.report.test_page import read as read_page
 
 EVIL = "\x1b]0;title\x07\x1b[2J\r\x9b<b>bold</b></pre>\u202e"
@@ -177,7 +181,11 @@ def asked(target, error, since, until):
             times, outcome = (tick / 10, tick / 10 + 0.01), "fail" if wrong else "ok"
             request = Operation(f"front-client-{number}", number, "read", f"http/{target}", None, *times, outcome)
             operations.append(replace(request, site=f"worker-{number}", error=wrong))
-    return replace(run, operations=tuple(operations))
+    operations = [replace(each, failure=failure_from_words(each)) for each in operations]
+    pod = {e.object["metadata"]["labels"]["app"]: e.object["metadata"]["name"] for e in run.events if e.kind == "Pod"}
+    ways = [("", "front", target), (f"default/{pod['api']}", "", "db"), (f"default/{pod['db']}", "", "api")]
+    contacts = [Contact(*way, f"default/{to}", f"default/{pod.get(to, pod['api'])}", "", 0, 0) for *way, to in ways]
+    return replace(run, operations=tuple(operations), contacts=tuple(contacts))
 
 
 def test_an_outage_names_its_time_the_clients_the_fault_and_the_pod():
@@ -193,7 +201,7 @@ def test_an_outage_names_its_time_the_clients_the_fault_and_the_pod():
     assert f"Outage of api from {failed[0]:.1f} s to {failed[-1]:.1f} s:" in text
     assert f"Workload front on worker-0: {count} of {count} requests failed ({count} x HTTP 500)." in text
     assert f"Workload front on worker-1: 0 of {count} requests failed." in text
-    assert f"At the same time, the fault `isolate worker-1` was in force from {fault.since:.1f} s" in text
+    assert text.splitlines()[1].startswith(f"  The fault `isolate worker-1` was in force from {fault.since:.1f} s")
     assert f"It struck pod {db} on worker-1 in zone b, the only ready endpoint of Service default/db, which" in text
     assert f"It hit 7 connections to pod/{db}, from pod/{api}." in text
     assert "At the same time, Service default/db had no ready endpoint" in text
@@ -219,7 +227,8 @@ def test_an_outage_shows_the_log_of_each_tier_and_a_repeated_line_once():
 def test_an_outage_leaves_out_the_warnings_of_the_start(before, shown):
     (fault,) = shop().strikes
     run = asked("api", "HTTP 500", fault.since, fault.until)
-    event = {"metadata": {"name": "e"}, "type": "Warning", "reason": "Odd", "involvedObject": {"kind": "Node"}}
+    node = {"kind": "Node", "name": "worker-1"}
+    event = {"metadata": {"name": "e"}, "type": "Warning", "reason": "Odd", "involvedObject": node}
     seen = replace(run.events[0], kind="Event", type="ADDED", time=fault.since - before, object=event)
     assert ("Warning Odd" in said(replace(run, events=(*run.events, seen)))) == shown
 
@@ -227,10 +236,9 @@ def test_an_outage_leaves_out_the_warnings_of_the_start(before, shown):
 def test_the_outage_of_simulated_clients_counts_what_availability_counts():
     (outage,) = explain(shop(), Verdict("holds", ""))
     errors = Counter(operation.error for operation in shop().operations if operation.error)
-    assert outage.sentences[0].startswith(f"Workload front on worker-0: {errors.total()} of ")
-    assert all(
-        f"{errors[error]} x {error}" in outage.sentences[0] for error in ("connection refused", "no answer within 1 s")
-    )
+    (answers,) = (sentence for sentence in outage.sentences if sentence.startswith("Workload"))
+    assert answers.startswith(f"Workload front on worker-0: {errors.total()} of ")
+    assert all(f"{errors[error]} x {error}" in answers for error in ("connection refused", "no answer within 1 s"))
     assert re.search(r"Cause of \d+ failures: Service default/db had no ready endpoint", said(shop()))
     assert "in zone b, the only ready endpoint of Service default/db" in said(shop())
 
@@ -284,6 +292,15 @@ def test_two_outages_are_apart_and_a_calm_run_has_none():
     assert explain(asked("api", "", 0, 0), FAILED) == []
 
 
+def test_failed_requests_are_drawn_in_the_strip_and_not_as_a_counter_example():
+    page = render_report(shop(), evaluate(shop(), [ManualCheckRequest("availability", {"atLeast": "99%"})]))
+    assert ('class="verdict violated"' in page, 'id="overview"' in page, 'id="counterexample"' in page) == (
+        True,
+        True,
+        False,
+    )
+
+
 def test_the_reason_is_more_than_the_name_of_the_check():
     run = asked("api", "HTTP 500", shop().strikes[0].since, 999)
     verdict = evaluate(run, [ManualCheckRequest("availability", {"atLeast": "99%"})])
@@ -332,3 +349,85 @@ def test_a_wrong_target_port_is_named_although_the_pods_declare_none():
     rest += "workload: {type: http, clients: 1, options: {service: web}}\n"
     _, run = play(deployment("web", 1) + service("web", "web", 8080), rest)
     assert "Service default/web sends port 80 to port 8080 of its pods, which were ready." in said(run)
+
+
+def test_a_run_records_how_each_request_failed_as_an_old_folder_tells_it(tmp_path):
+    failed = [o for o in shop().operations if o.error]
+    assert {o.failure.kind for o in failed} == {"timeout", "connection"}
+    run_directory.write(shop(), None, tmp_path)
+    rows = (encode_frame(pack(run_directory._operation_row(o)[:17])) for o in failed)
+    (tmp_path / run_directory.HISTORY).write_bytes(b"".join(rows))
+    for new, old in zip(failed, run_directory.load(tmp_path)[0].operations, strict=True):
+        assert (old.failure.kind, old.failure.time) == (new.failure.kind, pytest.approx(new.failure.time, abs=0.01))
+
+
+# ── only the subject is named, and the faults first ──
+
+
+@cache
+def crowded():
+    """Beside the application there are an idle Service, a pod that crashes, and a fault on that pod's node."""
+    objects = deployment("web", 1, spec="nodeName: worker-0") + service("web", "web") + service("idle", "idle")
+    objects += deployment("other", 1, 'command: [sh, -c, "echo noise; exit 2"]', "nodeName: worker-1")
+    rest = "steadyState: [endpoints web = 1]\nduration: 7s\nsettle: 0s\nchecks: [{availability: {atLeast: 99%}}]\n"
+    rest += "workload: {type: http, name: front, clients: 1, options: {service: web}}\ntimeline:\n"
+    rest += "- {at: 2s, pause: kubelet-1, for: 2s}\n- {at: 3s, isolate: 'pods:app=web', for: 1500ms, name: hurt}\n"
+    return play(objects, rest + "- {at: 6s, delay: {from: worker-0, to: masters, by: 1ms}, for: 500ms}\n")[1]
+
+
+def test_an_outage_begins_with_its_fault_and_names_no_bystander():
+    lines = said(crowded()).splitlines()
+    assert lines[1].startswith("  The fault `hurt` was in force")
+    assert lines[-1].startswith("  Workload front: ")
+    assert all(line.startswith("    It ") and "default/web" in line for line in lines[2:-1])
+
+
+def test_an_old_folder_does_not_blame_a_service_that_was_empty_all_along():
+    text = said(replace(crowded(), contacts=(), meta=replace(crowded().meta, traced=False)))
+    assert "default/other" in text, "without contacts any pod of the namespace may be the application's"
+    assert "idle" not in text
+
+
+def test_a_violation_without_an_outage_shows_only_the_pods_of_its_subject():
+    run = replace(crowded(), operations=tuple(o for o in crowded().operations if o.outcome == "ok"))
+    told = {about: said(run, replace(FAILED, about=about)) for about in ("cluster", "application", "store")}
+    assert told["cluster"].splitlines()[1].startswith("  The fault `pause kubelet-1`")
+    assert "default/other" in told["cluster"]
+    assert told["application"] == told["store"] == ""
+
+
+def test_a_scene_is_of_the_time_of_the_violation_and_has_no_later_fault():
+    run = replace(crowded(), operations=tuple(o for o in crowded().operations if o.outcome == "ok"))
+    number = next(n for n, o in enumerate(run.operations) if o.start > run.strikes[0].since)
+    finding = Finding("any", "violated", "wrong", 1, evidence={"operations": [number]})
+    text = said(run, Verdict("violated", "wrong", (CheckResult(finding),)))
+    assert text.startswith(f"What was seen at {run.operations[number].start:.1f} s:")
+    assert re.findall(r"The fault `(\w+)", text) == ["pause"]
+
+
+def test_a_failed_condition_names_no_pod_of_a_namespace_that_it_does_not_need():
+    def elsewhere(event):
+        metadata = event.object["metadata"]
+        if event.kind != "Pod" or not metadata["name"].startswith("far"):
+            return event
+        return replace(event, object={**event.object, "metadata": {**metadata, "namespace": "data"}})
+
+    run = replace(broken()[1], events=tuple(map(elsewhere, broken()[1].events)))
+    assert "data/far" not in said(run)
+    assert "data/far" in said(replace(run, contacts=(Contact("default/api-1", "", "data/db", "", "", 0, 0),)))
+
+
+def test_the_details_of_many_faults_leave_room_for_what_the_clients_saw():
+    sentences = [text for n in range(4) for text in (f"fault {n}", *(f"  hit {n}.{m}" for m in range(9)))]
+    lines = as_lines([section("Outage", 0, 1, [*sentences, "Workload front failed"], ())])
+    assert lines[-2:] == ["  Workload front failed", "The report has more of this explanation."]
+    assert "  fault 3" in lines
+
+
+def test_datagrams_are_not_called_connections():
+    (fault,) = shop().strikes
+    run = asked("api", "HTTP 500", fault.since, fault.until)
+    api = run.contacts[0].pod
+    links = (LinkCount(f"pod/{api}", "udp:worker-1", 7, 0), LinkCount("pod/other/agent", "tcp:worker-1", 9, 0))
+    text = said(replace(run, strikes=(replace(fault, links=links),)))
+    assert re.findall("It hit .*", text) == [f"It hit 7 datagrams to worker-1, from pod/{api}."]

@@ -120,7 +120,11 @@ def evil_finding() -> CheckResult:
 def test_the_verdict_comes_first_then_the_sections_in_their_order() -> None:
     reader = read(store_page())
     ids = [attributes["id"] for tag, attributes in reader.elements if tag == "section" and attributes.get("id")]
-    assert ids == [id for id, _ in SECTIONS]
+    absent = ("why", "counterexample", "clusters", "failover", "control-plane")
+    assert ids == [id for id, _ in SECTIONS if id not in absent]
+    assert [attributes["href"] for tag, attributes in reader.elements if tag == "a"][: len(ids)] == [
+        f"#{i}" for i in ids
+    ]
     words = reader.text
     assert words.index("Holds") < words.index("all 2 checks had the expected outcome") < words.index("What it teaches")
     for fact in ("launch.py run scenarios/cut.yaml --world sim --seed 0", "sim (virtual time)", "raft", "5.250 s"):
@@ -159,17 +163,32 @@ def test_an_unfinished_run_never_holds() -> None:
     assert 'class="verdict holds"' not in text
 
 
-def test_the_page_of_an_empty_run_names_what_is_missing() -> None:
+def test_the_page_of_an_empty_run_has_no_empty_section() -> None:
     meta = Meta("empty", "", "proc", 0, "raft", 0.0, "", "", complete=False)
-    words = read(render_report(Run(meta, ""), verdict(outcome="unknown", reason="nothing was checked"))).text
-    for sentence in (
-        "This run had no checks, so there is no verdict.",
-        "No client operations were recorded in this run.",
-        "No faults were injected in this run.",
-        "No messages were recorded in this run.",
-        "No roles of store members were recorded in this run.",
-    ):
-        assert sentence in words
+    reader = read(render_report(Run(meta, ""), verdict(outcome="unknown", reason="nothing was checked")))
+    shown = [attributes["id"] for tag, attributes in reader.elements if tag == "section" and "hidden" not in attributes]
+    assert shown == ["verdict", "unfinished", "run"]
+    assert "Unknown nothing was checked" in reader.text
+
+
+def test_the_verdict_and_each_check_name_their_subject_and_what_was_not_tested() -> None:
+    found = verdict(replace(OK, subject=f"application {EVIL}"))
+    text = render_report(store_run(), replace(found, subject="application web", untested=("no pod was touched",)))
+    words = read(text).text
+    assert "all is well Not tested: no pod was touched Subject: application web" in words
+    assert f"linearizable ok as expected about application {EVIL} 264 examined" in words
+
+
+@pytest.mark.parametrize(
+    ("about", "asks_pods", "folded"),
+    [("application", True, True), ("store", True, False), ("", True, True), ("", False, False)],
+)
+def test_the_control_plane_is_folded_away_for_an_application(about, asks_pods, folded) -> None:
+    run = replace(store_run(), meta=replace(store_run().meta, asks_pods=asks_pods))
+    above, _, below = render_report(run, replace(verdict(OK), about=about)).partition('<details id="control-plane">')
+    for part in ('id="raft"', 'id="messages"', 'id="spacetime"', "<dt>Engine</dt>"):
+        assert (part in above, part in below.partition("<footer>")[0]) == (not folded, folded)
+    assert ('href="#raft"' in above, "Capstan's own control plane" in below) == (not folded, folded)
 
 
 def test_a_store_without_leaders_is_explained() -> None:
