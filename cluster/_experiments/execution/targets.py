@@ -313,11 +313,11 @@ class TargetResolver:
         await self.observer.load("Lease")
         return [holder_of(self.observer.object("Lease", lease, "kube-system"))]
 
-    async def node_of(self, pods: str) -> Sequence[str]:
-        return [_most_frequent(await self._node_of_each(pods))]
+    async def node_of(self, pod: str) -> Sequence[str]:
+        return [_most_frequent(await self._node_of_each(pod))]
 
-    async def zone_of(self, pods: str) -> Sequence[str]:
-        return await self._fullest_zone(await self._node_of_each(pods))
+    async def zone_of(self, pod: str) -> Sequence[str]:
+        return await self._fullest_zone(await self._node_of_each(pod))
 
     async def _node_of_each(self, text: str) -> list[str]:
         """Returns the node of the pod with this name, or of each pod with these labels that is not being deleted."""

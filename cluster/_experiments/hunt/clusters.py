@@ -432,7 +432,7 @@ def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
         # On a stale cache the controller breaks these rules, as that of Kubernetes would.
         slack = round(1 + sum(each["for"] for each in walk(entries) if _makes_stale(each)), 1)
         checks += ({name: {"slack": slack}} for name in ("statefulset-in-order", "statefulset-partition"))
-    asks = any(each["type"] == "http" for each in stage.get("workloads", ()))
+    asks = any(each["type"] in ("http", "tcp") for each in stage.get("workloads", ()))
     if asks and stage.theme == _ALONE and stage["nemesis.lanes"] == 1 and not stage.has("timeline"):
         checks.append({"availability": {"within": _SILENCE}})
     return checks
@@ -450,7 +450,7 @@ def _scope(stage: Stage) -> Scope:
     if _ALONE not in themes or stage.get("nemesis.lanes", 1) != 1 or stage.has("timeline"):
         remedy = f"allow the theme {_ALONE}, without a `timeline` or several `lanes`"
         return Scope([f"the availability of Services is not judged; for that, {remedy}"])
-    if any(each["type"] == "http" for each in stage.get("workloads") or services.clients(stage)):
+    if any(each["type"] in ("http", "tcp") for each in stage.get("workloads") or services.clients(stage)):
         why = f"no seed drew the theme {_ALONE}; try more seeds"
     else:
         why = f"no client asks any Service; see the notes, or leave {_ALONE} out of `nemesis.themes`"

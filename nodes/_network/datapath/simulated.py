@@ -135,7 +135,7 @@ class SimulatedDataPath:
             route.count_open(-1)
 
     def contacts(self) -> dict[str, Any]:
-        """Returns who has reached whom, as the real data path does."""
+        """Returns the contacts between clients and servers, as the real data path does."""
         return self._router.contacts.to_data(asyncio.get_running_loop().time())
 
     def power_off(self, machines: Collection[str]) -> None:

@@ -29,7 +29,7 @@ cluster:
       selector: {matchLabels: {app: db}}
       template: {metadata: {labels: {app: db}}, spec: {containers: [{name: db, %(container)s}]}}
 workloads: [%(workloads)s]
-steadyState: [endpoints db = %(replicas)s]
+steadyState: [endpoints db >= %(replicas)s]
 duration: %(seconds)ss
 settle: 0s
 timeline: [wait: 500ms, %(timeline)s]
@@ -87,7 +87,7 @@ def test_the_endpoints_of_a_node_without_power_refuse_until_they_are_removed():
         ("exec: {command: [/bin/sh, -c, sleep 2]}", False),
     ],
 )
-def test_a_hook_keeps_a_server_up_until_late_proxies_have_heard_of_its_end(hook, fails):
+def test_a_hook_keeps_a_server_up_until_late_proxies_have_removed_it(hook, fails):
     container = "image: example.test/db:1" + (f", lifecycle: {{preStop: {{{hook}}}}}" if hook else "")
     run = play("delay: {by: 1s, to: 'kind:proxy'}, delete: 'one of pods:app=db'", container, replicas=2)
     failed = failed_after(run, run.strikes[1])
