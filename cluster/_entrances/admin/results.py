@@ -35,7 +35,7 @@ class Result:
     checks: tuple[CheckResult, ...] = field(repr=False)
     run: Run = field(repr=False)
     subject: str = ""
-    """Whom the verdict is about, such as "application web"."""
+    """What the verdict is about: the store, the cluster, or an application by its name."""
     untested: tuple[str, ...] = ()
     """What the run seems to test and did not, such as "no pod was touched"."""
 

@@ -11,7 +11,7 @@ It then consists of all pods, and `unseen` says why.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Literal
 
 from cluster._base.cluster_names import in_world, split
@@ -77,6 +77,7 @@ def application_of(run: Run, workloads: Sequence[str] = (), inventory: Inventory
     operations = [o for o in run.operations if workload_of(o) in names]
     places = {(cluster_of_client(run, o.client), o.service, o.site) for o in operations}
     asked = {in_world(cluster, service) for cluster, service, _ in places if service}
+    sites = frozenset(in_world(cluster, site) for cluster, _, site in places if site)
     first = [each for each in run.contacts if each.workload in names]
     # The Ingress controller connects to the pods of every Ingress, and the requests say which of those they were for.
     is_routed = all(service and service != _INGRESS for _, service, _ in places)
@@ -87,17 +88,17 @@ def application_of(run: Run, workloads: Sequence[str] = (), inventory: Inventory
     reached = answered or any(each.pod for each in direct)
     if unseen := why_unseen(run, members if reached else inventory.pods):
         members = inventory.pods
-    return Application(
-        _name(inventory, asked, direct),
-        names,
-        frozenset(pod.name for pod in members),
-        frozenset(services),
-        frozenset(pod.node for pod in members if pod.node),
-        frozenset(in_world(pod.cluster, key) for pod in members for key in _claims(pod)),
-        frozenset(in_world(cluster, site) for cluster, _, site in places if site),
-        reached or bool(unseen),
-        unseen,
-        tuple(members),
+    found = Application(_name(inventory, asked, direct), names, services=frozenset(services), sites=sites)
+    return replace(_with_pods(found, members), reached=reached or bool(unseen), unseen=unseen)
+
+
+def _with_pods(application: Application, members: Sequence[SeenPod]) -> Application:
+    return replace(
+        application,
+        pods=frozenset(pod.name for pod in members),
+        nodes=frozenset(pod.node for pod in members if pod.node),
+        volumes=frozenset(in_world(pod.cluster, key) for pod in members for key in _claims(pod)),
+        members=tuple(members),
     )
 
 

@@ -37,7 +37,7 @@ class Finding:
     namespace/name, resourceVersion]], "cycle": [...]}. `figures`: measured values ({"answered": 0.93, "p99":
     0.021}). `revision`: the newest of the store in what the check has read; 0 if that has none.
 
-    `subject` says in a few words whom it has judged, such as "application web", and `about` which kind of subject that
+    `subject` says in a few words what it has judged, such as "application web", and `about` which kind of subject that
     is. Both are empty for a history that stands alone. `missing` is the ground without which it is unknown, and
     `stand_in` the image for which something else ran, if that is the reason."""
 
@@ -71,7 +71,7 @@ MAX_SENTENCES = 20
 
 def nothing_to_check(check: str, what: str) -> Finding:
     """The finding of a check without input. `what` is missing: "operations on a lock"."""
-    return Finding(check, "unknown", f"nothing to check: there are no {what}")
+    return Finding(check, "unknown", f"nothing to check: there are no {what}", missing="data")
 
 
 def summarize(
@@ -124,7 +124,7 @@ class Verdict:
     """A sentence for each placeholder, guess of the simulator or policy that was not enforced."""
     subject: str = ""
     about: About | Literal[""] = ""
-    """Whom the verdict is about, as in a `Finding`: the subject of the check that decided it, or else the application
+    """What the verdict is about, as in a `Finding`: the subject of the check that decided it, or else the application
     if one was judged."""
     missing: Ground = ""
     stand_in: str = ""
@@ -195,11 +195,16 @@ class Check:
     about: About = "cluster"
     needs: Needs = Needs()
     of_experiment: bool = False
-    """It judges how the experiment went, and so does not count when it is asked whom a scenario's checks judge."""
+    """It judges how the experiment went, so its subject does not count among those of a scenario's checks."""
     clusters: Literal["each", "together", "compared"] = "each"
     """In a federation it judges each cluster by itself, or the whole run unless one is named, or it compares them."""
     vary: Callable[[Check, Options], Check] | None = None
     """Returns the check with the subject and the needs that it has with these options, if they depend on any."""
+
+    @property
+    def judges_hits(self) -> bool:
+        """Whether it is the check that says if the faults have hit."""
+        return self.of_experiment and not self.needs.faults
 
     def with_options(self, options: Options) -> Check:
         return self.vary(self, options) if self.vary else self

@@ -83,7 +83,7 @@ def names_control_plane(run: Run, fault: InjectedFault) -> bool:
     if fault.objects or any(name.startswith(POD) for name in fault.targets):
         return False
     if fault.args.get("shape") and not fault.args.get("of"):
-        return fault.args["shape"] == "minority-with-leader"
+        return str(fault.args["shape"]) == "minority-with-leader"
     return not all(map(_is_worker, machines_of(run, fault))) if fault.targets else bool(fault.args.get("kinds"))
 
 
@@ -107,7 +107,7 @@ def _harms_disks(fault: InjectedFault) -> bool:
 
 
 def _takes_whole_machine(run: Run, fault: InjectedFault) -> bool:
-    """A machine stands for its kubelet and its proxy. Who names only one of them does not mean the containers."""
+    """A machine stands for its kubelet and its proxy. A fault on only one of them is not meant for containers."""
     return len(fault.targets) > len(machines_of(run, fault))
 
 
@@ -131,12 +131,16 @@ def untested(run: Run, subjects: Subjects, applications: Sequence[Application], 
     if store and faults and not _touch_store(run, faults):
         found.append(f"no fault touched {STORE}")
     found += _unjudged(run, subjects, applications)
-    weak = [each for application in applications for each in weaknesses(run, application)]
-    found += [each.sentence for each in weak]
-    if brief := [f for f in faults if f.healed_at_once and all(each.fault is not f for each in weak)]:
-        found.append(f"{_listed(brief)} was healed at once")
+    found += _weaker(run, applications)
     found += [f"it is not known which pods the clients used ({a.unseen})" for a in applications if a.unseen]
     return tuple(dict.fromkeys(found))
+
+
+def _weaker(run: Run, applications: Sequence[Application]) -> Iterator[str]:
+    weak = [each for application in applications for each in weaknesses(run, application)]
+    yield from (each.sentence for each in weak)
+    if brief := [f for f in _hitting(run) if f.healed_at_once and all(each.fault is not f for each in weak)]:
+        yield f"{_listed(brief)} was healed at once"
 
 
 def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[str]:

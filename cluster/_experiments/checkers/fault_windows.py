@@ -169,15 +169,27 @@ def _describe_cut(run: Run, fault: InjectedFault, name: str) -> str:
 
 MAX_CAUSES = 6
 """Faults that are listed with a violation."""
+_LEAST_CUT = 50
+"""No check cuts its evidence to fewer operations."""
+
+
+def _shown_by(run: Run, finding: Finding) -> float:
+    """Returns when the last operation ended that shows a violation. It has no known end if only writes show it, which
+    the final state lacks, or if its evidence may have been cut off."""
+    shown = [run.operations[number] for number in finding.evidence.get("operations", ())]
+    is_whole = len(shown) < _LEAST_CUT and any(o.kind != "write" for o in shown)
+    return max(o.end for o in shown) if is_whole else math.inf
 
 
 def add_causes(run: Run, finding: Finding) -> Finding:
-    """A violation with the faults of the whole run on those hosts and machines that its sentences name."""
+    """Returns a violation with the faults on the hosts and machines that its sentences name. A fault that began after
+    the operations which show the violation cannot be a cause, and is left out."""
     if finding.outcome != "violated" or not run.strikes:
         return finding
     text = " ".join((finding.summary, *finding.because))
     known = {*run.meta.machines, *run.meta.machines.values()} - {o.client for o in run.operations}
     named = [name for name in sorted(known) if re.search(rf"(?<![\w.-]){re.escape(name)}(?![\w-])", text)]
-    causes = dict.fromkeys(sentence for name in named for sentence in explain_faults(run, name, -math.inf, math.inf))
+    until = _shown_by(run, finding)
+    causes = dict.fromkeys(sentence for name in named for sentence in explain_faults(run, name, -math.inf, until))
     new = [sentence for sentence in causes if sentence not in text][:MAX_CAUSES]
     return replace(finding, because=(*(finding.because or (finding.summary,)), *new)) if new else finding

@@ -27,7 +27,7 @@ from functools import cached_property
 from cluster._base.cluster_names import HUB, in_world
 from cluster._experiments.checkers import clusters as member_clusters
 from cluster._experiments.checkers import fairness, own_clients, run_validity
-from cluster._experiments.checkers.checker import COULD_NOT_START, Check, Finding, Missing
+from cluster._experiments.checkers.checker import COULD_NOT_START, Check, Finding, Missing, PodChoice
 from cluster._experiments.checkers.clients.availability import of_these_clients
 from cluster._experiments.checkers.clients.requests import requests_of, workload_of
 from cluster._experiments.checkers.fault_windows import add_causes, fault_end
@@ -200,8 +200,8 @@ class Grounds:
 
     def _unreal(self, case: _Case) -> Missing | None:
         needs, application = case.check.needs, case.subject.application
-        if self._stand_ins and (application or needs.pods):
-            scope = scope_of(application) if application else needs.pods and self.subjects.scope(needs.pods)
+        if case.is_of_pods and self._stand_ins:
+            scope = scope_of(application) if application else self.subjects.scope(needs.pods or PodChoice())
             if missing := self._stand_in(scope):
                 return missing
         return self._unenforced if case.is_of_pods or needs.policies else None
@@ -304,7 +304,7 @@ class Grounds:
         """Sentences about what was not real in the run, accepted or not. If its clients ask pods, the stand-ins in pods
         that neither they nor a check or a condition depend on are left out."""
         application = self.subjects.application().application if self._recorded.meta.asks_pods else None
-        found = among(self._stand_ins, application and scope_of(application))
+        found = among(self._stand_ins, scope_of(application) if application else None)
         sentences = (*(each.sentence for each in found), *(self._consulted if application else ()))
         return tuple(dict.fromkeys((*sentences, *([self._unenforced.why] if self._unenforced else ()))))
 

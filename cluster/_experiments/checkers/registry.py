@@ -182,7 +182,7 @@ def grounds_of(run: Run, results: Sequence[CheckResult]) -> Grounds:
 
 
 def _grounds(run: Run, checks: Sequence[CheckRequest]) -> Grounds:
-    misses_expected = any(not check_named(each.check).needs.faults and each.expect != "ok" for each in checks)
+    misses_expected = any(check_named(each.check).judges_hits and each.expect != "ok" for each in checks)
     counting = [_options_of(each) for each in checks if check_named(each.check).needs.requests == "all"]
     return Grounds(run, misses_expected, counting)
 
@@ -231,7 +231,7 @@ def _add_up(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
     if missing := _missing_of_run(grounds, results):
         return _unknown(missing, results)
     if undecided := [r for r in results if not r.as_expected]:
-        undecided.sort(key=lambda r: check_named(r.finding.check).needs.faults)  # a miss explains all the others
+        undecided.sort(key=lambda r: not check_named(r.finding.check).judges_hits)  # a miss explains all the others
         verdict = _decided_by(undecided, "unknown", results)
         lacking = next((missing for _, missing in grounds.conditions if missing), None)
         if lacking and not verdict.missing and "moments" in check_named(undecided[0].finding.check).looks_at:
@@ -250,7 +250,7 @@ def _missing_of_run(grounds: Grounds, results: Sequence[CheckResult]) -> Missing
     unanswered = (Missing("start", r.finding.summary) for r in results if r.finding.missing == "start")
     if missing := next(unanswered, grounds.unjudged_clients):
         return missing
-    is_unchecked = all(check_named(r.finding.check).needs.faults for r in results)
+    is_unchecked = not any(check_named(r.finding.check).judges_hits for r in results)
     missed = run_validity.missed_entry(run) if run.meta.complete and is_unchecked else ""
     return Missing("fault", missed) if missed else None
 

@@ -1,4 +1,4 @@
-"""Says whom a check or a condition judges in one run, and which pods its outcome depends on."""
+"""Says what a check or a condition judges in one run, and which pods its outcome depends on."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ Scope = frozenset[str] | None
 
 @dataclass(frozen=True, slots=True)
 class Subject:
-    """Whom something judges. It has no name in a history that stands alone, or in a run of the course's nodes."""
+    """What something judges. It has no name in a history that stands alone, or in a run of the course's nodes."""
 
     about: About | Literal[""] = ""
     name: str = ""

@@ -1,4 +1,4 @@
-"""Collects who reached whom in a run from the data path, real or simulated, and says which clients those were."""
+"""Collects the connections of a run from the data path, real or simulated, and says which were those of clients."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ async def _ask(folders: ClusterPaths | None, op: str) -> Book | None:
 
 def _why_incomplete(book: Book) -> str:
     if not book:
-        return "the data path did not say who connected to whom"
+        return "the data path did not list its connections"
     return "there were more connections than the data path can remember" if book["ranOver"] else str(book["unreached"])
 
 

@@ -318,7 +318,7 @@ class Run:
     marks: Marks = field(default_factory=Marks, compare=False)
     """The rare states that the run reached. Only campaigns use them, so a run's folder does not keep them."""
     contacts: tuple[Contact, ...] = ()
-    """Who has reached whom, as the data path or the simulator saw it. The probes of kubelets are not among them."""
+    """The ways that connections took in the data path or the simulator. The probes of kubelets are not among them."""
 
     def __repr__(self) -> str:
         """Returns a short text, because `asyncio.run` of Python 3.11 formats its result twice and discards that."""

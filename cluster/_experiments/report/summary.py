@@ -43,7 +43,8 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
         return f"\x1b[1;{_COLOURS[word]}m{text}\x1b[0m" if colour else text
 
     word = painted(verdict.outcome, outcome_word(verdict).upper())
-    head = [f"{meta.world}, seed {meta.seed}, engine {meta.engine}, {meta.seconds:.1f} s, {len(run.records):,} records"]
+    engine = "" if verdict.about == "application" else f"engine {meta.engine}, "  # it is that of Capstan's store
+    head = [f"{meta.world}, seed {meta.seed}, {engine}{meta.seconds:.1f} s, {len(run.records):,} records"]
     if meta.programs:
         lease = max(
             (record[5]["lease"] for record in JOURNAL_SPOOLING.select(run.records, ("program-starts",))), default=0

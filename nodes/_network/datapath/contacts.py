@@ -1,4 +1,4 @@
-"""Remembers who has tried to reach whom, so that a run can tell which pods belong to an application."""
+"""Remembers the ways that connections took, so that a run can tell which pods belong to an application."""
 
 from __future__ import annotations
 

@@ -306,9 +306,7 @@ class Interceptor:
         elif local:
             return _Target(self._beyond_pod(sock, ip, port, caller, connects))
         leaves = not ip.startswith("127.") or ip.startswith(_OF_THE_MACHINE)
-        request: Message = {"op": "open", "protocol": _PROTOCOLS[sock.proto], "from": origin.ip, "to": [ip, port]}
-        if origin.workload:
-            request["workload"] = origin.workload
+        request = _open_request(origin, _PROTOCOLS[sock.proto], ip, port)
         if not leaves:
             _bind_client(sock, origin, connects)
             if (own := own_address(sock))[0] != origin.ip:
@@ -341,6 +339,11 @@ class Interceptor:
         if localhost and early and not is_taken(sock.type, (origin.ip, real)) and sockets.allow_ipv4(sock):
             return localhost.expect(sock, real)
         raise OSError(errno.ECONNREFUSED, "")
+
+
+def _open_request(origin: Origin, protocol: str, ip: str, port: int) -> Message:
+    request: Message = {"op": "open", "protocol": protocol, "from": origin.ip, "to": [ip, port]}
+    return {**request, "workload": origin.workload} if origin.workload else request
 
 
 def _in_pod(sock: socket.socket, ip: str, port: int, localhost: Localhost, connects: bool) -> _Target | None:

@@ -5,6 +5,8 @@ from dataclasses import replace
 import pytest
 
 from cluster._experiments.checkers.application import application_of, faults_touching
+from cluster._experiments.checkers.checker import Finding
+from cluster._experiments.checkers.fault_windows import add_causes
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster._experiments.history.run import AskedCondition, Contact, LinkCount, TimelineEvent
 from cluster._experiments.report.junit import junit
@@ -216,3 +218,9 @@ def test_the_checks_of_the_members_and_clients_of_the_store_are_about_it():
     }
     assert of_store >= {"one-leader-per-term", "failover"}
     assert of_store.isdisjoint({"bound-once", "watch-tells-all", "faults-hit"})
+
+
+def test_a_fault_that_began_after_a_violation_is_not_among_its_causes():
+    strikes = [strike("kill", 1, 2, "store-0", name="early"), strike("kill", 12, 13, "store-0", name="late")]
+    finding = Finding("staleness", "violated", "store-0 was stale", 2, evidence={"operations": [0, 1]})
+    assert add_causes(shop(*strikes), finding).because[1:] == ("store-0 was down from 1.0 s to 2.0 s (early)",)
