@@ -155,7 +155,8 @@ def test_the_sections_of_a_single_cluster_tell_the_clusters_apart(recorded):
     }
     (scene,) = explain(run, verdict)
     assert scene.title.endswith(" in east")
-    assert "READY 2/2" in scene.sentences[0]
+    assert scene.sentences[0].startswith("The fault `partition hub | east` was in force")
+    assert "READY 2/2" in next(each for each in scene.sentences if not each.startswith("The fault"))
 
 
 @contextmanager
