@@ -503,20 +503,19 @@ def test_thirty_services_and_their_verdict_fit_the_first_screen_of_a_laptop(brow
 
 def test_a_client_has_one_row_and_a_request_is_drawn_until_its_timeout(browser, tmp_path):
     def lost(n):
-        request = Operation(
-            f"web-client-0{f'.{n}' if n else ''}", n, "read", "http/web", None, n / 10, NEVER, "unknown"
-        )
-        return replace(request, error="no answer within 2 s", failure=Failure(n / 10 + 2, "timeout"))
+        name = f"web-client-0.{n}" if n else "web-client-0"
+        request = Operation(name, n, "read", "http/web", None, 2 + n / 10, NEVER, "unknown")
+        return replace(request, error="no answer within 2 s", failure=Failure(4 + n / 10, "timeout"))
 
     run = replace(store_run(), operations=tuple(map(lost, range(20))), strikes=())
-    run = replace(run, meta=replace(run.meta, phases={"timeline": (3.0, 5.0)}))
+    run = replace(run, meta=replace(run.meta, phases={"timeline": (2.0, 5.0)}))
     (tmp_path / "p.html").write_text(render_report(run, verdict()))
     browser.open(tmp_path / "p.html", READY)
-    assert 2.5 < window(browser)[0] < 3.0, "a long start is left out at first"
+    assert 1.5 < window(browser)[0] < 2.0, "a long start is left out at first"
     browser.click_on("#overview-whole")
     assert window(browser)[0] == 0
     assert browser.ask("capstan.Operations.names.rows") == ["web-client-0"]
-    assert browser.ask("capstan.Operations.until(10)") == 3e6
+    assert browser.ask("capstan.Operations.until(10)") == 5e6
     assert browser.ask("capstan.Operations.words(10)[1]") == "outcome unknown after 2.000 s: no answer within 2 s"
     assert "Space-time diagram" not in browser.ask("document.body.innerText")
     browser.click_on("#control-plane > summary")
