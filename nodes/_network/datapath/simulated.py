@@ -65,6 +65,8 @@ class SimulatedDataPath:
         self._ended_at: dict[str, float] = {}
         """When each container last ended, by its id without the attempt."""
         self._waiting: dict[asyncio.Future[None], None] = {}
+        self._paused_since: dict[str, float] = {}
+        """When each rule that pauses containers came, by its id."""
         self._startup: Callable[[str, str], float] = lambda *_: 0.0
         self._startup_since = math.inf
         links.on_change(self._rules_changed)
@@ -193,15 +195,19 @@ class SimulatedDataPath:
 
     def _rules_changed(self) -> None:
         self._faults.rules_changed()
+        now, pauses = asyncio.get_running_loop().time(), (r for r in self._rules.rules if isinstance(r, PauseContainer))
+        self._paused_since = {rule.id: self._paused_since.get(rule.id, now) for rule in pauses}
         for waiter in self._waiting:
             if not waiter.done():
                 waiter.set_result(None)
 
     def _is_paused(self, container: _Container) -> bool:
-        """A kubelet counts each container that it pauses for a rule."""
-        pauses = [rule.id for rule in self._rules.rules if isinstance(rule, PauseContainer)]
-        label = container_label(container.end.pod, container.key[1])
-        return any(src == label and hit for id in pauses for src, _, hit, _ in self._rules.counts()[id])
+        """A kubelet counts each container that it pauses for a rule. One that it has restarted since is not paused."""
+        pod, name = container.end.pod, container.key[1]
+        pauses = (rule for rule in self._rules.rules if isinstance(rule, PauseContainer) and rule.concerns(pod, name))
+        ids = [rule.id for rule in pauses if container.started_at <= self._paused_since.get(rule.id, math.inf)]
+        label = container_label(pod, name)
+        return any(src == label and hit for id in ids for src, _, hit, _ in self._rules.counts()[id])
 
     def _follow_journal(self) -> None:
         records, self._read = self._journal[self._read :], len(self._journal)
