@@ -164,7 +164,9 @@ class ConditionEvaluator:
         if condition.query:
             await asyncio.sleep(min(_QUERY_INTERVAL, left))
         elif condition.subject == "operations" and condition.name:  # many such waits must not wake each other
-            await self.observer.context.log.wait_operation(condition.name, left)
+            ended: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+            self.observer.context.log.on_next_of.setdefault(condition.name, []).append(lambda: ended.set_result(None))
+            await asyncio.wait((ended,), timeout=left)
         else:
             notified = condition.subject in WATCHED_SUBJECTS and not self.is_behind(condition)
             left = min(_POWER_INTERVAL, left) if condition.cluster else left

@@ -3,7 +3,6 @@ seconds since the run began."""
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any
@@ -53,7 +52,8 @@ class RunLog:
         self.counting = False
         """Whether the timeline has begun."""
         self.on_operation: list[Callable[[], None]] = []
-        self._waiting: dict[str, list[asyncio.Future[None]]] = {}
+        self.on_next_of: dict[str, list[Callable[[], None]]] = {}
+        """By workload: what is called once, when its next operation has ended."""
         """Called when an operation ends."""
         self._on_progress = on_progress
         self._phase = ""
@@ -93,14 +93,8 @@ class RunLog:
             self.answered.append(self._shared.setdefault(answered, answered))
         for callback in list(self.on_operation):
             callback()
-        for future in self._waiting.pop(workload, ()):
-            future.set_result(None)
-
-    async def wait_operation(self, workload: str, timeout: float) -> None:
-        """Waits until an operation of this workload has ended, for at most `timeout` seconds."""
-        future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._waiting.setdefault(workload, []).append(future)
-        await asyncio.wait((future,), timeout=timeout)
+        for callback in self.on_next_of.pop(workload, ()):
+            callback()
 
     # ── faults ───────────────────────────────────────────────────────────────────────────────────────────────
 
