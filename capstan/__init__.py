@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from cluster._entrances.admin.handle import AsyncCluster, AsyncFault
     from cluster._entrances.admin.results import Result, Status
     from cluster._entrances.admin.runs import run
+    from cluster._entrances.admin.survive.request import survive
+    from cluster._experiments.survival.result import Survival
 
     __version__: str
 
@@ -37,8 +39,10 @@ __all__ = [
     "Result",
     "Status",
     "StatusError",
+    "Survival",
     "UsageError",
     "run",
+    "survive",
 ]
 
 if not TYPE_CHECKING:  # a type checker that saw this would accept any name

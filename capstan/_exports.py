@@ -18,8 +18,10 @@ PLACES = {
     "Result": "cluster._entrances.admin.results",
     "Status": "cluster._entrances.admin.results",
     "StatusError": "cluster._base.errors",
+    "Survival": "cluster._experiments.survival.result",
     "UsageError": "cluster._base.errors",
     "run": "cluster._entrances.admin.runs",
+    "survive": "cluster._entrances.admin.survive.request",
 }
 OURS = ("cluster", "store", "nodes")
 

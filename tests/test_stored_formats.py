@@ -41,6 +41,7 @@ MODULES = {
     "gym round": "cluster._entrances.gym.state",
     "run folder": "cluster._experiments.execution.run_directory",
     "verdict": "cluster._experiments.report.verdict",
+    "answer of survive": "cluster._experiments.survival.records",
     "history in JSON lines": "cluster._experiments.history.record",
     "history in msgpack": "cluster._experiments.history.msgpack_format",
     "scenario": "cluster._experiments.scenario.sections",

@@ -8,6 +8,7 @@ report      words and draws the verdict
 
 The others make many runs:
 
+survival    puts an application through the usual faults, names the causes of harm, and proves their patches
 hunt        draws the faults of a scenario from a seed
 campaign    plays many seeds, and shrinks what they find
 failures    computes the table of single and double losses

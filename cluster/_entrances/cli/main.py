@@ -78,6 +78,7 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
         "policy": ("traffic", "Show what NetworkPolicies allow."),
     },
     "Experiments": {
+        "survive": ("survive", "Find out what takes your application down, and what mends it."),
         "run": ("run", "Run a scenario, simulated or with real processes, and check what happened."),
         "hunt": ("hunt", "Search for runs that break a promise, under faults that each seed draws."),
         "replay": ("run", "Repeat a simulated run, and compare the two byte by byte."),
@@ -165,7 +166,7 @@ def cli() -> None:
     Most commands take --name for a cluster other than `dev`."""
 
 
-JUDGING = frozenset({"run", "hunt", "replay", "check", "cap", "check-operator", "gym", "lab"})
+JUDGING = frozenset({"survive", "run", "hunt", "replay", "check", "cap", "check-operator", "gym", "lab"})
 """Commands whose exit status 1 is a verdict (violated, or a run that differs): for them an error is 2."""
 
 

@@ -1,0 +1,9 @@
+"""Carries out `cluster._experiments.survival` for the command line, the Python API and the live page.
+
+sources    reads manifests, a kustomize folder or a Helm chart
+standing   reads the application of a running cluster
+world      chooses between real containers and the simulator
+workers    the processes that run the trials side by side
+worker     one of these processes
+request    the whole job, from the user's arguments to the files of the answer
+"""

@@ -1,0 +1,288 @@
+"""What production does to an application. Each fault is a timeline that lasts as long as its effects, and no longer."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Literal
+
+from cluster._base.config import PROFILES
+from cluster._base.units import format_duration
+from cluster._experiments.survival.application import Workload, patience
+from cluster._experiments.survival.setup import LAG, STARTUP, Setup
+from cluster._kubernetes.api import views
+
+Entry = str | dict[str, Any]
+Aim = Literal["layers", "nodes", "zones", "all"]
+"""How a fault's trials are made: one for each layer of workloads, for as many nodes or zones as it takes to strike
+every workload, or one for all."""
+
+SLOW = 0.5
+"""Seconds by which everything that a slow dependency sends is late."""
+NEW_NODES = 5.0
+"""Seconds for which the pods that an upgrade has evicted, and that have ended, wait for a node."""
+_BRIEF = 5.0
+_LONGEST = 900.0
+"""No wait is longer, whatever the manifests say."""
+_LOST_NODE = [{"key": "node.kubernetes.io/unreachable", "effect": "NoExecute"}]
+
+
+class Course:
+    """Writes the entries of one trial, which strikes `workloads`. `fast`: the cluster's own timeouts are divided."""
+
+    def __init__(self, setup: Setup, workloads: Sequence[Workload], *, fast: bool) -> None:
+        self.setup = setup
+        self.workloads = workloads
+        self.timing = PROFILES["fast" if fast else "kubernetes"]
+        self.timeout = setup.options.timeout
+        most = max(each.replicas for each in setup.workloads)
+        self._streak = min(120, max(20, 8 * most))
+        """So many answers in a row do not happen while even one pod of a Service fails its share."""
+
+    def seconds(self, value: float) -> str:
+        return format_duration(round(min(value, _LONGEST), 3))
+
+    def wait(self, seconds: float) -> Entry:
+        return {"wait": self.seconds(seconds)}
+
+    def together(self, entries: Iterable[Entry], how: str = "parallel") -> Entry:
+        return found[0] if len(found := list(entries)) == 1 else {how: found}
+
+    def each(self, action: str) -> Entry:
+        """Returns the action on one pod of each workload."""
+        return self.together({action: f"one of pods:{each.pods}"} for each in self.workloads)
+
+    def pods(self, workloads: Iterable[Workload]) -> str:
+        return "pods:" + ";".join(each.pods for each in workloads)
+
+    def all_hold(self, conditions: Iterable[str], within: float) -> Entry:
+        """Returns waits for objects, one after the other. Side by side, every change would wake them all."""
+        return self.together(self._awaits(conditions, within), "sequence")
+
+    def _awaits(self, conditions: Iterable[str], within: float) -> list[Entry]:
+        return [{"await": text, "within": self.seconds(within)} for text in conditions]
+
+    def answering(self, more: float = 0.0) -> Entry:
+        """Returns the wait until every Service answers steadily. A Service that does not by then has not recovered."""
+        names = (self.setup.application.services[ref].name for ref in self.setup.questions)
+        conditions = (f"operations of {name} answering >= {self._streak}" for name in names)
+        allowance = 20.0 + self._streak / 10 if self.setup.is_real else 60.0 + self._streak
+        return self.together(self._awaits(conditions, more + allowance + self.start_time(self.setup.workloads)))
+
+    def replaced(self, rounds: int = 1) -> list[Entry]:
+        """Returns the waits until the workloads have their new pods, and the proxies know them."""
+        limit = 20.0 + rounds * (self.start_time(self.workloads) + self.grace())
+        kept = [each for each in self.workloads if each.ref.kind != "Pod"]
+        gone = [f"pods {each.pods} terminating = 0" for each in self.workloads]
+        return [self.wait(1.0), self.all_hold([*map(is_ready, kept), *gone], limit), self.wait(LAG + 0.5)]
+
+    def lag(self) -> Entry:
+        return {"delay": self.seconds(LAG), "to": "kind:proxy", "name": "slow-proxies", "mayMiss": True}
+
+    def start_time(self, workloads: Iterable[Workload]) -> float:
+        """Returns how long the probes let a start take, or how long they wait before they look."""
+        times = [STARTUP]
+        for each in workloads:
+            ready = [
+                probe.get("initialDelaySeconds", 0) + probe["periodSeconds"] for probe in each.probes("readinessProbe")
+            ]
+            start = [probe.get("initialDelaySeconds", 0) + patience(probe) for probe in each.probes("startupProbe")]
+            times.append(max(ready, default=0) + min(max(start, default=0), 30) + each.spec.get("minReadySeconds", 0))
+        return max(times)
+
+    def grace(self) -> float:
+        return float(max(each.pod["terminationGracePeriodSeconds"] for each in self.workloads))
+
+    def toleration(self) -> float:
+        """Returns how long the pods stay on a lost node. One that stays for ever does not lengthen the trial."""
+        stated = (views.eviction_delay(_LOST_NODE, each.pod.get("tolerations") or ()) for each in self.setup.workloads)
+        return max([self.timing.default_toleration, *filter(None, stated)])
+
+
+def is_ready(workload: Workload) -> str:
+    ref = workload.ref
+    if ref.kind == "Pod" or _strategy(workload) == "OnDelete":
+        return f"pods {workload.pods} are Ready"
+    return f"{ref.kind.lower()} {ref.namespace}/{ref.name} is rolled out"
+
+
+def _strategy(workload: Workload) -> str:
+    return str((workload.spec.get("strategy") or workload.spec.get("updateStrategy") or {}).get("type", ""))
+
+
+def _kill(course: Course) -> list[Entry]:
+    return [course.each("restart"), course.wait(1.0), course.answering(), course.all_hold(_ready(course), 60.0)]
+
+
+def _ready(course: Course) -> list[str]:
+    return [is_ready(each) for each in course.workloads]
+
+
+def _hang(course: Course) -> list[Entry]:
+    # A request that hangs fails only at its timeout, so until then all requests that end are answered ones.
+    noticed = max(map(_until_noticed, course.workloads))
+    return [course.each("pause"), course.wait(course.timeout + 0.5), course.answering(noticed), "heal"]
+
+
+def _until_noticed(workload: Workload) -> float:
+    """Returns the time in which its probes would take a pod that hangs out of the Service, or restart it."""
+    ready, live = ([patience(p) for p in workload.probes(kind) if "tcpSocket" not in p] for kind in _PROBES)
+    restarted = max(live) + workload.pod["terminationGracePeriodSeconds"] if live else 0.0
+    return float(max(ready) if ready and workload.replicas > 1 else restarted)
+
+
+_PROBES = ("readinessProbe", "livenessProbe")
+
+
+def _delete(course: Course) -> list[Entry]:
+    return [course.lag(), course.each("delete"), *course.replaced(), "heal"]
+
+
+def _rollout(course: Course) -> list[Entry]:
+    template = {"metadata": {"annotations": {"capstan.io/rollout": course.setup.options.stamp}}}
+    patches: list[Entry] = [
+        {"patch": {"object": f"{kind.lower()}/{name}", "namespace": where, "patch": {"spec": {"template": template}}}}
+        for kind, where, name in (each.ref for each in course.workloads)
+    ]
+    rounds = max(each.replicas for each in course.workloads)
+    return [course.lag(), course.together(patches), *course.replaced(rounds), "heal"]
+
+
+def _rolls_out(_: Setup, workload: Workload) -> bool:
+    partition = ((workload.spec.get("updateStrategy") or {}).get("rollingUpdate") or {}).get("partition")
+    is_held = _strategy(workload) == "OnDelete" or workload.spec.get("paused") or partition
+    return workload.ref.kind in ("Deployment", "StatefulSet", "DaemonSet") and not is_held
+
+
+def _drain(course: Course) -> list[Entry]:
+    limit = 10.0 + course.start_time(course.setup.workloads) + _pre_stop(course.setup.workloads)
+    drain = {"drain": f"node-of:{course.workloads[0].pods}", "within": course.seconds(limit)}
+    after = [course.wait(LAG + 1.0), course.answering(), "heal"]
+    return [course.lag(), drain | {"blocking": True, "mayMiss": True}, *after]
+
+
+def _upgrade(course: Course) -> list[Entry]:
+    pause = _pre_stop(course.workloads) + NEW_NODES
+    evict = {
+        "evict": course.pods(course.workloads),
+        "within": course.seconds(pause + course.start_time(course.workloads)),
+    }
+    cordon = {"cordon": "workers", "for": course.seconds(pause)}
+    evicting = {"parallel": [evict | {"blocking": True, "mayMiss": True}, course.wait(pause)]}
+    return [course.lag(), cordon, evicting, *course.replaced(), "heal"]
+
+
+def _pre_stop(workloads: Iterable[Workload]) -> float:
+    """Returns the longest sleep that a preStop hook states."""
+    seconds = [0.0]
+    for container in (each for workload in workloads for each in workload.containers):
+        hook = (container.get("lifecycle") or {}).get("preStop") or {}
+        words = " ".join((hook.get("exec") or {}).get("command") or ()).replace(";", " ").split()
+        slept = (
+            after.removesuffix("s") for word, after in zip(words, words[1:], strict=False) if word.endswith("sleep")
+        )
+        seconds += [(hook.get("sleep") or {}).get("seconds", 0), *map(int, filter(str.isdecimal, slept))]
+    return max(seconds)
+
+
+def _lose(action: str, role: str) -> Callable[[Course], list[Entry]]:
+    def entries(course: Course) -> list[Entry]:
+        timing = course.timing
+        noticed = course.all_hold(["nodes notready >= 1"], 2 * timing.node_monitor_grace + 10.0)
+        replaced = course.toleration() + 2 * timing.eviction_interval
+        lost = {action: f"{role}:{course.workloads[0].pods}"}
+        return [lost, noticed, course.wait(course.timeout), course.answering(replaced), "heal"]
+
+    return entries
+
+
+def _slow(course: Course) -> list[Entry]:
+    callers = course.pods(course.setup.callers(each.ref for each in course.workloads))
+    delay = {"delay": course.seconds(SLOW), "from": course.pods(course.workloads), "to": callers, "mayMiss": True}
+    return [delay, course.wait(_BRIEF), "heal"]
+
+
+def _away(course: Course) -> list[Entry]:
+    """Cuts only the callers off, so that the dependency's own probes pass, and calls hang as they do in a real loss."""
+    callers = course.setup.callers(each.ref for each in course.workloads)
+    course.timeout = max(course.timeout, min(course.setup.options.within, 30.0))
+    live = (patience(probe) for each in callers for probe in each.probes("livenessProbe") if "tcpSocket" not in probe)
+    cut = {"partition": [course.pods(callers), course.pods(course.workloads)], "mayMiss": True}
+    return [cut, course.wait(max([course.timeout, *live]) + 2.0), "heal"]
+
+
+def _is_called(setup: Setup, workload: Workload) -> bool:
+    return bool(setup.callers([workload.ref]))
+
+
+def _dns(course: Course) -> list[Entry]:
+    return [{"dns": course.pods(course.workloads), "mayMiss": True}, course.wait(_BRIEF), "heal"]
+
+
+def _control_plane(course: Course) -> list[Entry]:
+    away = 2 * _BRIEF if course.setup.is_real else 60.0
+    return [{"poweroff": "masters"}, course.wait(away), "heal", course.all_hold(["store is writable"], 60.0)]
+
+
+def _shows_hangs(setup: Setup, workload: Workload) -> bool:
+    own = (setup.questions.get(each.ref) for each in setup.application.services_of(workload.ref))
+    return _is_called(setup, workload) or any(each.sees_hangs for each in own if each)
+
+
+def _is_replaceable(setup: Setup, workload: Workload) -> bool:
+    """A pod without a controller would be gone from the user's own cluster for good."""
+    return workload.ref.kind != "Pod" or not setup.is_running
+
+
+def _is_evicted(setup: Setup, workload: Workload) -> bool:
+    return workload.ref.kind != "DaemonSet" and _is_replaceable(setup, workload)
+
+
+@dataclass(frozen=True, slots=True)
+class Fault:
+    """`title` is its row in the table, and `moment` says when a harm occurs; {} stands for the struck workloads.
+
+    `fits` says which workloads it is for, and `unfit` why it was not tried if there is none. A fault that `is_slow`
+    takes minutes by Kubernetes' timeouts. One that `withholds` takes away what a program needs for its answers:
+    while it lasts, a prompt error is the best that the program can do."""
+
+    title: str
+    moment: str
+    aim: Aim
+    entries: Callable[[Course], list[Entry]]
+    fits: Callable[[Setup, Workload], bool] = lambda *_: True
+    unfit: str = ""
+    is_slow: bool = False
+    withholds: bool = False
+
+
+_NO_CALLS = "no pod connected to another"
+FAULTS: Mapping[str, Fault] = {
+    "kill": Fault("a pod is killed", "a pod of {} is killed", "layers", _kill),
+    "hang": Fault("a pod hangs", "a pod of {} hangs", "layers", _hang, _shows_hangs, "a TCP connection shows no hang"),
+    "delete": Fault(
+        "a pod is deleted", "a pod of {} is deleted", "layers", _delete, _is_replaceable, "no pod has a controller"
+    ),
+    "rollout": Fault("a rollout", "there is a rollout of {}", "layers", _rollout, _rolls_out, "no workload rolls out"),
+    "drain": Fault("a node is drained", "a node of {} is drained", "nodes", _drain, _is_evicted, "no pod is evicted"),
+    "upgrade": Fault(
+        "all nodes are drained",
+        "all nodes are drained, as in an upgrade",
+        "all",
+        _upgrade,
+        lambda setup, workload: workload.replicas > 1 and _is_evicted(setup, workload),
+        "no workload has several replicas",
+    ),
+    "power": Fault(
+        "a node loses power", "a node of {} loses power", "nodes", _lose("poweroff", "node-of"), is_slow=True
+    ),
+    "zone": Fault("a zone is cut off", "a zone of {} is cut off", "zones", _lose("isolate", "zone-of"), is_slow=True),
+    "slow": Fault(
+        "a dependency is slow", "calls to {} are slow", "layers", _slow, _is_called, _NO_CALLS, withholds=True
+    ),
+    "away": Fault(
+        "a dependency is away", "{} cannot be reached", "layers", _away, _is_called, _NO_CALLS, withholds=True
+    ),
+    "dns": Fault("DNS is away", "DNS is away", "all", _dns, withholds=True),
+    "control-plane": Fault("the control plane is away", "the control plane is away", "all", _control_plane),
+}

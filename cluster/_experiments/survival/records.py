@@ -1,0 +1,111 @@
+"""The answer for programs: as plain data, and as JUnit XML for build servers."""
+
+from __future__ import annotations
+
+from typing import Any
+from xml.etree import ElementTree
+
+from cluster._base.formats import FIELD
+from cluster._experiments.report.printable import printable
+from cluster._experiments.survival import wording
+from cluster._experiments.survival.faults import FAULTS
+from cluster._experiments.survival.harm import Harm
+from cluster._experiments.survival.result import Cell, Finding, Incident, Proof, Survival
+
+FORMAT = 1
+
+
+def to_data(survival: Survival) -> dict[str, Any]:
+    """Returns what `survive.json` holds. Files are named as they lie beside it."""
+    table = [
+        {"fault": fault, "title": FAULTS[fault].title, "services": {name: _cell(each) for name, each in row.items()}}
+        for fault, row in survival.table.items()
+    ]
+    return {
+        FIELD: FORMAT,
+        "outcome": survival.outcome,
+        "status": survival.status,
+        "headline": wording.headline(survival),
+        "world": survival.world,
+        "on": survival.on,
+        "within": survival.within,
+        "strict": survival.strict,
+        "runs": survival.runs,
+        "folder": str(survival.folder),
+        "services": dict(survival.services),
+        "table": table,
+        "findings": list(map(_finding, survival.findings)),
+        "untried": dict(survival.untried),
+        "assumed": survival.assumed,
+        "notes": list(survival.notes),
+    }
+
+
+def _harm(harm: Harm) -> dict[str, Any]:
+    figures = {"share": round(harm.share, 3), "seconds": round(harm.seconds, 2), "silence": round(harm.silence, 2)}
+    facts = {"failed": harm.failed, "recovered": harm.recovered, "blocksDrain": harm.blocks_drain}
+    return {"outcome": harm.outcome, "text": wording.harm_text(harm), **figures, **facts}
+
+
+def _cell(cell: Cell) -> dict[str, Any]:
+    measured = {} if cell.harm is None else _harm(cell.harm)
+    return measured | {"outcome": cell.outcome, "text": wording.cell_text(cell), "problem": cell.problem}
+
+
+def _incident(incident: Incident) -> dict[str, Any]:
+    names = {"service": incident.service, "fault": incident.fault, "moment": incident.moment}
+    return names | {"scenario": incident.scenario, **_harm(incident.harm)}
+
+
+def _proof(proof: Proof) -> dict[str, Any]:
+    after = None if proof.after is None else _harm(proof.after)
+    runs = {"before": _incident(proof.before), "after": after, "scenario": proof.scenario, "beside": list(proof.beside)}
+    return {"helped": proof.helped, "text": wording.proof_text(proof), **runs, "problem": proof.problem}
+
+
+def _finding(finding: Finding) -> dict[str, Any]:
+    names = ("cause", "sentence", "advice", "workload", "object", "field", "place", "patch")
+    return {name: getattr(finding, name) for name in names} | {
+        "isFlaw": finding.is_flaw,
+        "incidents": list(map(_incident, finding.incidents)),
+        "proof": finding.proof and _proof(finding.proof),
+    }
+
+
+def junit(survival: Survival) -> str:
+    """Returns a test case for each Service and fault. The build fails exactly if the exit status is not 0."""
+    suite = ElementTree.Element("testsuite", name="survive", time="0")
+    for fault in (each for each in FAULTS if each in survival.table or each in survival.untried):
+        for name in survival.services:
+            case = ElementTree.SubElement(suite, "testcase", classname=name, name=FAULTS[fault].title, time="0")
+            cell = survival.table.get(fault, {}).get(name, Cell())
+            if cell == Cell():
+                why = survival.untried.get(fault, "it does not concern this Service")
+                ElementTree.SubElement(case, "skipped", message=printable(why))
+            else:
+                _judge(case, cell, survival, name, fault)
+    if survival.status and suite.find("*/failure") is None and suite.find("*/error") is None:
+        whole = ElementTree.SubElement(suite, "testcase", classname="survive", name="all faults", time="0")
+        ElementTree.SubElement(whole, "error", message=printable(wording.headline(survival)))
+    for name, path in (("tests", "*"), ("failures", "*/failure"), ("errors", "*/error"), ("skipped", "*/skipped")):
+        suite.set(name, str(len(suite.findall(path))))
+    root = ElementTree.Element("testsuites")
+    root.append(suite)
+    ElementTree.indent(root)
+    return '<?xml version="1.0" encoding="UTF-8"?>\n' + ElementTree.tostring(root, encoding="unicode") + "\n"
+
+
+def _judge(case: ElementTree.Element, cell: Cell, survival: Survival, name: str, fault: str) -> None:
+    causes = (
+        " ".join(filter(None, (each.sentence, each.place and f"({each.place})", each.advice)))
+        for each in survival.findings
+        if any((incident.service, incident.fault) == (name, fault) for incident in each.incidents)
+    )
+    lines = [wording.cell_text(cell), *causes, *filter(None, [cell.problem, survival.assumed])]
+    if cell.outcome == "down" or (cell.harm and survival.strict):
+        element = ElementTree.SubElement(case, "failure", type=cell.outcome, message=wording.cell_text(cell))
+    elif cell.problem:
+        element = ElementTree.SubElement(case, "error", type="unknown", message=printable(cell.problem))
+    else:
+        element = ElementTree.SubElement(case, "system-out")
+    element.text = "\n".join(map(printable, lines))

@@ -1,0 +1,338 @@
+"""Puts an application through its trials: a run without faults, each fault once, and each patch once."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any, Protocol
+
+from cluster._base.errors import UsageError
+from cluster._base.units import format_duration
+from cluster._experiments.survival import first_run, trials
+from cluster._experiments.survival.application import Application, Ref, Workload
+from cluster._experiments.survival.diagnosis import Cause, Diagnosis
+from cluster._experiments.survival.faults import FAULTS
+from cluster._experiments.survival.harm import Harm, measure, stretches
+from cluster._experiments.survival.mends import CAUSES, account_of
+from cluster._experiments.survival.observation import Observation
+from cluster._experiments.survival.result import Cell, Finding, Incident, Proof, Survival
+from cluster._experiments.survival.setup import LAG, STARTUP, Options, Setup
+from cluster._experiments.survival.staging import Stage, stage_for
+from cluster._experiments.survival.trials import Trial, to_yaml
+
+OBJECTS = "application.yaml"
+ASSUMED = (
+    f"The simulator runs no programs. It assumed that each answers at once, needs {STARTUP:g} s to start unless a "
+    "probe says otherwise, ends at SIGTERM, and calls no other."
+)
+_MENDED = "-mended"
+
+
+class Bench(Protocol):
+    """Carries out what a study asks for."""
+
+    def keep(self, name: str, text: str) -> None:
+        """Writes a file into the study's folder, where the scenarios find their objects."""
+
+    def perform(self, trials: Sequence[Trial]) -> Iterator[tuple[Trial, Observation]]:
+        """Runs the trials, and yields each when it has ended."""
+
+    def report(self, step: Step) -> None:
+        """Shows progress."""
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """One trial has ended, as number `done` of `planned` so far. `harms` has each Service that it concerned."""
+
+    done: int
+    planned: int
+    moment: str
+    harms: Mapping[str, Harm]
+    problem: str = ""
+    is_proof: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class _Outcome:
+    """A trial with its harms and their causes, by Service. With a `problem`, `harms` only names those concerned."""
+
+    trial: Trial
+    struck: set[Ref]
+    harms: dict[Ref, Harm]
+    causes: dict[Ref, list[Cause]] = field(default_factory=dict)
+    problem: str = ""
+
+
+def study(application: Application, options: Options, bench: Bench, running: Stage | None = None) -> Survival:
+    """Returns the answer. Raises UsageError if the application does not start, or a Service never answers.
+
+    `running` is the cluster in which the application is up already. Patches are never applied there."""
+    for name in (each for each in options.faults if each not in FAULTS):
+        raise UsageError(f"there is no fault {name!r}", place="--faults", remedy=f"some of {','.join(FAULTS)}")
+    ways, notes = first_run.ways_to_ask(application, options)
+    setup = Setup(application, running or stage_for(application, OBJECTS), options)
+    if running is None:
+        bench.keep(OBJECTS, to_yaml(*setup.stage.objects))
+    ((_, first),) = bench.perform([trials.first_trial(setup, ways)])
+    return _Study(first_run.conclude(setup, ways, first), first, bench, notes).run()
+
+
+class _Study:
+    def __init__(self, setup: Setup, first: Observation, bench: Bench, notes: Sequence[str]) -> None:
+        self._setup, self._first, self._bench = setup, first, bench
+        self._application = setup.application
+        self._notes = dict.fromkeys([*notes, *setup.stage.notes, *first_run.gaps(setup)])
+        self._done = self._planned = 1
+
+    def run(self) -> Survival:
+        setup, options = self._setup, self._setup.options
+        wanted = [name for name in FAULTS if name in options.faults or not options.faults]
+        untried = {name: why for name in wanted if (why := self._obstacle(name))}
+        outcomes = self._explore({name: (setup, self._fitting(name)) for name in wanted if name not in untried})
+        table = {name: self._row(name, outcomes) for name in wanted}
+        for name, row in table.items():
+            if set(row.values()) == {Cell()}:
+                untried.setdefault(name, "no pod looked up a name" if name == "dns" else "it met nothing")
+        findings = self._findings(outcomes)
+        return Survival(
+            options.world,
+            options.within,
+            options.strict,
+            {self._name(ref): str(question) for ref, question in setup.questions.items()},
+            {name: row for name, row in table.items() if name not in untried},
+            tuple(findings),
+            {name: untried[name] for name in wanted if name in untried},
+            tuple(self._notes),
+            "" if setup.is_real else ASSUMED,
+            self._done,
+            on=options.on,
+        )
+
+    def _name(self, service: Ref) -> str:
+        return self._application.services[service].name
+
+    def _fitting(self, fault: str) -> list[Workload]:
+        return [each for each in self._setup.workloads if FAULTS[fault].fits(self._setup, each)]
+
+    def _obstacle(self, fault: str) -> str:
+        """Returns why a fault cannot be tried, or ""."""
+        setup, kind = self._setup, FAULTS[fault]
+        if kind.withholds and not setup.is_real:
+            return "the simulator runs no programs"
+        if setup.is_running and (kind.aim in ("nodes", "zones") or fault == "upgrade"):
+            if kind.aim == "zones" and len(setup.stage.zones) < 2:
+                return "the cluster has no zones (`up --zones a,b`)"
+            if setup.stage.workers < 2:
+                return "the cluster has one worker"
+            bare = (
+                pod.name for pod in self._first.pods if pod.owner.kind == "Pod" and pod.is_serving(self._first.since)
+            )
+            if fault != "upgrade" and (pod := next(bare, "")):
+                return f"it could remove the pod {pod} for good, which has no controller"
+        return "" if self._fitting(fault) else kind.unfit
+
+    # ── running ──────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _explore(self, aims: Mapping[str, tuple[Setup, Sequence[Workload]]], suffix: str = "") -> list[_Outcome]:
+        """Runs each fault until it has struck each of its workloads. Where a pod runs is known only afterwards, so a
+        fault on nodes may need a further round for those that it has missed."""
+        outcomes: list[_Outcome] = []
+        waiting = {fault: list(workloads) for fault, (_, workloads) in aims.items()}
+        while batch := [
+            trials.trial_of(aims[fault][0], fault, group, suffix)
+            for fault, workloads in waiting.items()
+            for group in trials.groups(aims[fault][0], fault, workloads, self._first)
+        ]:
+            self._planned += len(batch)
+            for trial, seen in self._bench.perform(batch):
+                outcome = self._assess(aims[trial.fault][0], trial, seen)
+                outcomes.append(outcome)
+                done = (
+                    {*trial.workloads}
+                    if seen.problem
+                    else {trial.workloads[0], *trials.struck(trial, seen, fully=True)}
+                )
+                waiting[trial.fault] = [each for each in waiting[trial.fault] if each.ref not in done]
+                self._done += 1
+                harms = {} if outcome.problem else {self._name(ref): each for ref, each in outcome.harms.items()}
+                self._bench.report(Step(self._done, self._planned, trial.moment, harms, outcome.problem, bool(suffix)))
+        return sorted(outcomes, key=lambda each: (list(FAULTS).index(each.trial.fault), each.trial.name))
+
+    def _assess(self, setup: Setup, trial: Trial, seen: Observation) -> _Outcome:
+        if seen.problem:
+            aimed = set(trial.workloads)
+            return _Outcome(trial, aimed, dict.fromkeys(_concerned(setup, trial, aimed), Harm()), problem=seen.problem)
+        diagnosis = Diagnosis(setup, trial, seen)
+        concerned = set() if seen.missed else set(_concerned(setup, trial, diagnosis.struck))
+        harms = {}
+        for ref in setup.questions:
+            harm = _harm(setup, trial, seen, ref)
+            if diagnosis.blockers.keys() & set(setup.application.services[ref].workloads):
+                harm = replace(harm, blocks_drain=True)
+            if harm or ref in concerned:
+                harms[ref] = harm
+        for ref in diagnosis.blockers.keys() - {each.ref for each in setup.workloads}:
+            self._notes[f"The pods of {setup.application.title_of(ref)} kept a drain from ending."] = None
+        causes = {ref: diagnosis.causes(ref, harm) for ref, harm in harms.items() if harm}
+        return _Outcome(trial, diagnosis.struck, harms, causes, "" if causes else _unfinished(setup, trial, seen))
+
+    def _row(self, fault: str, outcomes: Sequence[_Outcome]) -> dict[str, Cell]:
+        row = {}
+        for ref in self._setup.questions:
+            own = [each for each in outcomes if each.trial.fault == fault and ref in each.harms]
+            harms = [each.harms[ref] for each in own if not each.problem]
+            worst = max(harms, key=lambda each: each.weight, default=None)
+            if worst is not None and any(each.blocks_drain for each in harms):
+                worst = replace(worst, blocks_drain=True)
+            row[self._name(ref)] = Cell(worst, next((each.problem for each in own if each.problem), ""))
+        return row
+
+    # ── findings ─────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _findings(self, outcomes: Sequence[_Outcome]) -> list[Finding]:
+        incidents: dict[Cause, list[tuple[Ref, Incident]]] = {}
+        for outcome in (each for each in outcomes if each.causes):
+            trial, file = outcome.trial, self._keep(outcome.trial, {r: outcome.harms[r] for r in outcome.causes})
+            for ref, causes in outcome.causes.items():
+                incident = Incident(self._name(ref), trial.fault, trial.moment, outcome.harms[ref], file)
+                for cause in [each for each in causes if CAUSES[each.kind].is_flaw] or causes:
+                    incidents.setdefault(cause, []).append((ref, incident))
+        for own in incidents.values():
+            own.sort(key=lambda each: each[1].harm.weight, reverse=True)
+        proofs = self._prove(incidents)
+        found: dict[str, Finding] = {}
+        for cause, own in incidents.items():
+            finding = self._finding(cause, tuple(each for _, each in own), proofs.get(cause))
+            if same := found.get(finding.sentence):  # what no manifest can prevent is said once
+                joined = sorted({*same.incidents, *finding.incidents}, key=_order)
+                finding = replace(same, incidents=tuple(joined))
+            found[finding.sentence] = finding
+        return sorted(found.values(), key=lambda each: (not each.is_flaw, _order(each.incidents[0])))
+
+    def _finding(self, cause: Cause, incidents: tuple[Incident, ...], proof: Proof | None) -> Finding:
+        account, kind, application = account_of(self._setup, cause), CAUSES[cause.kind], self._application
+        finding = Finding(cause.kind, kind.is_flaw, account.sentence, account.advice, incidents, proof=proof)
+        if account.ref is None:
+            return finding
+        if account.patches:
+            self._bench.keep(self._patch_file(cause), to_yaml(*account.patches))
+        return replace(
+            finding,
+            workload=application.name_of(cause.workload),
+            object=application.title_of(account.ref),
+            field=account.path,
+            place=application.manifests[account.ref].place_of(account.path),
+            patch=self._patch_file(cause) if account.patches else "",
+        )
+
+    def _patch_file(self, cause: Cause) -> str:
+        twins = [ref for ref in self._application.workloads if ref[1:] == cause.workload[1:]]
+        kind = f"{cause.workload.kind.lower()}-" * (len(twins) > 1)
+        return f"{kind}{self._application.name_of(cause.workload)}-{cause.kind}.patch.yaml"
+
+    def _keep(self, trial: Trial, harms: Mapping[Ref, Harm]) -> str:
+        """Keeps the trial as a scenario that is violated for as long as these harms occur. Returns its file's name."""
+        document, options = dict(trial.document), self._setup.options
+        if trial.is_running and trial.fault == "rollout":  # the same annotation again would start no rollout
+            again = replace(self._setup, options=replace(options, stamp=f"{options.stamp}-again"))
+            workloads = [self._application.workloads[ref] for ref in trial.workloads]
+            document = dict(trials.trial_of(again, trial.fault, workloads).document)
+        checks: list[Any] = [_availability(self._name(ref), harm, options) for ref, harm in harms.items()]
+        if any(harm.blocks_drain for harm in harms.values()) or trial.name.endswith(_MENDED):
+            checks += ["drains-end"] * (trial.fault == "drain")
+        self._bench.keep(f"{trial.name}.yaml", to_yaml(document | {"checks": checks}))
+        return f"{trial.name}.yaml"
+
+    # ── proving the patches ──────────────────────────────────────────────────────────────────────────────────
+
+    def _prove(self, incidents: Mapping[Cause, Sequence[tuple[Ref, Incident]]]) -> dict[Cause, Proof]:
+        """Runs one fault again for each cause that has a patch, with the patches of all causes that it has shown."""
+        patches = {cause: found for cause in incidents if (found := account_of(self._setup, cause).patches)}
+        chosen = {cause: self._to_repeat(cause, incidents[cause]) for cause in patches}
+        aims, applied = {}, {}
+        for fault in dict.fromkeys(incident.fault for _, incident in chosen.values()):
+            applied[fault] = [c for c in patches if any(each.fault == fault for _, each in incidents[c])]
+            setup = self._mended(fault, (each for cause in applied[fault] for each in patches[cause]))
+            refs = {cause.other or cause.workload for cause, (_, each) in chosen.items() if each.fault == fault}
+            aims[fault] = setup, [each for each in setup.workloads if each.ref in refs]
+        outcomes = self._explore(aims, _MENDED)
+        return {
+            cause: self._proof(cause, service, before, outcomes, applied[before.fault])
+            for cause, (service, before) in chosen.items()
+        }
+
+    def _to_repeat(self, cause: Cause, incidents: Sequence[tuple[Ref, Incident]]) -> tuple[Ref, Incident]:
+        """Returns the incident that shows the cause most directly, and among those the worst."""
+        faults, services = CAUSES[cause.kind].proved_by, self._application.services
+
+        def distance(each: tuple[Ref, Incident]) -> tuple[int, bool]:
+            rank = faults.index(each[1].fault) if each[1].fault in faults else len(faults)
+            return rank, cause.workload not in services[each[0]].workloads
+
+        return min(incidents, key=distance)
+
+    def _mended(self, fault: str, patches: Iterable[dict[str, Any]]) -> Setup:
+        setup, application = self._setup, self._application.patched(patches)
+        stage = stage_for(application, f"{fault}{_MENDED}.{OBJECTS}", None if setup.is_running else setup.stage)
+        self._bench.keep(stage.file, to_yaml(*stage.objects))
+        return Setup(application, stage, setup.options, setup.questions, setup.calls)
+
+    def _proof(
+        self, cause: Cause, service: Ref, before: Incident, outcomes: Sequence[_Outcome], applied: Sequence[Cause]
+    ) -> Proof:
+        aim = cause.other or cause.workload
+        again = [each for each in outcomes if each.trial.fault == before.fault and aim in each.struck]
+        if not (seen := [each for each in again if service in each.harms and not each.problem]):
+            problem = next((each.problem for each in again if each.problem), "the fault met nothing")
+            return Proof(None, before, problem=problem)
+        worst = max(seen, key=lambda each: each.harms[service].weight)
+        is_gone = all(cause not in each.causes.get(service, ()) for each in seen)
+        helped = is_gone and _is_better(worst.harms[service], before.harm, CAUSES[cause.kind].counts_alone)
+        beside = (each for each in applied if each != cause and each.workload in self._setup.needs[service])
+        # Its scenario guards what the patch has reached: that no request fails, or else that no Service is down.
+        harms = {ref: Harm("down" if harm else "degraded") for ref, harm in worst.harms.items()}
+        file = self._keep(worst.trial, harms)
+        return Proof(helped, before, worst.harms[service], file, tuple(map(self._patch_file, beside)))
+
+
+def _is_better(new: Harm, old: Harm, counts_alone: bool) -> bool:
+    """Within one grade, only half of the loss counts as better, because two runs never lose exactly the same."""
+    grade, is_for_good, loss = old.weight
+    return new.weight <= (grade, is_for_good, loss / 2) or (counts_alone and new.grade <= grade)
+
+
+def _order(incident: Incident) -> tuple[Any, ...]:
+    return *(-each for each in incident.harm.weight), incident.scenario, incident.service
+
+
+def _concerned(setup: Setup, trial: Trial, struck: set[Ref]) -> list[Ref]:
+    """Returns the Services for which the trial is a test: those that depend on a struck workload. A dependency that
+    is slow or away for its callers is no test for its own Service."""
+    services = setup.application.services
+    if trial.fault in ("slow", "away"):
+        struck = {each.ref for each in setup.callers(struck)}
+    found = [ref for ref, needed in setup.needs.items() if struck.intersection(needed)]
+    if trial.fault == "hang":
+        return [ref for ref in found if setup.questions[ref].sees_hangs or not struck & {*services[ref].workloads}]
+    return found
+
+
+def _harm(setup: Setup, trial: Trial, seen: Observation, service: Ref) -> Harm:
+    needed = (setup.application.workloads[ref].pod for ref in setup.needs[service])
+    stated = any("tolerationSeconds" in each for pod in needed for each in pod.get("tolerations") or ())
+    waits = stretches(seen, default_toleration=not stated) if FAULTS[trial.fault].is_slow else []
+    name = setup.application.services[service].name
+    return measure(name, seen, waits, setup.options.within, withheld=FAULTS[trial.fault].withholds)
+
+
+def _unfinished(setup: Setup, trial: Trial, seen: Observation) -> str:
+    """Returns a sentence if a rollout has left old pods, so that its answers show nothing."""
+    old = (pod for pod in seen.pods if pod.owner in trial.workloads and pod.is_serving(seen.since))
+    left = next((pod for pod in old if trial.fault == "rollout" and pod.deleted > seen.until + LAG), None)
+    return f"the rollout of {setup.application.title_of(left.owner)} did not finish" if left else ""
+
+
+def _availability(name: str, harm: Harm, options: Options) -> dict[str, Any]:
+    limit = {"atLeast": "100%"} if harm.outcome == "degraded" else {"within": format_duration(options.within)}
+    return {"availability": {"workload": name, "during": "aftermath", **limit}}

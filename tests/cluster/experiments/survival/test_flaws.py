@@ -1,0 +1,70 @@
+"""Each shipped flaw that the simulator can show is named and mended, and none is found in its twin."""
+
+import pytest
+
+from tests.cluster.experiments.survival.applications import (
+    FLAWS,
+    OF_PROGRAMS,
+    application,
+    deployment,
+    flaws_by_namespace,
+    service,
+    shipped,
+    survive,
+    verdict_of,
+)
+
+SHOWN_BY = {
+    "power": ("one-replica", "one-node"),
+    "zone": ("one-zone",),
+    "rollout": ("no-readiness-probe", "no-graceful-shutdown", "recreate"),
+    "upgrade": ("no-disruption-budget",),
+    "drain": ("blocking-budget", "pinned-volume"),
+}
+
+
+def test_there_are_twelve_flaws():
+    assert sorted([*OF_PROGRAMS, *(name for names in SHOWN_BY.values() for name in names)]) == FLAWS
+    assert len(FLAWS) == 12
+
+
+@pytest.mark.parametrize("fault", SHOWN_BY)
+def test_a_fault_shows_its_flaws_and_their_patches_help(fault, tmp_path):
+    names = SHOWN_BY[fault]
+    survival = survive(shipped(*names), tmp_path, fault)
+    assert flaws_by_namespace(survival) == {name: {name} for name in names}
+    for finding in survival.flaws:
+        assert finding.proof.helped, finding
+        assert f"{finding.cause}/flawed.yaml:" in finding.place
+        assert (tmp_path / finding.patch).is_file()
+
+
+@pytest.mark.parametrize("name", [name for name in FLAWS if name not in OF_PROGRAMS])
+def test_all_faults_show_one_flaw_and_none_in_the_twin(name, tmp_path):
+    survival = survive(shipped(name), tmp_path)
+    assert flaws_by_namespace(survival) == {name: {name}}
+    twin = [cell.outcome for row in survival.table.values() for of, cell in row.items() if of.endswith("-mended")]
+    assert set(twin) <= {"unharmed", "degraded"}
+
+
+def test_a_lost_node_takes_one_replica_down_for_six_minutes(tmp_path):
+    survival = survive(application(deployment(replicas=1), service()), tmp_path, "power")
+    assert (survival.outcome, survival.status) == ("down", 1)
+    assert 330 <= survival.table["power"]["web"].harm.silence <= 360
+    (finding,) = survival.flaws
+    assert (finding.cause, finding.field, finding.proof.after.outcome) == ("one-replica", "spec.replicas", "degraded")
+
+
+@pytest.mark.parametrize(("name", "fault"), [("no-graceful-shutdown", "delete"), ("blocking-budget", "drain")])
+def test_the_kept_scenario_repeats_the_harm_and_that_of_the_proof_holds(name, fault, tmp_path):
+    (finding,) = survive(shipped(f"{name}/flawed.yaml"), tmp_path, fault).flaws
+    assert verdict_of(tmp_path / finding.incidents[0].scenario).outcome == "violated"
+    assert verdict_of(tmp_path / finding.proof.scenario).outcome == "holds"
+
+
+def test_a_patch_that_does_not_help_is_reported_so(tmp_path):
+    """Without a readiness probe, a second replica does not keep requests from a container that is starting."""
+    tied = deployment(replicas=1, kind="StatefulSet", serviceName="web")
+    survival = survive(application(tied, service()), tmp_path, "kill")
+    (finding,) = survival.flaws
+    assert (finding.cause, finding.proof.helped) == ("one-replica", False)
