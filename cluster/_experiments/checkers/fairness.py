@@ -67,11 +67,12 @@ def unfair_to(run: Run, application: Application, *, judges_data: bool, wants_an
 
 
 def unfair_to_store(run: Run, subjects: Subjects) -> Missing | None:
-    """Returns a missing ground if the faults have touched pods, and neither the store nor its clients."""
+    """Returns a missing ground if the cluster has pods of the user, and the faults have touched neither the store nor
+    its clients. It does not matter whether such a pod happened to be on a worker that they struck."""
     faults = _hitting(run)
-    if _touch_store(run, faults) or not any(_meets_any_pod(run, subjects, fault) for fault in faults):
+    if not faults or _touch_store(run, faults) or all(pod.is_addon for pod in subjects.inventory.pods):
         return None
-    text = f"the faults touched only pods and their nodes, and the checks judge only {STORE}"
+    text = f"the faults touched only workers, pods or objects, and the checks judge only {STORE}"
     remedy = "give the workload a `client`, or add a workload of the type http with the check availability"
     return Missing("touch", f"{text}; to judge an application, {remedy}")
 

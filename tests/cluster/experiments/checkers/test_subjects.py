@@ -146,6 +146,7 @@ def test_a_client_that_reached_no_pod_says_nothing_about_the_application():
     [
         (fault("restart", "pod/default/db-0"), "unknown"),
         (fault("poweroff", "worker-1", "kubelet-1"), "unknown"),
+        (fault("poweroff", "worker-3"), "unknown"),
         (fault("poweroff", "master-1", "store-1"), "holds"),
     ],
 )

@@ -112,3 +112,17 @@ def test_an_address_leads_to_no_pod_once_that_has_lost_it():
     stale, fresh = (Contact("default/web", "", "", "default/db", f"{ip}:80", 1, 9) for ip in ("old", "new"))
     found = list(without_vanished_pods([stale, fresh], events))
     assert found == [replace(stale, until=5), replace(stale, pod="", since=5), fresh]
+
+
+@pytest.mark.parametrize(
+    ("entry", "missing"),
+    [
+        ("kill: {targets: 'nodes-of:app=web', disk: wipe}", "strength"),
+        ("clockJump: {targets: workers, by: 2h}", "strength"),
+        ("pause: scheduler-0", ""),
+    ],
+)
+def test_a_fault_beside_the_containers_gives_no_plain_green(entry, missing):
+    _, verdict = play(f"{{{entry}, for: 1s}}")
+    assert (verdict.outcome, verdict.missing) == ("unknown" if missing else "holds", missing)
+    assert (verdict.subject, verdict.untested[0]) == ("application web", "no pod was touched")
