@@ -19,6 +19,7 @@ from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.fault_windows import fault_end, machine_of
 from cluster._experiments.checkers.inventory import Inventory, ObjectName, SeenPod
 from cluster._experiments.history.members import cluster_of_client
+from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Contact, InjectedFault, Run, TimelineEvent
 from cluster._kubernetes.api import meta
 from cluster._world.faults import POD
@@ -75,12 +76,10 @@ def application_of(run: Run, workloads: Sequence[str] = (), inventory: Inventory
     """Returns the application of these workloads, or of all that ask pods. `inventory` is the run's, if at hand."""
     inventory, names = inventory or Inventory(run), tuple(workloads or workloads_of_pods(run))
     operations = [o for o in run.operations if workload_of(o) in names]
-    places = {(cluster_of_client(run, o.client), o.service, o.site) for o in operations}
-    asked = {in_world(cluster, service) for cluster, service, _ in places if service}
-    sites = frozenset(in_world(cluster, site) for cluster, _, site in places if site)
+    asked, sites = _places(run, operations)
     first = [each for each in run.contacts if each.workload in names]
     # The Ingress controller connects to the pods of every Ingress, and the requests say which of those they were for.
-    is_routed = all(service and service != _INGRESS for _, service, _ in places)
+    is_routed = all(o.service not in ("", _INGRESS) for o in operations)
     ways = [*((service, "") for service in sorted(asked)), *((each.service, each.pod) for each in first)]
     members, services = connected(run, inventory, ways, (_INGRESS,) if is_routed else ())
     direct = [each for each in first if split(each.service)[1] != _DNS]
@@ -90,6 +89,13 @@ def application_of(run: Run, workloads: Sequence[str] = (), inventory: Inventory
         members = inventory.pods
     found = Application(_name(inventory, asked, direct), names, services=frozenset(services), sites=sites)
     return replace(_with_pods(found, members), reached=reached or bool(unseen), unseen=unseen)
+
+
+def _places(run: Run, operations: Iterable[Operation]) -> tuple[set[str], frozenset[str]]:
+    """Returns the Services that these operations were for, and the machines of their clients."""
+    places = {(cluster_of_client(run, o.client), o.service, o.site) for o in operations}
+    asked = {in_world(cluster, service) for cluster, service, _ in places if service}
+    return asked, frozenset(in_world(cluster, site) for cluster, _, site in places if site)
 
 
 def _with_pods(application: Application, members: Sequence[SeenPod]) -> Application:

@@ -69,7 +69,7 @@ def tag(subject: str) -> str:
 
 
 def limits(verdict: Verdict) -> str:
-    """Returns the end of a verdict's first line: whom it is about, and what the run has not tested."""
+    """Returns the end of a verdict's first line: its subject, and what the run has not tested."""
     return tag(verdict.subject) + (f"; not tested: {'; '.join(verdict.untested)}" if verdict.untested else "")
 
 

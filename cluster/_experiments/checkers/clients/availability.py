@@ -142,7 +142,7 @@ def _summary(found: _Measurement, options: Options) -> str:
 
 
 def _violation(finding: Finding, found: _Measurement) -> Finding:
-    """Returns the finding as a violation, with the requests that show it and what they were told."""
+    """Returns the finding as a violation, with the requests that show it and their errors."""
     since = -math.inf if found.too_few or found.too_many else found.silence.since
     shown = [r for r in found.requests if (r.outcome == "ok") is found.too_many and r.due >= since]
     evidence = {"operations": list(dict.fromkeys(r.number for r in shown))[:50]}
