@@ -27,6 +27,12 @@ proc/test_etcd_bugs.py a_watch_loses_a_delete
 proc/test_etcd_cluster.py the_default_workload_while
 proc/test_upstream.py members_of_etcd_are_hosts
 
+# Each flawed application with its twin under all faults. One fault for each flaw stays, in the simulator, and the
+# call without a timeout on real containers.
+cluster/experiments/survival/test_flaws.py all_faults_show
+proc/test_survive.py all_faults_on_real
+proc/test_survive.py a_flaw_of_a_program liveness address
+
 # Load and random faults. The simulator has such experiments too, and shorter ones stay beside them.
 proc/test_nemesis.py the_store_is_linearizable_under_faults
 proc/test_store_cli.py membership_changes_under_load

@@ -22,6 +22,7 @@ SLOW = 0.5
 NEW_NODES = 5.0
 """Seconds for which the pods that an upgrade has evicted, and that have ended, wait for a node."""
 _BRIEF = 5.0
+_MARGIN = 8.0
 _LONGEST = 900.0
 """No wait is longer, whatever the manifests say."""
 _LOST_NODE = [{"key": "node.kubernetes.io/unreachable", "effect": "NoExecute"}]
@@ -30,13 +31,17 @@ _LOST_NODE = [{"key": "node.kubernetes.io/unreachable", "effect": "NoExecute"}]
 class Course:
     """Writes the entries of one trial, which strikes `workloads`. `fast`: the cluster's own timeouts are divided."""
 
-    def __init__(self, setup: Setup, workloads: Sequence[Workload], *, fast: bool) -> None:
+    def __init__(self, setup: Setup, workloads: Sequence[Workload], fault: Fault, *, fast: bool) -> None:
         self.setup = setup
         self.workloads = workloads
         self.timing = PROFILES["fast" if fast else "kubernetes"]
         self.timeout = setup.options.timeout
+        aimed = {each.ref for each in workloads}
+        self.asked = [ref for ref, needed in setup.needs.items() if fault.aim != "layers" or aimed.intersection(needed)]
+        """The Services that the fault could harm. Which those are on a node is known only afterwards."""
+        self.rate = _real_rate(fault, len(self.asked)) if setup.is_real else fault.rate
         most = max(each.replicas for each in setup.workloads)
-        self._streak = min(120, max(20, 8 * most))
+        self._streak = min(120, max(16, 8 * most))
         """So many answers in a row do not happen while even one pod of a Service fails its share."""
 
     def seconds(self, value: float) -> str:
@@ -63,11 +68,14 @@ class Course:
         return [{"await": text, "within": self.seconds(within)} for text in conditions]
 
     def answering(self, more: float = 0.0) -> Entry:
-        """Returns the wait until every Service answers steadily. A Service that does not by then has not recovered."""
-        names = (self.setup.application.services[ref].name for ref in self.setup.questions)
+        """Returns the wait until every Service answers steadily, which allows for a start of its pods, and `more`."""
+        return self.answering_within(more + _MARGIN + self.start_time(self.setup.workloads))
+
+    def answering_within(self, seconds: float) -> Entry:
+        """A Service that has not begun to answer steadily after this time has not recovered."""
+        names = (self.setup.application.services[ref].name for ref in self.asked)
         conditions = (f"operations of {name} answering >= {self._streak}" for name in names)
-        allowance = 20.0 + self._streak / 10 if self.setup.is_real else 60.0 + self._streak
-        return self.together(self._awaits(conditions, more + allowance + self.start_time(self.setup.workloads)))
+        return self.together(self._awaits(conditions, seconds + self._streak / self.rate))
 
     def replaced(self, rounds: int = 1) -> list[Entry]:
         """Returns the waits until the workloads have their new pods, and the proxies know them."""
@@ -80,8 +88,8 @@ class Course:
         return {"delay": self.seconds(LAG), "to": "kind:proxy", "name": "slow-proxies", "mayMiss": True}
 
     def start_time(self, workloads: Iterable[Workload]) -> float:
-        """Returns how long the probes let a start take, or how long they wait before they look."""
-        times = [STARTUP]
+        """Returns how long a start may take, by their probes and by what the run without faults has seen."""
+        times = [STARTUP + 1.5 * self.setup.start_time]
         for each in workloads:
             ready = [
                 probe.get("initialDelaySeconds", 0) + probe["periodSeconds"] for probe in each.probes("readinessProbe")
@@ -97,6 +105,13 @@ class Course:
         """Returns how long the pods stay on a lost node. One that stays for ever does not lengthen the trial."""
         stated = (views.eviction_delay(_LOST_NODE, each.pod.get("tolerations") or ()) for each in self.setup.workloads)
         return max([self.timing.default_toleration, *filter(None, stated)])
+
+
+def _real_rate(fault: Fault, services: int) -> float:
+    """Returns the requests a second to each Service. The 40 s until a lost node is noticed pass in two, and need
+    more. Many Services share what the machine can carry."""
+    most = 15 if fault.is_slow else 6
+    return float(min(most, max(2 * most // 3, 6 * most // services)))
 
 
 def is_ready(workload: Workload) -> str:
@@ -120,8 +135,9 @@ def _ready(course: Course) -> list[str]:
 
 def _hang(course: Course) -> list[Entry]:
     # A request that hangs fails only at its timeout, so until then all requests that end are answered ones.
-    noticed = max(map(_until_noticed, course.workloads))
-    return [course.each("pause"), course.wait(course.timeout + 0.5), course.answering(noticed), "heal"]
+    noticed, within = max(map(_until_noticed, course.workloads)), course.setup.options.within
+    recovery = course.answering(noticed) if noticed else course.answering_within(max(1.0, within - course.timeout))
+    return [course.each("pause"), course.wait(course.timeout + 0.5), recovery, "heal"]
 
 
 def _until_noticed(workload: Workload) -> float:
@@ -244,7 +260,8 @@ class Fault:
 
     `fits` says which workloads it is for, and `unfit` why it was not tried if there is none. A fault that `is_slow`
     takes minutes by Kubernetes' timeouts. One that `withholds` takes away what a program needs for its answers:
-    while it lasts, a prompt error is the best that the program can do."""
+    while it lasts, a prompt error is the best that the program can do. `rate` is that of the requests to
+    each Service in the simulator, where a long harm needs only few."""
 
     title: str
     moment: str
@@ -254,17 +271,22 @@ class Fault:
     unfit: str = ""
     is_slow: bool = False
     withholds: bool = False
+    rate: float = 10.0
 
 
 _NO_CALLS = "no pod connected to another"
 FAULTS: Mapping[str, Fault] = {
     "kill": Fault("a pod is killed", "a pod of {} is killed", "layers", _kill),
-    "hang": Fault("a pod hangs", "a pod of {} hangs", "layers", _hang, _shows_hangs, "a TCP connection shows no hang"),
+    "hang": Fault(
+        "a pod hangs", "a pod of {} hangs", "layers", _hang, _shows_hangs, "a TCP connection shows no hang", rate=2.0
+    ),
     "delete": Fault(
         "a pod is deleted", "a pod of {} is deleted", "layers", _delete, _is_replaceable, "no pod has a controller"
     ),
     "rollout": Fault("a rollout", "there is a rollout of {}", "layers", _rollout, _rolls_out, "no workload rolls out"),
-    "drain": Fault("a node is drained", "a node of {} is drained", "nodes", _drain, _is_evicted, "no pod is evicted"),
+    "drain": Fault(
+        "a node is drained", "a node of {} is drained", "nodes", _drain, _is_evicted, "no pod is evicted", rate=5.0
+    ),
     "upgrade": Fault(
         "all nodes are drained",
         "all nodes are drained, as in an upgrade",
@@ -272,11 +294,14 @@ FAULTS: Mapping[str, Fault] = {
         _upgrade,
         lambda setup, workload: workload.replicas > 1 and _is_evicted(setup, workload),
         "no workload has several replicas",
+        rate=5.0,
     ),
     "power": Fault(
-        "a node loses power", "a node of {} loses power", "nodes", _lose("poweroff", "node-of"), is_slow=True
+        "a node loses power", "a node of {} loses power", "nodes", _lose("poweroff", "node-of"), is_slow=True, rate=2.0
     ),
-    "zone": Fault("a zone is cut off", "a zone of {} is cut off", "zones", _lose("isolate", "zone-of"), is_slow=True),
+    "zone": Fault(
+        "a zone is cut off", "a zone of {} is cut off", "zones", _lose("isolate", "zone-of"), is_slow=True, rate=2.0
+    ),
     "slow": Fault(
         "a dependency is slow", "calls to {} are slow", "layers", _slow, _is_called, _NO_CALLS, withholds=True
     ),
@@ -284,5 +309,5 @@ FAULTS: Mapping[str, Fault] = {
         "a dependency is away", "{} cannot be reached", "layers", _away, _is_called, _NO_CALLS, withholds=True
     ),
     "dns": Fault("DNS is away", "DNS is away", "all", _dns, withholds=True),
-    "control-plane": Fault("the control plane is away", "the control plane is away", "all", _control_plane),
+    "control-plane": Fault("the control plane is away", "the control plane is away", "all", _control_plane, rate=2.0),
 }

@@ -39,7 +39,18 @@ def conclude(setup: Setup, ways: Ways, seen: Observation) -> Setup:
         caller, called = owners.get(contact.source), owners.get(contact.pod)
         if caller and called and caller != called:
             calls[caller] = calls.get(caller, frozenset()) | {called}
-    return replace(setup, questions=chosen, calls=calls)
+    return replace(setup, questions=chosen, calls=calls, start_time=_start_time(setup, seen))
+
+
+def _start_time(setup: Setup, seen: Observation) -> float:
+    """A pod without a probe is ready at once, so the wait for the last Service's first answer counts too."""
+    pods = [pod for pod in seen.pods if pod.owner in setup.application.workloads and pod.is_serving(seen.since)]
+    answered = [(own[0].due, each.end) for own in seen.requests.values() for each in _first_answer(own)]
+    return max([0.0, *(pod.ready_since - pod.born for pod in pods), *(end - due for due, end in answered)])
+
+
+def _first_answer(requests: Sequence[Request]) -> list[Request]:
+    return [each for each in requests if not each.failure][:1]
 
 
 def _choose(application: Application, service: Service, ways: Sequence[Question], seen: Observation) -> Question:

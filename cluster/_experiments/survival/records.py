@@ -38,6 +38,7 @@ def to_data(survival: Survival) -> dict[str, Any]:
         "untried": dict(survival.untried),
         "assumed": survival.assumed,
         "notes": list(survival.notes),
+        "remarks": list(wording.remarks(survival)),
     }
 
 

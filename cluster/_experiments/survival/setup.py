@@ -38,13 +38,15 @@ class Options:
 
 @dataclass(frozen=True)
 class Setup:
-    """`questions` says how each Service is asked, and `calls` to which workloads each one has connected."""
+    """`questions` says how each Service is asked, and `calls` to which workloads each one has connected. The
+    slowest pod of the run without faults needed `start_time` seconds until it was ready."""
 
     application: Application
     stage: Stage
     options: Options
     questions: Mapping[Ref, Question] = field(default_factory=dict)
     calls: Mapping[Ref, frozenset[Ref]] = field(default_factory=dict)
+    start_time: float = 0.0
 
     @property
     def is_real(self) -> bool:

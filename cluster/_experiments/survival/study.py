@@ -26,6 +26,7 @@ ASSUMED = (
     "probe says otherwise, ends at SIGTERM, and calls no other."
 )
 _MENDED = "-mended"
+_LONG = ("power", "zone", "hang", "away")
 
 
 class Bench(Protocol):
@@ -145,6 +146,8 @@ class _Study:
             for group in trials.groups(aims[fault][0], fault, workloads, self._first)
         ]:
             self._planned += len(batch)
+            # A quick result comes first, and then the longest runs, so that no worker is left alone with one.
+            batch[1:] = sorted(batch[1:], key=lambda each: each.fault not in _LONG)
             for trial, seen in self._bench.perform(batch):
                 outcome = self._assess(aims[trial.fault][0], trial, seen)
                 outcomes.append(outcome)
@@ -276,7 +279,7 @@ class _Study:
         setup, application = self._setup, self._application.patched(patches)
         stage = stage_for(application, f"{fault}{_MENDED}.{OBJECTS}", None if setup.is_running else setup.stage)
         self._bench.keep(stage.file, to_yaml(*stage.objects))
-        return Setup(application, stage, setup.options, setup.questions, setup.calls)
+        return replace(setup, application=application, stage=stage)
 
     def _proof(
         self, cause: Cause, service: Ref, before: Incident, outcomes: Sequence[_Outcome], applied: Sequence[Cause]

@@ -11,7 +11,7 @@ import yaml
 
 from cluster._base.documents.dumper import Dumper
 from cluster._base.units import format_duration, parse_duration
-from cluster._experiments.survival.application import Ref, Service, Workload
+from cluster._experiments.survival.application import Ref, Service, Workload, patience
 from cluster._experiments.survival.faults import FAULTS, Course, Entry, is_ready
 from cluster._experiments.survival.observation import Observation
 from cluster._experiments.survival.questions import Question
@@ -21,6 +21,8 @@ from cluster._experiments.survival.staging import asked_name
 FIRST = "first"
 """The name of the run without faults."""
 _MOST_NAMED = 3
+_BACK_OFF = 30.0
+"""Seconds for which a kubelet may hold back a container that has ended several times."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,26 +77,16 @@ def trial_of(setup: Setup, fault: str, workloads: Sequence[Workload], suffix: st
     """Returns the trial of a fault on these workloads. A fault on a node or a zone takes that of the first."""
     kind, application = FAULTS[fault], setup.application
     fast = setup.stage.is_fast if setup.is_running else kind.is_slow and setup.is_real
-    course = Course(setup, workloads, fast=fast)
-    timeline = [course.answering(30.0), *kind.entries(course), course.answering()]
+    course = Course(setup, workloads, kind, fast=fast)
+    timeline = [course.answering(30.0), *kind.entries(course), course.answering(_BACK_OFF * kind.withholds)]
     names = [application.name_of(each.ref) for each in workloads]
     name = "-".join([fault, *names[: kind.aim != "all"]]) + suffix
     moment = kind.moment.format(names[0] if kind.aim in ("nodes", "zones") else listed(names))
-    rate = _rate(setup, fault)
-    clients = [_clients(setup, application.services[r], q, rate, course.timeout) for r, q in setup.questions.items()]
+    rate, timeout = course.rate, course.timeout
+    clients = [_clients(setup, application.services[r], setup.questions[r], rate, timeout) for r in course.asked]
     title = f"The application answers when {moment}"
     document = _document(setup, name, title, clients, timeline, fast=fast)
     return Trial(name, fault, moment, tuple(each.ref for each in workloads), document, setup.is_running)
-
-
-def _rate(setup: Setup, fault: str) -> float:
-    """Returns the requests a second to each Service. In the simulator, long faults need only few. On real processes,
-    the 40 s until a lost node is noticed pass in two, and need as many. Many Services share what the machine carries."""
-    is_slow = FAULTS[fault].is_slow
-    if not setup.is_real:
-        return 2.0 if is_slow or fault in ("hang", "control-plane") else 5.0 if fault in ("drain", "upgrade") else 10.0
-    most = 20 if is_slow else 10
-    return float(min(most, max(most // 2, 6 * most // len(setup.questions))))
 
 
 def _clients(setup: Setup, service: Service, question: Question, rate: float, timeout: float) -> dict[str, Any]:
@@ -139,6 +131,7 @@ def _start_limit(workload: Workload) -> float:
     """Returns the time for which its probes wait before they look, for all pods that start one after the other."""
     probes = (*workload.probes("readinessProbe"), *workload.probes("startupProbe"))
     delay = sum(each.get("initialDelaySeconds", 0) + each["periodSeconds"] for each in probes)
+    delay += sum(min(120, patience(each)) for each in workload.probes("startupProbe"))
     in_order = workload.spec.get("podManagementPolicy") == "OrderedReady"
     return float(min(600, (delay + workload.spec.get("minReadySeconds", 0)) * (workload.replicas if in_order else 1)))
 

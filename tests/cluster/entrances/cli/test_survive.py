@@ -1,0 +1,163 @@
+"""The command `survive`: what it reads, what it refuses, and what it writes."""
+
+import json
+import re
+import shutil
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+import yaml
+
+import capstan
+from cluster._entrances.admin.survive.sources import Sources
+from cluster._entrances.cli.main import main
+from cluster._experiments.survival import records, wording
+from cluster._experiments.survival.faults import FAULTS
+from cluster._experiments.survival.mends import CAUSES
+from cluster._experiments.survival.result import Cell, Survival
+from tests.cluster.experiments.survival.applications import SHIPPED, deployment, service
+from tests.kubernetes_binaries import require_kubernetes
+
+PAGE = (SHIPPED.parents[1] / "docs/survive.md").read_text()
+CHART = "apiVersion: v2\nname: shop\nversion: 1.0.0\n"
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COLUMNS", "120")
+
+
+def write(name, *objects):
+    Path(name).parent.mkdir(parents=True, exist_ok=True)
+    Path(name).write_text(objects[0] if isinstance(objects[0], str) else yaml.safe_dump_all(objects))
+
+
+def test_the_example_of_the_manual_prints_what_it_shows_and_writes_its_files(capsys):
+    command, _, shown = PAGE.partition("```console\n")[2].partition("```")[0].partition("\n")
+    shutil.copytree(SHIPPED / "recreate", "scenarios/survive/recreate")
+    before = Path("scenarios/survive/recreate/flawed.yaml").read_bytes()
+    assert main(command.split()[2:]) == 0
+    printed, progress = capsys.readouterr()
+    assert re.fullmatch(".*".join(map(re.escape, shown.split("..."))), printed, re.DOTALL), printed
+    assert "there is a rollout of portal: portal degraded" in progress
+    assert Path("scenarios/survive/recreate/flawed.yaml").read_bytes() == before
+    answer = Path(".capstan/runs/survive")
+    (finding,) = json.loads((answer / "survive.json").read_text())["findings"]
+    assert (finding["cause"], finding["proof"]["helped"]) == ("recreate", True)
+    assert before.decode().splitlines()[int(finding["place"].rpartition(":")[2]) - 1].strip() == "type: Recreate"
+    assert "| a rollout | degraded, 100% for" in (answer / "summary.md").read_text()
+    assert ElementTree.parse(answer / "junit.xml").find("testsuite").get("failures") == "0"
+
+
+def test_the_manual_names_every_fault_and_flaw():
+    names = [*FAULTS, *(name for name, kind in CAUSES.items() if kind.is_flaw)]
+    assert [name for name in names if f"`{name}`" not in PAGE] == []
+
+
+def test_an_image_that_is_not_at_hand_means_the_simulator_and_strict_fails_on_any_harm():
+    write("app.yaml", deployment(replicas=1, container={"image": "example.test/shop:1"}), service())
+    survival = capstan.survive("app.yaml", faults=["delete"], strict=True, jobs=1)
+    assert (survival.world, survival.outcome, survival.status, bool(survival)) == ("sim", "degraded", 1, False)
+    assert survival.assumed
+    assert ElementTree.parse(survival.folder / "junit.xml").find("*/*/failure") is not None
+
+
+CUSTOM = {"apiVersion": "monitoring.coreos.com/v1", "kind": "ServiceMonitor", "metadata": {"name": "web"}}
+
+
+@pytest.mark.parametrize(
+    ("objects", "words", "said"),
+    [
+        ([], [], "there is no application to try"),
+        ([], ["k8s"], "k8s: there is no such file or folder"),
+        (["title: no manifest"], ["."], "there is no manifest; Left out, because they are no manifests: app.yaml"),
+        ([deployment()], ["."], "no Service that could be asked"),
+        ([deployment(), service(app="wbe")], ["."], r"app.yaml:\d+: Service web can never answer: .* app=wbe"),
+        (
+            [deployment(), service(), CUSTOM],
+            ["."],
+            "the kind ServiceMonitor of monitoring.coreos.com/v1 is not installed",
+        ),
+        ([deployment(), service()], [".", "--faults", "kil"], "there is no fault 'kil'; some of kill,"),
+        ([deployment(), service()], [".", "--url", "http://wbe/"], "--url: the application has no Service wbe"),
+        ([deployment(), service()], [".", "--url", "http://web:81/"], "--url: Service web has no port 81"),
+        ([deployment(), service()], [".", "--skip", "wbe"], "--skip: there is no Service wbe"),
+        ([deployment(), service()], [".", "--set", "a=b"], "--set: is for a Helm chart"),
+        ([deployment(), service()], [".", "--within", "0"], "--within: 0 is not possible"),
+        ([deployment(), service()], [".", "--out", "."], "it exists already"),
+        ([deployment(), service()], [".", "--on", "dev"], "--on: takes the application from the cluster"),
+        ([], ["--on", "dev"], "there is no cluster 'dev' here"),
+    ],
+)
+def test_bad_input_is_refused_before_anything_is_written(objects, words, said, capsys):
+    if objects:
+        write("app.yaml", *objects)
+    assert main(["survive", *words]) == 2
+    assert re.search(said, capsys.readouterr().err)
+    assert not Path(".capstan").exists()
+
+
+@pytest.mark.parametrize(
+    ("objects", "said"),
+    [
+        (
+            [deployment(), service("web", {"port": 80, "targetPort": 81})],
+            "Service web does not answer even without a fault",
+        ),
+        ([deployment(container={"command": ["false"]}), service()], "(?s)does not answer.*CrashLoopBackOff"),
+    ],
+    ids=["port", "crash"],
+)
+def test_an_application_that_does_not_work_gets_no_fault(objects, said, capsys):
+    write("app.yaml", *objects)
+    assert main(["survive", "app.yaml", "--world", "sim", "--jobs", "1"]) == 2
+    assert re.search(said, capsys.readouterr().err)
+
+
+def test_a_folder_is_read_with_those_below_it():
+    write("k8s/web/app.yaml", deployment())
+    write("k8s/service.json", json.dumps(service()))
+    write("k8s/zone.yaml", {"capstan": 1, "cluster": {"objects": [service()]}})
+    write("k8s/chart/Chart.yaml", CHART)
+    write("k8s/.github/ci.yaml", service())
+    sources = Sources(["k8s"], "shop")
+    assert [(each.object["kind"], each.object["metadata"]["namespace"]) for each in sources.read()] == [
+        ("Service", "shop"),
+        ("Deployment", "shop"),
+    ]
+    assert [name in note for name, note in zip(("zone.yaml", "k8s/chart"), sources.notes, strict=True)] == [True, True]
+
+
+def test_a_chart_is_rendered_with_its_values_and_without_its_tests(capsys):
+    require_kubernetes("helm")
+    hook = deployment("test") | {"metadata": {"name": "test", "annotations": {"helm.sh/hook": "test"}}}
+    write("shop/Chart.yaml", CHART)
+    write(
+        "shop/templates/web.yaml",
+        yaml.safe_dump(deployment(replicas="N")).replace(": N", ": {{ required `how many?` .Values.count }}"),
+    )
+    write("shop/templates/test.yaml", hook)
+    (found,) = Sources(["shop"], settings=["count=3"]).read()
+    assert (found.object["spec"]["replicas"], found.place_of("spec.replicas")) == (3, "shop/templates/web.yaml")
+    assert main(["survive", "shop"]) == 2
+    assert re.search(r"(?s)shop: it does not render.*how many\?", capsys.readouterr().err)
+
+
+def test_a_kustomize_folder_is_rendered():
+    require_kubernetes("kubectl")
+    write("base/web.yaml", deployment())
+    write("base/kustomization.yaml", {"resources": ["web.yaml"], "namePrefix": "eu-"})
+    assert [each.object["metadata"]["name"] for each in Sources(["base"]).read()] == ["eu-web"]
+
+
+def test_text_from_the_application_stays_text():
+    hostile = "<img src=x> [a](b) | \x1b[2J\n# title"
+    survival = Survival(
+        "proc", 10.0, False, {"web": hostile}, {"kill": {"web": Cell(problem=hostile)}}, (), {}, (hostile,)
+    )
+    page = wording.markdown(survival)
+    assert not re.search(r"(?<!\\)[<\[]|\x1b|^# ", page, re.MULTILINE)
+    assert "\x1b" not in wording.text(survival, str, str)
+    assert "<img src=x>" in ElementTree.fromstring(records.junit(survival)).find("*/*/error").get("message")

@@ -1,0 +1,119 @@
+"""Harms and the causes that lie in programs, from observations that are written by hand."""
+
+import pytest
+
+from cluster._experiments.history.run import Contact
+from cluster._experiments.survival import wording
+from cluster._experiments.survival.application import Ref
+from cluster._experiments.survival.diagnosis import Diagnosis
+from cluster._experiments.survival.harm import Harm, measure, stretches
+from cluster._experiments.survival.mends import account_of
+from cluster._experiments.survival.observation import Observation, PodLife, Request
+from cluster._experiments.survival.questions import Question
+from cluster._experiments.survival.result import Cell, Survival
+from cluster._experiments.survival.setup import Options, Setup
+from cluster._experiments.survival.staging import stage_for
+from cluster._experiments.survival.trials import Trial
+from tests.cluster.experiments.survival.applications import application, deployment, service
+
+
+def requests(failure_at, seconds=40):
+    """Returns ten a second. `failure_at` gives the kind of failure for each tenth of a second, or ""."""
+    kinds = ((tick / 10, failure_at(tick)) for tick in range(10 * seconds))
+    return [Request(due, due + (10 if kind == "timeout" else 0.001), kind) for due, kind in kinds]
+
+
+def harm(failure_at, *, withheld=False, **facts):
+    seen = Observation(requests={"web": requests(failure_at)}, since=1.0, **facts)
+    waits = stretches(seen, default_toleration=True)
+    return wording.harm_text(measure("web", seen, waits, 10.0, withheld=withheld))
+
+
+def between(first, last, kind="connection", every=1):
+    return lambda tick: kind if first <= tick < last and tick % every == 0 else ""
+
+
+def test_failures_before_the_fault_do_not_count():
+    assert harm(between(0, 9)) == "unharmed"
+
+
+def test_a_service_is_down_only_after_the_stated_time_without_an_answer():
+    assert harm(between(10, 109)) == "degraded, 100% for 10 s"
+    assert harm(between(10, 115)) == "down for 11 s"
+    assert harm(between(10, 310, every=2)) == "degraded, 50% for 30 s"
+
+
+def test_a_share_that_fails_for_good_is_down():
+    assert harm(between(10, 400, every=2), given_up=frozenset({"web"})) == "down, 50% fail for good"
+
+
+def test_shortened_waits_are_converted_to_those_of_kubernetes():
+    lost = {"fast": True, "noticed": 3.0, "until": 30.0}
+    assert harm(between(10, 185), **lost) == "down for 6 min"
+    assert harm(between(10, 30), **lost) == "down for 40 s"
+    assert harm(between(10, 30, every=2), **lost) == "degraded, 53% for 40 s"
+    assert harm(between(100, 110), **lost) == "degraded, 100% for 1.0 s"
+
+
+def test_prompt_errors_while_a_dependency_is_away_are_not_an_outage():
+    away = {"withheld": True, "until": 14.0}
+    assert harm(between(10, 140, "status"), **away) == "degraded, 100% for 13 s"
+    assert harm(between(10, 140, "timeout"), **away) == "down for 13 s"
+    assert harm(between(10, 260, "status"), **away) == "down for 12 s"
+
+
+@pytest.mark.parametrize(
+    ("cells", "strict", "status"),
+    [
+        ([Cell(Harm())], True, 0),
+        ([Cell(Harm("degraded"))], False, 0),
+        ([Cell(Harm("degraded"))], True, 1),
+        ([Cell(Harm(blocks_drain=True))], True, 1),
+        ([Cell(Harm()), Cell(problem="no")], False, 2),
+        ([Cell(Harm("degraded"), "no")], False, 2),
+        ([Cell(Harm("down")), Cell(problem="no")], False, 1),
+        ([], False, 2),
+    ],
+)
+def test_the_status_is_zero_only_for_what_was_seen(cells, strict, status):
+    table = {fault: {"web": cell} for fault, cell in zip(("kill", "hang"), cells, strict=False)}
+    assert Survival("sim", 10.0, strict, {"web": ""}, table, (), {}, ()).status == status
+
+
+WEB, DB = Ref("Deployment", "default", "web"), Ref("Deployment", "default", "db")
+
+
+def causes_in_web(fault, failure_at, web=None, db=None, **facts):
+    """Returns the causes when something happens to db, which web calls, with the patches for each."""
+    probe = {"livenessProbe": {"httpGet": {"path": "/health", "port": 80}}}
+    app = application(deployment(container=probe), deployment("db"), service(), service("db", clusterIP="None"))
+    asked = dict.fromkeys(app.services, Question("http", 80, {"path": "/"}))
+    setup = Setup(app, stage_for(app, "a"), Options("proc"), asked, {WEB: frozenset({DB})})
+    pods = (PodLife("default/web-1", WEB, 0.0, **(web or {})), PodLife("default/db-1", DB, 0.0, **(db or {})))
+    answers = {"web": requests(failure_at), "db": requests(lambda _: "")}
+    seen = Observation(requests=answers, pods=pods, since=1.0, until=14.0, **facts)
+    found = Diagnosis(setup, Trial("t", fault, "", (DB,), {}), seen).causes(
+        Ref("Service", "default", "web"), Harm("down")
+    )
+    for cause in found:
+        app.patched(account_of(setup, cause).patches)  # it refuses a patch that makes an object invalid
+    return {cause.kind: len(account_of(setup, cause).patches) for cause in found}
+
+
+def test_requests_that_hang_show_a_call_without_a_timeout():
+    assert causes_in_web("away", between(10, 40, "timeout")) == {"call-without-timeout": 0}
+    assert causes_in_web("away", between(10, 140, "status")) == {"needs-dependency": 0}
+
+
+def test_a_restart_is_blamed_on_the_liveness_probe_only_if_the_kubelet_has_killed():
+    failing = between(50, 140)
+    assert causes_in_web("away", failing, {"restarts": [6.0], "killed": [5.0]}) == {"liveness-asks-dependency": 1}
+    assert causes_in_web("away", failing, {"restarts": [6.0]}) == {"ends-without-dependency": 0}
+
+
+@pytest.mark.parametrize(("until", "cause"), [(39.0, {"address-resolved-once": 1}), (3.0, {"no-reconnect": 0})])
+def test_an_old_address_is_the_cause_only_while_it_is_dialled(until, cause):
+    dialled = (Contact("default/web-1", "", "", "", "127.1.1.1:80", 2.0, until),)
+    broken = {"given_up": frozenset({"web"}), "left_broken": frozenset({"web"}), "contacts": dialled}
+    gone = {"ip": "127.1.1.1", "deleted": 1.0, "ended": 2.0}
+    assert causes_in_web("rollout", between(20, 400, "status"), db=gone, **broken) == cause
