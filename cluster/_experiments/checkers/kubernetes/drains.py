@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from cluster._experiments.checkers.checker import Check, Finding, Needs, summarize
+from cluster._experiments.checkers.checker import Check, Finding, summarize
 from cluster._experiments.checkers.options import Options
 from cluster._experiments.history.run import Eviction, InjectedFault, Run
 
 
 def _check_drains_end(run: Run, _: Options) -> Finding:
-    tried = [(fault, eviction) for fault in run.strikes for eviction in fault.evictions]
+    tried = [(fault, eviction) for fault in run.strikes if not fault.error for eviction in fault.evictions]
     refused = [_describe(fault, eviction) for fault, eviction in tried if not eviction.evicted]
     return summarize("drains-end", refused, len(tried), "evictions")
 
@@ -25,7 +25,6 @@ CHECKS: Mapping[str, Check] = {
         "Every `drain` and `evict` evicted all its pods within its time limit.",
         _check_drains_end,
         ("strikes",),
-        needs=Needs(faults=False),
         clusters="together",
     )
 }

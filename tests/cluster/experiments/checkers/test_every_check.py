@@ -7,7 +7,7 @@ import pytest
 from cluster._experiments.checkers import inspection
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster._experiments.history.record import NEVER
-from cluster._experiments.history.run import LinkCount, MemberRecord, TimelineEvent
+from cluster._experiments.history.run import Eviction, LinkCount, MemberRecord, TimelineEvent
 from tests.cluster.experiments.checkers import test_federation, test_raft
 from tests.cluster.experiments.checkers.clients import test_locks as locks
 from tests.cluster.experiments.checkers.clients.test_sessions import OLD_NEW, SESSIONS
@@ -122,6 +122,10 @@ VIOLATIONS = {
     "faults-hit": (
         run(strikes=[strike("loss", 5, 6, proof="not confirmed", links=(LinkCount("a", "b", 0, 4),))]),
         "at 5.0 s: not confirmed (0 hit, 4 let through)",
+    ),
+    "drains-end": (
+        run(strikes=[strike("drain", 5, 6, evictions=(Eviction("default/p", "worker-0", False, ("all",)),))]),
+        "could not evict pod default/p from worker-0, which the budget all covers",
     ),
     "steady-state": (run(moments=[TimelineEvent(9, "it", "", "violated", role="steady again")]), "not hold at 9.0 s"),
     "converged": (
