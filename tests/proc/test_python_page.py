@@ -9,11 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.proc.harness import PATIENCE, until
+import capstan
+from tests.proc.harness import PATIENCE, running, until
 
 pytestmark = pytest.mark.proc
 
 PAGE = (Path(__file__).parents[2] / "docs" / "python.md").read_text()
+WEB = re.search(r"```yaml\n(.*?)```", PAGE, re.DOTALL)[1]
 EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
 
 
@@ -23,16 +25,35 @@ def environment(tmp_path):
     return {**os.environ, "TMPDIR": str(tmp_path / "tmp"), "PYTEST_ADDOPTS": "", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
 
 
-@pytest.mark.parametrize("number", range(7))
+@pytest.mark.parametrize("number", range(8))
 def test_example(number, tmp_path, environment):
-    assert len(EXAMPLES) == 7
-    (tmp_path / "web.yaml").write_text(re.search(r"```yaml\n(.*?)```", PAGE, re.DOTALL)[1])
+    assert len(EXAMPLES) == 8
+    (tmp_path / "web.yaml").write_text(WEB)
     (tmp_path / "test_example.py").write_text(EXAMPLES[number])
     runner = ["-m", "pytest", "-p", "capstan", "--basetemp", "base"] if "def test_" in EXAMPLES[number] else []
     words = [sys.executable, "-Werror", *runner, "test_example.py"]
     done = subprocess.run(words, cwd=tmp_path, env=environment, text=True, capture_output=True, timeout=3 * PATIENCE)
     assert (done.returncode, done.stderr) == (0, ""), done.stdout + done.stderr
     assert list((tmp_path / "tmp").glob("capstan-*/.capstan")) == []
+
+
+def test_a_cluster_of_processes_is_asked_whether_its_application_survives(tmp_path):
+    steps = []
+    with running(tmp_path), capstan.Cluster.connect(directory=tmp_path) as cluster:
+        with pytest.raises(capstan.UsageError, match="has no Service"):
+            cluster.survive()
+        cluster.apply(WEB)
+        answer = cluster.survive(faults=["control-plane"], out=tmp_path / "answer", on_progress=steps.append)
+        assert cluster.status().rules == ()
+    assert (answer.on, answer.table["control-plane"]["web"].outcome) == ("dev", "unharmed")
+    assert [step.moment for step in steps] == ["the control plane is away"]
+    assert (tmp_path / "answer/survive.json").exists()
+
+
+def test_a_simulated_cluster_refuses_survive_with_a_remedy():
+    with capstan.Cluster.simulated(masters=1, workers=0) as cluster:
+        with pytest.raises(capstan.UsageError, match=r'capstan.survive\(PATH, world="sim"\)'):
+            cluster.survive()
 
 
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGINT], ids=["killed", "interrupted"])

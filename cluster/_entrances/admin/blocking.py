@@ -210,6 +210,7 @@ class Cluster:
     load_image = _blocking(AsyncCluster.load_image)
     backup = _blocking(AsyncCluster.backup)
     run = _blocking(AsyncCluster.run)
+    survive = _blocking(AsyncCluster.survive)
 
     fault = _injecting(AsyncCluster.fault)
     kill = _injecting(AsyncCluster.kill)

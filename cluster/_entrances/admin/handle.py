@@ -31,6 +31,8 @@ if TYPE_CHECKING:
     from cluster._entrances.admin.doctor.finding import Finding
     from cluster._experiments.history.run import InjectedFault
     from cluster._experiments.scenario.model import Scenario
+    from cluster._experiments.survival.result import Survival
+    from cluster._experiments.survival.study import Step
     from cluster._world.sim import SimWorld
 
 T = TypeVar("T")
@@ -365,3 +367,41 @@ class AsyncCluster:
         from cluster._entrances.admin import runs
 
         return await runs.in_cluster(self._running.live, scenario, seed, None if out is None else Path(out))
+
+    async def survive(
+        self,
+        *,
+        faults: Sequence[str] = (),
+        urls: Sequence[str] = (),
+        skip: Sequence[str] = (),
+        namespace: str = "",
+        within: float | str = 10.0,
+        timeout: float | str = 3.0,
+        strict: bool = False,
+        seed: int = 0,
+        out: PathLike | None = None,
+        on_progress: Callable[[Step], None] | None = None,
+    ) -> Survival:
+        """Breaks the application in this cluster of processes for some minutes, as `capstan survive --on` does.
+
+        The arguments are those of `capstan.survive`. `on_progress` is called in another thread."""
+        from cluster._entrances.admin.survive.background import survive_in_cluster
+
+        if not isinstance(self._running.live, LiveContext):
+            remedy = 'give the manifests to capstan.survive(PATH, world="sim"), which simulates clusters of its own'
+            raise UsageError(
+                "it needs a cluster of processes, and this one is simulated", place="survive", remedy=remedy
+            )
+        return await survive_in_cluster(
+            self.folder,
+            faults=faults,
+            urls=urls,
+            skip=skip,
+            namespace=namespace,
+            within=within,
+            timeout=timeout,
+            strict=strict,
+            seed=seed,
+            out=out,
+            on_progress=on_progress,
+        )

@@ -6,4 +6,5 @@ world      chooses between real containers and the simulator
 workers    the processes that run the trials side by side
 worker     one of these processes
 request    the whole job, from the user's arguments to the files of the answer
+background that job for a running cluster, called from an event loop
 """
