@@ -18,6 +18,7 @@ from cluster._entrances.gym.round import Round
 from cluster._entrances.ui.guards import TOKEN_HEADER
 from cluster._entrances.ui.operations import Operations
 from cluster._experiments.scenario import files
+from tests.cluster.entrances.ui.test_survival import write_answer
 from tests.proc.browser import Browser
 from tests.proc.harness import PATIENCE, Shell, running, until
 
@@ -252,6 +253,76 @@ def test_a_service_is_asked_by_real_requests_and_by_the_scenario_that_is_kept(ta
     tab.until("!document.querySelector('#services')")
 
 
+@contextmanager
+def one_replica(ui):
+    """Runs a Service with one pod, which ends at SIGTERM while requests still reach it."""
+    labels, container = {"app": "lone"}, {"name": "main", "image": "nginx"}
+    template = {"metadata": {"labels": labels}, "spec": {"containers": [container]}}
+    found = [
+        {
+            "apiVersion": "apps/v1",
+            "kind": "Deployment",
+            "spec": {"selector": {"matchLabels": labels}, "template": template},
+        },
+        {"apiVersion": "v1", "kind": "Service", "spec": {"selector": labels, "ports": [{"port": 80}]}},
+    ]
+    ui.do("strike", text=json.dumps({"items": [{"metadata": {"name": "lone"}, **obj} for obj in found]}))
+    try:
+        yield
+    finally:
+        for obj in found:
+            ui.do("strike", entry={"delete": {"kind": obj["kind"], "name": "lone"}})
+
+
+def start_survive(tab, fault):
+    tab.sees("#services", "1 of 1 endpoints ready")
+    tab.press("#survive")
+    tab.sees("dialog[open]", "This breaks the application in this cluster for some minutes")
+    tab.press("#survive-all")
+    assert tab.ask("document.querySelector('#survive-start').disabled")
+    tab.press(f"dialog input[name={fault}]")
+    tab.press("#survive-start")
+    tab.sees("#runs .card", f"survive --on cli --faults {fault}")
+
+
+def test_survive_is_stopped_with_nothing_left_in_force(tab, ui):
+    with one_replica(ui):
+        assert "there is no fault 'all'" in ui.ask("survive", faults=["all"])["error"]
+        ui.do("strike", **PAUSE)
+        assert "press Heal all first" in ui.ask("survive")["error"]
+        ui.do("heal")
+        start_survive(tab, "hang")
+        assert "still going on" in ui.ask("run", id="leader-paused", world="proc", on=True)["error"]
+        until(lambda: ui.control("status")["rules"])
+        tab.press("#runs .stop")
+        tab.sees("#runs .outcome", "stopped")
+        assert ui.broken() == []
+
+
+def test_survive_ends_with_a_table_and_a_patch_that_was_tried_elsewhere(tab, ui):
+    with one_replica(ui):
+        start_survive(tab, "delete")
+        tab.sees("#runs .card .text", "a pod of lone is deleted: lone ")
+        tab.sees("#runs .card .survival tbody", "a pod is deleted")
+        tab.sees("#runs .card .survival .list", "the cluster cli")
+        tab.sees("#runs .card .survival .text", "kind: Deployment")
+        tab.sees("#runs .card .survival .list", "The patch ")
+        assert ui.broken() == []
+        assert "replicas: 1" in ui.ask("manifest", id="Deployment/default/lone")["result"]["text"]
+        assert "preStop" not in ui.ask("manifest", id="Deployment/default/lone")["result"]["text"]
+
+
+def test_an_earlier_answer_of_survive_is_listed_and_stays_text(tab, ui):
+    write_answer(ui.shell.folder / ".capstan/runs/survive-9", MARKUP)
+    tab.press("#view-runs")
+    tab.sees("#found summary", "down Does your application survive?")
+    tab.click_on("#found summary")
+    for part in ("thead", "dl", ".text"):
+        tab.sees(f"#found .survival {part}", MARKUP)
+    tab.size(390, 844)
+    assert tab.ask("document.documentElement.scrollWidth <= 390 && !document.querySelector('main img')")
+
+
 def test_the_users_namespaces_come_before_the_systems(tab, ui):
     spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}
     found = [{"kind": "Namespace", "metadata": {"name": "zoo"}}]
@@ -314,6 +385,7 @@ def test_a_round_of_the_gym_is_played_on_the_page_which_shows_only_symptoms(tab,
     try:
         ui.control("pause", name="store-1")
         tab.sees("#gym", "You are on call")
+        assert "would heal the gym's incident" in ui.ask("survive")["error"]
         tab.sees(".headline.tone-unknown", "store-1 does not answer")
         tab.sees("#sides .side.tone-unknown", "Majority: 2 of 3")
         tab.sees("#store", "silentnot known")

@@ -3,5 +3,6 @@
 A `Picture` is what the page shows, as values by key. `live` feeds one from a running cluster, `replay` from a recorded
 run, and a `History` keeps its changes. `server` sends them to the scripts in assets/, and passes clicks to `strikes`.
 The `draft` keeps the clicks as a scenario: `clicks` and `placement` name their targets for another cluster, `watched`
-adds clients of the user's Services, and `offers` has the checks that can be added. `runs` starts and lists runs.
+adds clients of the user's Services, and `offers` has the checks that can be added. `runs` starts and lists runs,
+and `survival` reads the answers of `survive` for it.
 """

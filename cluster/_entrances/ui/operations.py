@@ -24,6 +24,7 @@ from cluster._entrances.ui.history import State, embedded, encode
 from cluster._entrances.ui.live import Live
 from cluster._entrances.ui.offers import offers
 from cluster._entrances.ui.runs import Runs, catalogue, recording
+from cluster._entrances.ui.survival import fault_choices
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.scenario import files
 from cluster._world.proc.layout import Layout
@@ -47,6 +48,7 @@ class Body:
     on: bool = False
     member: str = ""
     """The member of a federation that it is about."""
+    faults: tuple[str, ...] = ()
 
 
 Operation = Callable[[Body], Awaitable[Any]]
@@ -67,6 +69,7 @@ class Operations:
             "known-checks": self._known_checks,
             "offered-checks": self._offered_checks,
             "find-runs": self._find_runs,
+            "survive-faults": self._survive_faults,
             "gym-words": self._gym_words,
             "manifest": self._manifest,
             "log": lambda body: self.live(body.cluster).log(body.id, body.name, body.member),
@@ -82,6 +85,7 @@ class Operations:
             "forget": self._forget,
             "save": self._save,
             "run": self._run,
+            "survive": self._survive,
             "stop": lambda body: self.runs.stop(lambda job: job.id == body.id),
         }
 
@@ -128,6 +132,9 @@ class Operations:
 
     async def _find_runs(self, body: Body) -> dict[str, int]:
         return {"more": await self.runs.find()}
+
+    async def _survive_faults(self, body: Body) -> list[dict[str, str]]:
+        return fault_choices()
 
     async def _offered_checks(self, body: Body) -> dict[str, Any]:
         return offers(self.live(body.cluster).draft)
@@ -225,6 +232,16 @@ class Operations:
         if body.on and live.connection.clients.wanted is None:
             live.connection.clients.switch(True)
         return {"text": f"started {body.id or body.name}", "command": job.command, "run": job.id}
+
+    async def _survive(self, body: Body) -> dict[str, str]:
+        live = self.live(body.cluster)
+        connection = live.connection
+        if connection.in_gym:
+            raise UsageError("its runs would heal the gym's incident", place="survive", remedy="end the round first")
+        if await connection.refresh():
+            raise UsageError("a fault is in force, which would spoil the answer", remedy="press Heal all first")
+        job = await self.runs.survive(live.name, body.faults, connection.world.time())
+        return {"text": "started survive", "command": job.command, "run": job.id}
 
 
 def _write_new(name: str, text: str) -> Path:

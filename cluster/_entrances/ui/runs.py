@@ -1,13 +1,16 @@
-"""The runs on the page: those of the folder, and those that it starts as the command `run` and follows line by line."""
+"""The runs on the page: those of the folder, and those that it starts and follows line by line.
+
+A scenario runs as the command `run`. A whole `survive` counts as one run."""
 
 from __future__ import annotations
 
 import asyncio
 import json
+import logging
 import secrets
 import sys
 from collections import deque
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache, lru_cache
@@ -15,16 +18,20 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.durable import replace_file
-from cluster._base.errors import UsageError
+from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import command_line
 from cluster._base.state_folder import RUNS
 from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.runs import COMPARISON, load_run, replaying
 from cluster._entrances.admin.session import STATE
+from cluster._entrances.admin.session import folder as cluster_folder
+from cluster._entrances.admin.survive.background import survive_in_cluster
+from cluster._entrances.admin.survive.request import JSON as ANSWER
 from cluster._entrances.ui.branch import branch, same_until
 from cluster._entrances.ui.clicks import read_click
 from cluster._entrances.ui.history import History
 from cluster._entrances.ui.replay import history_of
+from cluster._entrances.ui.survival import TITLE, read_answer
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution import run_directory
 from cluster._experiments.execution.workloads.registry import WORKLOADS
@@ -33,6 +40,10 @@ from cluster._experiments.scenario import files, writer
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
+from cluster._experiments.survival.faults import FAULTS
+from cluster._experiments.survival.result import Survival
+from cluster._experiments.survival.study import Step
+from cluster._experiments.survival.wording import step_text
 
 MAX_RUNNING, MAX_LISTED, MAX_LINES = 2, 20, 200
 _FAULTS = {
@@ -78,7 +89,8 @@ def recording(folder: Path) -> tuple[History, tuple[float, float]]:
 class Job:
     """`id` cannot be guessed: a link to the report can carry no header. `on`: a running cluster, or "".
 
-    A run that was found in the folder has no `process`, and no `scenario`, whose manifests may be gone by now.
+    `interrupt` asks the work to end. A run that was found in the folder has none, and no `scenario`, whose manifests
+    may be gone by now. A `survive` has no `scenario` either, and knows its `folder` only at its end.
     `changed` is when the page started it, or when the run that was found was last written."""
 
     scenario: Scenario | None
@@ -87,7 +99,7 @@ class Job:
     on: str
     command: str
     parent: Job | None
-    process: asyncio.subprocess.Process | None
+    interrupt: Callable[[], object] | None
     id: str = field(default_factory=lambda: secrets.token_hex(16))
     lines: deque[str] = field(default_factory=lambda: deque(maxlen=MAX_LINES))
     result: dict[str, Any] = field(default_factory=lambda: {"outcome": "running"})
@@ -96,15 +108,16 @@ class Job:
 
     def shown(self) -> dict[str, Any]:
         about = {name: getattr(self, name) for name in ("id", "world", "on", "command", "changed")}
-        about |= {"title": self.scenario.title} if self.scenario else {"folder": str(self.folder)}
+        about["title"] = self.scenario.title if self.scenario else TITLE
+        about |= {} if self.interrupt else {"folder": str(self.folder)}
         return {**about, "parent": self.parent.id if self.parent else "", "lines": list(self.lines), **self.result}
 
     def stop(self) -> None:
         """It undoes its faults, and records what it has."""
-        if self.process and self.process.returncode is None and not self.stopped:
-            self.stopped = True
-            with suppress(ProcessLookupError):
-                self.process.terminate()
+        if self.interrupt and self.result["outcome"] == "running" and not self.stopped:
+            with suppress(ProcessLookupError):  # it has just ended by itself
+                self.interrupt()
+                self.stopped = True
 
 
 class Runs:
@@ -118,7 +131,7 @@ class Runs:
     async def find(self) -> int:
         """Lists the latest runs in the folder that the page has not started itself. Returns how many it leaves out."""
         async with self._starting:
-            own = {job.folder for job in self.jobs.values() if job.process}
+            own = {job.folder for job in self.jobs.values() if job.interrupt}
             found, total = await asyncio.to_thread(_latest, Path(STATE) / RUNS, own, self._found)
             for folder in self._found.keys() - found.keys():
                 del self.jobs[self._found[folder].id]
@@ -144,8 +157,7 @@ class Runs:
         if world not in possible_worlds(scenario):
             raise UsageError(f"it cannot run in {world!r}", remedy=" or ".join(possible_worlds(scenario)))
         async with self._starting:
-            if len(self._running) >= MAX_RUNNING or (on and any(self.jobs[id].on == on for id in self._running)):
-                raise UsageError("other runs are still going on", remedy="wait for them, or stop one")
+            self._require_room(on)
             folder = new_folder(Path(STATE) / RUNS, f"{scenario.name}-{world}-{seed}")
             file = str(folder / run_directory.SCENARIO)
             replace_file(folder / run_directory.SCENARIO, text.encode())
@@ -160,14 +172,44 @@ class Runs:
                 start_new_session=True,  # Ctrl-C reaches it once, through `stop`
                 limit=1 << 24,
             )
-            job = Job(files.parse(text, file), folder, world, on, replaying(file, world, seed, on=on), parent, process)
+            command = replaying(file, world, seed, on=on)
+            job = Job(files.parse(text, file), folder, world, on, command, parent, process.terminate)
             job.changed = folder.stat().st_mtime
-            self.jobs[job.id] = job
-            self._running[job.id] = asyncio.create_task(self._follow(job))
-        for id in [id for id, job in self.jobs.items() if job.process and id not in self._running][:-MAX_LISTED]:
+            return self._add(job, self._outcome_of_command(job, process))
+
+    async def survive(self, on: str, faults: Sequence[str], now: float) -> Job:
+        """Starts `survive` for the application in the running cluster `on`. Without `faults` it tries all."""
+        if unknown := [name for name in faults if name not in FAULTS]:
+            raise UsageError(f"there is no fault {unknown[0]!r}", remedy=f"some of {', '.join(FAULTS)}")
+        loop = asyncio.get_running_loop()
+
+        def report(step: Step) -> None:
+            loop.call_soon_threadsafe(self._say, job, step_text(step))
+
+        async with self._starting:
+            self._require_room(on)
+            work = asyncio.create_task(survive_in_cluster(cluster_folder(on), faults=faults, on_progress=report))
+            chosen = ("--faults", ",".join(faults)) if faults and set(faults) != set(FAULTS) else ()
+            command = command_line("survive", "--on", on, *chosen, folder=Path.cwd())
+            job = Job(None, Path(STATE) / RUNS, "proc", on, command, None, work.cancel, changed=now)
+            job.lines.append("asking each Service while nothing is broken")
+            return self._add(job, _outcome_of_survive(job, work))
+
+    def _require_room(self, on: str) -> None:
+        if len(self._running) >= MAX_RUNNING or (on and any(self.jobs[id].on == on for id in self._running)):
+            raise UsageError("other runs are still going on", remedy="wait for them, or stop one")
+
+    def _add(self, job: Job, outcome: Coroutine[Any, Any, dict[str, Any]]) -> Job:
+        self.jobs[job.id] = job
+        self._running[job.id] = asyncio.create_task(self._follow(job, outcome))
+        for id in [id for id, each in self.jobs.items() if each.interrupt and id not in self._running][:-MAX_LISTED]:
             del self.jobs[id]
         self._notify()
         return job
+
+    def _say(self, job: Job, line: str) -> None:
+        job.lines.append(line[:500])
+        self._notify()
 
     async def branch(self, id: str, time: float, entry: Mapping[str, Any]) -> Job:
         parent = self.finished(id)
@@ -177,17 +219,22 @@ class Runs:
         text = writer.dump(branch(scenario, run, time, read_click(entry, scenario.shape)))
         return await self.start(text, "sim", run.meta.seed, parent=parent)
 
-    async def _follow(self, job: Job) -> None:
-        assert job.process is not None
-        assert job.process.stdout is not None
+    async def _outcome_of_command(self, job: Job, process: asyncio.subprocess.Process) -> dict[str, Any]:
+        assert process.stdout is not None
         try:
-            async for line in job.process.stdout:
-                job.lines.append(line.decode(errors="replace").rstrip()[:500])
-                self._notify()
-            await job.process.wait()
-            job.result = await asyncio.to_thread(_result, job)
+            async for line in process.stdout:
+                self._say(job, line.decode(errors="replace").rstrip())
+            await process.wait()
+            return await asyncio.to_thread(_result, job)
         except (OSError, ValueError, UsageError) as error:
-            job.result = {"outcome": "failed", "reason": job.lines[-1] if job.lines else str(error)}
+            return {"outcome": "failed", "reason": job.lines[-1] if job.lines else str(error)}
+
+    async def _follow(self, job: Job, outcome: Coroutine[Any, Any, dict[str, Any]]) -> None:
+        try:
+            job.result = await outcome
+        except Exception as error:
+            logging.getLogger(__name__).exception("`%s` has failed", job.command)
+            job.result = {"outcome": "failed", "reason": f"a bug in Capstan: {type(error).__name__}: {error}"}
         finally:
             if job.stopped:
                 job.result |= {"outcome": "stopped", "reason": "Its faults are undone."}
@@ -202,10 +249,21 @@ class Runs:
             await asyncio.wait(ending.values())
 
 
+async def _outcome_of_survive(job: Job, work: asyncio.Task[Survival]) -> dict[str, Any]:
+    await asyncio.wait((work,))
+    if work.cancelled():
+        return {"outcome": "stopped"}
+    try:
+        job.folder /= work.result().folder.name
+        return await asyncio.to_thread(read_answer, job.folder)
+    except (UsageError, StatusError, OSError) as error:
+        return {"outcome": "failed", "reason": str(error) or "the cluster gave no answer in time"}
+
+
 def _latest(base: Path, own: Collection[Path], known: Mapping[Path, Job]) -> tuple[dict[Path, Job], int]:
     """Returns the latest runs below `base` that are not in `own`, and how many there are in all."""
     written = []
-    for file in base.glob(f"*/{run_directory.SUMMARY}"):
+    for file in (*base.glob(f"*/{run_directory.SUMMARY}"), *base.glob(f"*/{ANSWER}")):
         with suppress(OSError):  # a new run removes the oldest
             if file.parent not in own:
                 # `capstan check` replaces the verdict, and the report comes last: both change the folder's time.
@@ -220,6 +278,14 @@ def _latest(base: Path, own: Collection[Path], known: Mapping[Path, Job]) -> tup
 
 def _read(folder: Path, when: float) -> Job:
     job = Job(None, folder, "", "", "", None, None, result={"title": folder.name, "outcome": "unknown"}, changed=when)
+    if (folder / ANSWER).exists():
+        try:
+            job.result = read_answer(folder)
+        except UsageError as error:
+            job.result["reason"] = str(error)
+        except (OSError, ValueError, LookupError, TypeError):
+            job.result["reason"] = f"its {ANSWER} cannot be read; run `{command_line('survive')}` again"
+        return job
     try:
         meta = json.loads((folder / run_directory.SUMMARY).read_bytes())["meta"]
         job.world, job.command = meta["world"], meta.get("replay", "")

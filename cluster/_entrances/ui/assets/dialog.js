@@ -4,6 +4,7 @@ import { Component } from "./preact.min.js";
 import { mayChange, mayStrike, model, shown, strike, update, whole } from "./model.js";
 import { titleOf } from "./federation.js";
 import { Asked, Lasting, Strike, Text, clock, empty, html, name, showLog, sign } from "./parts.js";
+import { SurviveActions } from "./survive.js";
 import { Processes, link, machines } from "./topology.js";
 import { scaling } from "./workloads.js";
 
@@ -134,7 +135,8 @@ export class Dialog extends Component {
     const { chosen } = model;
     const close = () => update({ chosen: null });
     const [subject, Body] = chosen?.a ? [`${chosen.a} and ${chosen.b}`, LinkActions] : chosen?.machine ? [chosen.machine, MachineActions]
-      : chosen?.cluster ? [`Cluster ${chosen.cluster}`, ClusterActions] : chosen?.object ? [chosen.object, ObjectActions] : ["Apply a file", Apply];
+      : chosen?.cluster ? [`Cluster ${chosen.cluster}`, ClusterActions] : chosen?.object ? [chosen.object, ObjectActions]
+      : chosen?.survive ? ["Does your application survive?", SurviveActions] : ["Apply a file", Apply];
     const inside = whole().federation && !chosen?.cluster && !chosen?.clusters && ((chosen?.inside ?? model.inside) || "hub");
     const title = inside ? `${subject} in ${titleOf(inside)}` : subject;
     return html`<dialog aria-label=${title} onCancel=${close} onMouseDown=${(event) => event.target === this.base && close()}>${chosen && html`

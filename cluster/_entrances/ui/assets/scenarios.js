@@ -3,8 +3,9 @@
 import { act, byName, mayChange, model, toPresent, travel, update } from "./model.js";
 import { Checks, Judged } from "./checks.js";
 import { Asked, Card, Command, Filter, Text, empty, html, matches, sign } from "./parts.js";
+import { SURVIVAL_TONES, Survival } from "./survive.js";
 
-const TONES = { holds: "ok", violated: "fail", failed: "fail", stopped: "down" };
+const TONES = { holds: "ok", violated: "fail", failed: "fail", stopped: "down", ...SURVIVAL_TONES };
 
 export const runs = () => Object.keys(model.live).filter((key) => key.startsWith("run/")).map((key) => model.live[key]).sort((a, b) => b.changed - a.changed);
 export const reportLink = (run, file, text) => run.report && html`<a class="button" href="/reports/${run.id}/${file}.html" target="_blank" rel="noopener">${text}</a>`;
@@ -63,12 +64,13 @@ const WHEN = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: 
 
 const Result = ({ run }) => html`
   <p class="outcome">${sign(TONES[run.outcome] || "unknown")} <b>${run.outcome}</b> ${run.reason}</p>
+  ${run.survival && html`<${Survival} ...${run.survival} />`}
   ${run.untested?.length > 0 && html`<p class="side tone-unknown">Not tested: ${run.untested.join("; ")}.</p>`}
   ${run.checks?.length > 0 && html`<ul class="list results">${run.checks.map(checkRow)}</ul>`}${run.caveats?.map(empty)}
   <div class="row">${run.outcome === "running" && stopButton(run)}
     ${run.recorded && html`<button class="primary replay" onClick=${() => replay(run)}>Replay on the map</button>${reportLink(run, "report", "Report")}`}
     ${run.recorded && run.parent && reportLink(run, "comparison", "Compare both futures")}</div>
-  ${!run.folder && html`<details open=${run.outcome !== "holds"}><summary>Steps and output</summary><${Text} label="Steps" fromEnd text=${run.lines.join("\n")} /></details>`}
+  ${!run.folder && html`<details open=${run.outcome !== "holds" && !run.survival}><summary>Steps and output</summary><${Text} label="Steps" fromEnd text=${run.lines.join("\n")} /></details>`}
   <${Command} text=${run.command} />`;
 
 const foundRow = (run) => html`<details key=${run.id} class="found">

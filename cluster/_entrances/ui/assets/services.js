@@ -2,6 +2,7 @@
 
 import { act, all, isMember, mayChange, model, shown, whole } from "./model.js";
 import { Card, Filter, empty, html, matches, name, sign } from "./parts.js";
+import { surviveButton } from "./survive.js";
 
 const MOST_ROWS = 8;
 
@@ -38,7 +39,7 @@ export function Services() {
   const listed = found.length > MOST_ROWS ? found.filter(([id, one]) => one.answers || matches("services", `${id} ${one.status}`)) : found;
   const rank = ([, one]) => (one.answers ? 0 : one.tone === "ok" ? 2 : 1);
   if (listed.length > MOST_ROWS) listed.sort((one, other) => rank(one) - rank(other));
-  return html`<${Card} id="services" title="Do your Services answer?" tools=${found.length > MOST_ROWS && html`<${Filter} what="services" />`}>
+  return html`<${Card} id="services" title="Do your Services answer?" tools=${html`${found.length > MOST_ROWS && html`<${Filter} what="services" />`}${surviveButton()}`}>
     <ul class="list">${listed.slice(0, MOST_ROWS).map(row)}</ul>
     ${listed.length > MOST_ROWS && empty(`${listed.length - MOST_ROWS} more: the filter finds them.`)}
     ${!model.past && !found.some(([, one]) => one.answers) && empty("Only requests show what an HTTP GET really gets.")}

@@ -1,0 +1,64 @@
+"""What the page shows of `survive`: the faults to choose from, and the answer that lies in a folder."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+from cluster._base.formats import FIELD, check_format
+from cluster._entrances.admin.survive.request import JSON
+from cluster._experiments.survival import records
+from cluster._experiments.survival.faults import FAULTS
+
+TITLE = "Does your application survive?"
+
+
+def fault_choices() -> list[dict[str, str]]:
+    return [{"name": name, "title": fault.title} for name, fault in FAULTS.items()]
+
+
+def read_answer(folder: Path) -> dict[str, Any]:
+    """Returns the result of a job, with the text of each patch. Raises UsageError for a newer format, and OSError,
+    ValueError, LookupError or TypeError for a damaged file, so that no page has to cope with one."""
+    data = dict(json.loads((folder / JSON).read_bytes()))
+    check_format("the answer", data.get(FIELD), records.FORMAT, str(folder / JSON))
+    services = list(map(str, data["services"]))
+    rows = [
+        {"title": str(row["title"]), "cells": [_cell(row["services"][name]) for name in services]}
+        for row in data["table"]
+    ]
+    asked = [f"{name} was asked by {data['services'][name]}." for name in services]
+    answer = {
+        "services": services,
+        "rows": rows,
+        "findings": [_finding(each, folder) for each in data["findings"]],
+        "remarks": [*asked, *map(str, data["remarks"])],
+        "folder": str(folder),
+    }
+    return {"title": TITLE, "outcome": str(data["outcome"]), "reason": str(data["headline"]), "survival": answer}
+
+
+def _cell(cell: dict[str, Any]) -> dict[str, str]:
+    # A Service whose pods block a drain has lost no request, but must not be green.
+    is_blocking = cell["outcome"] == "unharmed" and cell["blocksDrain"]
+    return {"outcome": "degraded" if is_blocking else str(cell["outcome"]), "text": str(cell["text"])}
+
+
+def _finding(finding: dict[str, Any], folder: Path) -> dict[str, Any]:
+    worst, proof = finding["incidents"][0], finding["proof"]
+    return {
+        "isFlaw": bool(finding["isFlaw"]),
+        "sentence": str(finding["sentence"]),
+        "advice": str(finding["advice"]),
+        "place": ", ".join(filter(None, (finding["place"], finding["object"], finding["field"]))),
+        "harm": f"When {worst['moment']}, {worst['service']}: {worst['text']}.",
+        "scenario": str(folder / worst["scenario"]),
+        "patch": _patch(folder / Path(finding["patch"]).name) if finding["patch"] else None,
+        "proof": {"helped": proof["helped"] is True, "text": str(proof["text"])} if proof else None,
+    }
+
+
+def _patch(file: Path) -> dict[str, str]:
+    """Returns the file's name and text. The text is empty if the user has moved the patch to the manifests."""
+    return {"file": str(file), "text": file.read_text("utf-8") if file.is_file() else ""}

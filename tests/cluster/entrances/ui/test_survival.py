@@ -1,0 +1,65 @@
+"""The answers of `survive` in the folder are listed among the page's runs."""
+
+import asyncio
+import json
+
+import pytest
+
+from cluster._entrances.ui.runs import Runs
+from cluster._experiments.survival import records
+from cluster._experiments.survival.harm import Harm
+from cluster._experiments.survival.result import Cell, Finding, Incident, Proof, Survival
+
+
+def write_answer(folder, text="web"):
+    """Writes an answer in which the name of the Service, the place of the flaw and its patch are `text`."""
+    harm = Harm("down", 9, 1.0, 20.0, 20.0)
+    incident = Incident(text, "kill", "a pod of web is killed", harm, "kill-web.yaml")
+    patched = {"place": text, "patch": "a.patch.yaml", "proof": Proof(True, incident, Harm())}
+    finding = Finding("one-replica", True, "It has one replica.", "Run two.", (incident,), **patched)
+    table = {"kill": {text: Cell(harm)}, "drain": {text: Cell(Harm(blocks_drain=True))}}
+    survival = Survival("proc", 10.0, False, {text: "GET /"}, table, (finding,), {"zone": "there is none"}, ())
+    folder.mkdir(parents=True)
+    (folder / "a.patch.yaml").write_text(text)
+    (folder / "survive.json").write_text(json.dumps(records.to_data(survival)))
+
+
+@pytest.fixture
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write_answer(found := tmp_path / ".capstan/runs/survive")
+    return found
+
+
+def listed():
+    runs = Runs(lambda: None)
+    asyncio.run(runs.find())
+    (job,) = runs.jobs.values()
+    return job.shown()
+
+
+def test_an_answer_has_its_table_and_its_findings(folder):
+    shown = listed()
+    assert (shown["outcome"], shown["title"]) == ("down", "Does your application survive?")
+    assert [row["cells"] for row in shown["survival"]["rows"]] == [
+        [{"outcome": "down", "text": "down for 20 s"}],
+        [{"outcome": "degraded", "text": "blocks the drain"}],
+    ]
+    (finding,) = shown["survival"]["findings"]
+    assert (finding["place"], finding["patch"]["text"], finding["proof"]["helped"]) == ("web", "web", True)
+    assert "Not tried, because there is none: a zone is cut off." in shown["survival"]["remarks"]
+
+
+def test_an_answer_whose_patch_was_moved_away_still_opens(folder):
+    (folder / "a.patch.yaml").unlink()
+    assert listed()["survival"]["findings"][0]["patch"]["text"] == ""
+
+
+@pytest.mark.parametrize(
+    ("text", "said"),
+    [("{", "cannot be read"), ("7", "cannot be read"), ("{}", "cannot be read"), ('{"format": 99}', "newer")],
+)
+def test_an_answer_that_cannot_be_read_says_so(folder, text, said):
+    (folder / "survive.json").write_text(text)
+    shown = listed()
+    assert (shown["outcome"], said in shown["reason"], "survival" in shown) == ("unknown", True, False)
