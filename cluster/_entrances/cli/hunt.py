@@ -5,6 +5,7 @@ from __future__ import annotations
 import difflib
 import math
 import re
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -16,7 +17,7 @@ from cluster._base.state_folder import RUNS
 from cluster._base.units import parse_duration
 from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.session import STATE
-from cluster._entrances.cli import hunt_progress
+from cluster._entrances.cli import hunt_progress, hunt_survival
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.campaign import processes
 from cluster._entrances.cli.run import load
@@ -35,6 +36,12 @@ _DEFAULT_SECONDS = 60.0
 @click.option("-f", "--filename", "manifests", multiple=True, help="Your manifests, as a file or folder; repeatable.")
 @click.option("--url", default="", help="Let clients ask this Service, and not those that seem to speak HTTP.")
 @click.option("--stand-in", "stand_ins", multiple=True, help="Accept the simulator's guess for this image; repeatable.")
+@click.option(
+    "--survive",
+    default="",
+    help="The faults of `survive` that -f begins with: all, none, or some with commas.  "
+    "[default: all, but none with --seed, --lab or a single seed]",
+)
 @click.option("--lab", "labs", multiple=True, help="Run the solution in this folder of a lab; repeatable.")
 @click.option("--for", "seconds", default="", help="How long to search.  [default: 1m, or no limit with --seeds]")
 @click.option("--seeds", "count", default="", help="Try at most this many seeds, or those from A to B-1: A:B.")
@@ -52,22 +59,14 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
     """Search for runs that break a promise, with faults and settings that each seed draws anew.
 
     SCENARIO is a file with the field `nemesis`. The words store, cluster and federation name the shipped hunts in
-    Capstan itself. With -f alone, it hunts in a cluster that runs your manifests. Each kind of finding is printed with
-    the command that replays it, and shrunk to an ordinary scenario (docs/campaigns.md).
+    Capstan itself. With -f alone, it first does what `survive` does in the simulator, and then hunts in a cluster that
+    runs your manifests. Each kind of finding is printed with the command that replays it, and shrunk to an ordinary
+    scenario (docs/campaigns.md).
 
-    Exit status: 0 nothing was found, 1 something was, 2 unknown, 130 Ctrl-C."""
-    if not file and not flags["manifests"]:
-        raise UsageError(
-            "nothing to hunt in", place="hunt", remedy=f"a scenario, -f MANIFESTS, or {', '.join(_SHIPPED)}"
-        )
-    if not file or (file in _SHIPPED and not Path(file).is_file()):
-        file = f"hunt/{file or 'cluster'}"
-    elif not flags["manifests"] and (Path(file).is_dir() or _is_manifest(Path(file))):
-        raise UsageError("manifests, and no scenario", place=file, remedy=f"give them with -f {file}")
-    elif not Path(file).exists() and (near := difflib.get_close_matches(file, _SHIPPED, n=1, cutoff=0.8)):
-        raise UsageError("there is no such scenario", place=file, remedy=f"did you mean {near[0]!r}?")
-    if flags["on"] and not flags["on"].startswith("dask:"):
-        raise UsageError("a hunt runs in the simulator, and not on a cluster", place="--on", remedy="dask://HOST:PORT")
+    Exit status: 0 nothing was found, 1 something was or a Service was down, 2 unknown, 130 Ctrl-C."""
+    file = _scenario_file(file, flags)
+    of_manifests = bool(flags["manifests"]) and file == "hunt/cluster"
+    _refuse_unfit_options(flags, of_manifests=of_manifests)
     scenario, more = load(file, flags)
     if scenario.nemesis is None:
         remedy = "add `nemesis: all` to it, or repeat its fixed timeline with `run --seeds N`"
@@ -95,9 +94,46 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
         more=more,
     )
     limit = math.inf if flags["count"] and not flags["seconds"] else seconds
+    opening, notes = _opening(flags, order) if of_manifests else None, []
+    if opening and not flags["stand_ins"] and (accepting := hunt_survival.accept_guesses(scenario)):
+        scenario, order = accepting, replace(order, more=(*more, "--stand-in", "*"))
+        notes.append(
+            "the simulator runs no programs, and its guesses at your images are accepted, as by --stand-in '*'"
+        )
     runs = Path(STATE) / RUNS
     options = HuntOptions(order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)))
-    return hunt_progress.run(scenario, options)
+    return hunt_progress.run(scenario, options, opening, notes, of_manifests=of_manifests)
+
+
+def _scenario_file(file: str, flags: dict[str, Any]) -> str:
+    """Returns the scenario that the argument means. Raises UsageError if it is none."""
+    if not file and not flags["manifests"]:
+        raise UsageError(
+            "nothing to hunt in", place="hunt", remedy=f"a scenario, -f MANIFESTS, or {', '.join(_SHIPPED)}"
+        )
+    if not file or (file in _SHIPPED and not Path(file).is_file()):
+        file = f"hunt/{file or 'cluster'}"
+    elif not flags["manifests"] and (Path(file).is_dir() or _is_manifest(Path(file))):
+        raise UsageError("manifests, and no scenario", place=file, remedy=f"give them with -f {file}")
+    elif not Path(file).exists() and (near := difflib.get_close_matches(file, _SHIPPED, n=1, cutoff=0.8)):
+        raise UsageError("there is no such scenario", place=file, remedy=f"did you mean {near[0]!r}?")
+    return file
+
+
+def _refuse_unfit_options(flags: dict[str, Any], *, of_manifests: bool) -> None:
+    if flags["survive"] not in ("", hunt_survival.NONE) and (flags["listing"] or not of_manifests):
+        remedy = "leave it out, or give -f MANIFESTS without a scenario and without --list"
+        raise UsageError("is for a hunt in manifests alone", place="--survive", remedy=remedy)
+    if flags["on"] and not flags["on"].startswith("dask:"):
+        raise UsageError("a hunt runs in the simulator, and not on a cluster", place="--on", remedy="dask://HOST:PORT")
+
+
+def _opening(flags: dict[str, Any], order: CampaignOptions) -> hunt_survival.Opening | None:
+    """Returns what `survive` is asked first. By default a hunt for one seed, or in a lab solution, asks nothing."""
+    is_aimed = flags["seed"] is not None or len(order.seeds) == 1 or flags["labs"]
+    if flags["survive"] == hunt_survival.NONE or (is_aimed and not flags["survive"]):
+        return None
+    return hunt_survival.Opening(flags["manifests"], flags["url"], hunt_survival.parse_faults(flags["survive"]))
 
 
 def _is_manifest(file: Path) -> bool:

@@ -7,28 +7,48 @@ import math
 import shlex
 import textwrap
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
+from cluster._base.errors import UsageError
 from cluster._entrances.cli.campaign_progress import ProgressPrinter, coverage_lines, determinism, elapsed_text
 from cluster._entrances.cli.campaign_shrinking import minimal_data, minimal_lines, size
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
+from cluster._entrances.cli.hunt_survival import Opening
+from cluster._entrances.cli.survive import describe
 from cluster._experiments.campaign.artifacts import Minimal
 from cluster._experiments.campaign.driver import MOST_SHRUNK, CampaignOptions, HuntDriver, HuntOptions
 from cluster._experiments.campaign.hunt import Finding, Hunt
-from cluster._experiments.campaign.result import Result
+from cluster._experiments.campaign.result import Outcome, Result
 from cluster._experiments.checkers.numbers import counted
+from cluster._experiments.hunt.catalogue import Scope
 from cluster._experiments.report.printable import printable
 from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.survival import records, wording
+from cluster._experiments.survival.result import Survival
 
 _UNTESTED_LISTED = 10
 
 
-def run(scenario: Scenario, options: HuntOptions) -> int:
-    """Hunts, prints what it finds, and returns the exit status. Raises UsageError before anything has started."""
+def run(
+    scenario: Scenario,
+    options: HuntOptions,
+    opening: Opening | None = None,
+    notes: Sequence[str] = (),
+    *,
+    of_manifests: bool = False,
+) -> int:
+    """Hunts, prints what it finds, and returns the exit status. Raises UsageError before anything has started.
+
+    With `of_manifests` the user has asked about an application, and not about Capstan's own components."""
     driver = HuntDriver(scenario, options)
     hunt, order = driver.hunt, options.campaign
-    printer = _Printer(hunt, options, brief=bool(scenario.shape.objects))
+    printer = _Printer(hunt, options, brief=bool(scenario.shape.objects), of_manifests=of_manifests)
+    survival = printer.survival = _open(hunt, opening, order) if opening else None
+    hunt.scope = replace(hunt.scope, notes=[*hunt.scope.notes, *notes])
+    if survival is not None:
+        printer.say(f"{describe(survival)}\n\nThe hunt goes on with faults that each seed draws.")
     for line in _notes(hunt):  # before any time is spent, and again beside the verdict
         printer.say(line)
     hunt.on_finding, hunt.on_failure, hunt.on_tick = printer.finding, printer.note_guesses, printer.bar
@@ -39,17 +59,39 @@ def run(scenario: Scenario, options: HuntOptions) -> int:
     if order.shrink and not interrupted and len(hunt.findings) > MOST_SHRUNK:
         printer.say("\nThe other findings are not shrunk. Add --shrink to the command that replays one.")
     if order.as_json:
-        print(json.dumps(_data(hunt, order, driver.minimals), indent=1))
-    return INTERRUPTED if interrupted else OF_OUTCOME[hunt.outcome]
+        print(json.dumps(_data(hunt, order, driver.minimals, survival), indent=1))
+    return INTERRUPTED if interrupted else OF_OUTCOME[_outcome(hunt, survival)]
+
+
+def _open(hunt: Hunt, opening: Opening, order: CampaignOptions) -> Survival | None:
+    """Returns the answer of `survive`, or notes in the hunt's scope why there is none."""
+    try:
+        survival = opening.carry_out(order)
+    except UsageError as error:
+        why = str(error).partition("\n")[0]
+        hunt.scope = replace(hunt.scope, notes=[f"the faults of `survive` were left out: {why}", *hunt.scope.notes])
+        return None
+    if survival.outcome != "unknown":
+        hunt.scope = Scope()  # it only says which Services the seeds do not ask, and these have been asked now
+    return survival
+
+
+def _outcome(hunt: Hunt, survival: Survival | None) -> Outcome:
+    if survival is None or survival.status == 0 or hunt.outcome == "violated":
+        return hunt.outcome
+    return "violated" if survival.outcome == "down" else "unknown"
 
 
 class _Printer(ProgressPrinter):
-    """With `brief`, the summary only counts the rare states of Capstan's own components that were not reached."""
+    """With `brief`, the summary only counts the rare states of Capstan's own components that were not reached.
+    With `of_manifests`, it speaks of these components at length only if a seed has found fault with them."""
 
-    def __init__(self, hunt: Hunt, options: HuntOptions, *, brief: bool = False) -> None:
+    def __init__(self, hunt: Hunt, options: HuntOptions, *, brief: bool = False, of_manifests: bool = False) -> None:
         super().__init__(hunt.statistics, options.campaign.replay, quiet=options.campaign.as_json)
         self._hunt, self._seconds, self._brief = hunt, options.seconds, brief
+        self._of_manifests = of_manifests
         self._guessed: set[str] = set()
+        self.survival: Survival | None = None
 
     def say(self, text: str) -> None:
         self.clear()
@@ -77,7 +119,9 @@ class _Printer(ProgressPrinter):
         self.say(f"found with seed {first.seed}: {first.reason}\n    {self._replay(first.seed)}")
 
     def summary(self) -> None:
-        self.say("\n".join(_lines(self._hunt, self._replay, brief=self._brief)))
+        if self.survival is not None:
+            self.say(f"\nyour Services: {wording.WORDS[self.survival.outcome]}  {wording.headline(self.survival)}")
+        self.say("\n".join(_lines(self._hunt, self._replay, brief=self._brief, of_manifests=self._of_manifests)))
 
     def chosen(self, number: int, finding: Finding) -> None:
         self.say(f"\nshrinking {number} of {len(self._hunt.findings)}: {finding.kind}, seed {finding.first.seed}")
@@ -91,15 +135,13 @@ def _notes(hunt: Hunt) -> list[str]:
     return [f"note: {each}" for each in hunt.scope.notes]
 
 
-def _lines(hunt: Hunt, replay: Callable[[int], str], *, brief: bool = False) -> list[str]:
+def _lines(hunt: Hunt, replay: Callable[[int], str], *, brief: bool = False, of_manifests: bool = False) -> list[str]:
     tally = hunt.statistics
     if tally.done and len(hunt.untested) == tally.done:
         first = hunt.untested[0]
         return [f"unknown: no run tested anything; seed {first.seed}: {first.reason}", f"    {replay(first.seed)}"]
-    lines = [*coverage_lines(tally.coverage, brief=brief), *_judged_lines(hunt)]
-    if hunt.themes:
-        lines.append("themes: " + ", ".join(f"{count} {name}" for name, count in hunt.themes.most_common()))
-    lines += [_hits(tally.strikes), determinism(tally), *(each.sentence() for each in tally.divergences)]
+    is_short = of_manifests and not tally.divergences and all(f.is_about_requests for f in hunt.findings.values())
+    lines = [_invariants_in_short(hunt)] if is_short else _search_lines(hunt, brief=brief)
     lines += (f"lost: {line}" for line in tally.lost)
     lines += _notes(hunt)
     stopped = ", interrupted" if tally.interrupted else ""
@@ -117,6 +159,20 @@ def _lines(hunt: Hunt, replay: Callable[[int], str], *, brief: bool = False) -> 
         if hunt.doubtful_seed is not None and not tally.interrupted:
             lines.append(f"    {replay(hunt.doubtful_seed)}")
     return lines
+
+
+def _search_lines(hunt: Hunt, *, brief: bool) -> list[str]:
+    tally = hunt.statistics
+    lines = [*coverage_lines(tally.coverage, brief=brief), *_judged_lines(hunt)]
+    if hunt.themes:
+        lines.append("themes: " + ", ".join(f"{count} {name}" for name, count in hunt.themes.most_common()))
+    return [*lines, _hits(tally.strikes), determinism(tally), *(each.sentence() for each in tally.divergences)]
+
+
+def _invariants_in_short(hunt: Hunt) -> str:
+    judged = sum(bool(each.judged) for each in hunt.checks.values())
+    checks = f"{judged} of {counted(len(hunt.checks), 'check')} judged a run"
+    return f"the seeds: {checks}, and {_hits(hunt.statistics.strikes)}; -o json has the details"
 
 
 def _hits(strikes: Mapping[str, Counter[str]]) -> str:
@@ -142,8 +198,11 @@ def _judged_lines(hunt: Hunt) -> list[str]:
     return lines
 
 
-def _data(hunt: Hunt, options: CampaignOptions, minimals: Mapping[str, Minimal]) -> dict[str, Any]:
-    tally, seed = hunt.statistics, hunt.doubtful_seed
+def _data(
+    hunt: Hunt, options: CampaignOptions, minimals: Mapping[str, Minimal], survival: Survival | None
+) -> dict[str, Any]:
+    tally, seed, outcome = hunt.statistics, hunt.doubtful_seed, _outcome(hunt, survival)
+    doubt = hunt.doubt if hunt.doubt or survival is None else wording.headline(survival)
     findings = [
         {
             "kind": each.kind,
@@ -157,9 +216,10 @@ def _data(hunt: Hunt, options: CampaignOptions, minimals: Mapping[str, Minimal])
     ]
     common = {name: value for name, value in tally.data().items() if name not in ("seeds", "checks", "failures")}
     return common | {
-        "outcome": hunt.outcome,
-        "reason": hunt.doubt if hunt.outcome == "unknown" else "",
-        "replay": options.replay(seed) if hunt.outcome == "unknown" and seed is not None else "",
+        "outcome": outcome,
+        "survive": None if survival is None else records.to_data(survival),
+        "reason": doubt if outcome == "unknown" else "",
+        "replay": options.replay(seed) if outcome == "unknown" and seed is not None else "",
         "notes": list(hunt.scope.notes),
         "runs": tally.done,
         "findings": findings,

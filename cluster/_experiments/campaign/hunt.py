@@ -11,6 +11,7 @@ from cluster._experiments.campaign.campaign import Campaign
 from cluster._experiments.campaign.job import Task
 from cluster._experiments.campaign.pool import Executor
 from cluster._experiments.campaign.result import Outcome, Result
+from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.hunt.catalogue import Scope
 
 _BATCH_SECONDS, _LARGEST_BATCH = 0.3, 8
@@ -28,6 +29,11 @@ class Finding:
     kind: str
     first: Result
     runs: int = 1
+
+    @property
+    def is_about_requests(self) -> bool:
+        """Whether clients have noticed it, as they do when a Service does not answer."""
+        return self.kind in CHECKS and bool(CHECKS[self.kind].needs.requests)
 
 
 @dataclass(slots=True)
@@ -47,6 +53,7 @@ class Hunt(Campaign):
     def __init__(self, seeds: range, workers: int, seconds: float = math.inf) -> None:
         super().__init__(seeds, frozenset(), workers)
         self.findings: dict[str, Finding] = {}
+        """By kind. What clients have noticed comes first, and so is also shrunk first."""
         self.checks: dict[str, Judgements] = {}
         self.themes: Counter[str] = Counter()
         self.untested: list[Result] = []
@@ -124,4 +131,5 @@ class Hunt(Campaign):
             self.findings[kind].runs += 1
         else:
             self.findings[kind] = Finding(kind, result)
+            self.findings = dict(sorted(self.findings.items(), key=lambda each: not each[1].is_about_requests))
             self.on_finding(self.findings[kind])

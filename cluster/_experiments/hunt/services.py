@@ -5,9 +5,9 @@ from __future__ import annotations
 from cluster._experiments.hunt import edits
 from cluster._experiments.hunt.catalogue import Entry, Stage
 from cluster._experiments.hunt.edits import Object, field, objects
+from cluster._experiments.scenario.application import seems_http
 from cluster._kubernetes.api.meta import dict_or_empty, list_or_empty, name_of
 
-_HTTP_PORTS = (80, 3000, 5000, 8000, 8080)
 _MOST_ASKED = 4
 
 
@@ -75,8 +75,7 @@ def _ports(service: Object) -> list[Object]:
 
 
 def _is_http(port: Object) -> bool:
-    named = "http" in (port.get("appProtocol"), str(port.get("name")).partition("-")[0])
-    return port.get("protocol", "TCP") == "TCP" and (named or port.get("port") in _HTTP_PORTS)
+    return port.get("protocol", "TCP") == "TCP" and seems_http(port)
 
 
 def _has_pods(service: Object, stage: Stage) -> bool:

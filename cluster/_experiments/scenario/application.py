@@ -20,6 +20,7 @@ from cluster._kubernetes.api.meta import dict_or_empty, list_or_empty, name_of, 
 Object = Mapping[str, Any]
 
 URL_WORKLOAD = "url"
+_HTTP_PORTS = (80, 3000, 5000, 8000, 8080)
 _SERVICE = re.compile(r"([a-z][-a-z0-9]*)(?:\.([a-z0-9][-a-z0-9]*)(\.svc(?:\.cluster\.local\.?)?)?)?", re.ASCII)
 _URL_REMEDY = "name a Service or the host of an Ingress, such as http://web:8080/health or http://web.shop.svc/"
 
@@ -34,13 +35,31 @@ def read_manifests(paths: Sequence[str]) -> tuple[Object, ...]:
     for path in map(Path, paths):
         if not path.exists():
             raise UsageError("there is no such file or folder", place=str(path), remedy="-f takes manifests")
-        inside = sorted(f for f in path.glob("*") if f.suffix in (".yaml", ".yml", ".json"))
-        files = inside if path.is_dir() else [path]
-        objects = [obj for f in files for obj in expand_lists(yaml_source.compose_manifest(read_text(f), str(f)))]
+        objects = [obj for file in _files(path) for obj in _objects_in(file)]
         if not objects:
             raise UsageError("it holds no objects", place=str(path), remedy="-f takes manifests")
         found += objects
     return tuple(sorted(found, key=lambda obj: obj["kind"] != "Namespace"))
+
+
+def files_with_objects(paths: Sequence[str]) -> list[Path]:
+    """Returns the files from which `read_manifests` gets its objects."""
+    return [file for path in paths for file in _files(Path(path)) if _objects_in(file)]
+
+
+def _files(path: Path) -> list[Path]:
+    return sorted(f for f in path.glob("*") if f.suffix in (".yaml", ".yml", ".json")) if path.is_dir() else [path]
+
+
+def _objects_in(file: Path) -> list[Object]:
+    return list(expand_lists(yaml_source.compose_manifest(read_text(file), str(file))))
+
+
+def seems_http(port: Object) -> bool:
+    """Returns whether the name, the appProtocol or the number of a Service's port suggests that it speaks HTTP."""
+    return (
+        "http" in (port.get("appProtocol"), str(port.get("name")).partition("-")[0]) or port.get("port") in _HTTP_PORTS
+    )
 
 
 def with_objects(

@@ -7,11 +7,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._experiments.scenario.application import url_options
+from cluster._experiments.scenario.application import seems_http, url_options
 from cluster._experiments.survival.application import Application, Ref, Service
 from cluster._kubernetes.api.meta import Object, dict_or_empty, labels_of, list_or_empty
 
-_HTTP_PORTS = (80, 3000, 5000, 8000, 8080)
 _GREETINGS: Mapping[int, Mapping[str, Any]] = {
     6379: {"send": "PING\r\n"},
     26379: {"send": "PING\r\n"},
@@ -163,8 +162,9 @@ def _is_metrics(port: Object) -> bool:
 
 
 def _seems_http(port: Object) -> bool:
+    """Guesses more boldly than a hunt does, since the run without faults tries the guess."""
     names = (port.get("appProtocol"), *(str(port.get(each)).partition("-")[0] for each in ("name", "targetPort")))
-    return bool({"http", "web"} & set(names)) or port["port"] in _HTTP_PORTS or port["targetPort"] in _HTTP_PORTS
+    return seems_http(port) or seems_http({"name": port["targetPort"], "port": port["targetPort"]}) or "web" in names
 
 
 def _probed_paths(application: Application, service: Service, port: Object) -> list[str]:
