@@ -49,7 +49,9 @@ scenarios/test_controlplane.py any_process_crashes_every_second
 
 # The long walks through pages of the manual. Run them when you change such a page. The README's and the tour stay.
 proc/test_tutorial.py the_shop_fails_for_the_reason_on_the_page
-proc/test_python_page.py example 0 5 6
+proc/test_python_page.py example 0 6 7
+proc/test_ui.py survive_ends_with_a_table
+proc/test_python_page.py a_cluster_of_processes_is_asked
 proc/test_strike.py an_experiment_runs_under_the_real_chaos_toolkit
 proc/test_gym.py a_round_from_the_unannounced_strike
 kubectl/test_images.py walk_through autoscaling
@@ -63,6 +65,8 @@ bench/test_commands.py a_benchmark_gives_rows api federation containers traffic 
 bench/test_table.py a_part_is_measured_by_the_real_command
 bench/test_smoke.py loads_and_failovers
 bench/test_smoke.py raftos
+bench/test_survive.py the_shop_on_real_containers
+bench/test_survive.py the_shop_and_its_copies
 bench/test_sim.py failing_seeds_repeat
 bench/test_sim.py the_memory_of_a_whole_command
 bench/test_hunt.py the_command_measures_a_named_bug

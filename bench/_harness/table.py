@@ -117,6 +117,15 @@ PARTS = {
             ),
         ),
     ),
+    "survive": Part(
+        "--rounds 1",
+        (
+            Figure("`survive` on three tiers, in the simulator", "three tiers in the simulator"),
+            Figure("Ten times the Services, as a multiple of that", "10 times the Services, of the time for three"),
+            Figure("`survive` on three tiers, on real containers", "three tiers on real containers"),
+            Figure("Its first result", "three tiers on real containers, first result"),
+        ),
+    ),
     "scale": Part(
         "--rounds 1 --only 1x1000,3x1000,1x5000,pods",
         (

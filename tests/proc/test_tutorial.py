@@ -5,15 +5,11 @@ In the output that the page quotes, `...` stands for any text, and numbers and t
 
 import re
 import subprocess
-from pathlib import Path
 
 import pytest
 
+from bench._harness import tutorial
 from tests.proc.harness import Shell
-
-PAGE = (Path(__file__).parents[2] / "docs" / "tutorial.md").read_text()
-BLOCKS = re.findall(r"(?:`(\S+)`:\n\n)?^```(\w+)\n(.*?)^```", PAGE, re.DOTALL | re.MULTILINE)
-"""The file that the sentence before a block names, the language, and the text."""
 
 
 def pattern(line):
@@ -47,9 +43,9 @@ def type_in(folder, command, quoted):
 @pytest.mark.proc
 def test_the_shop_fails_for_the_reason_on_the_page_and_holds_after_the_mend(tmp_path):
     printed = ""
-    for name, language, text in BLOCKS:
+    for name, language, text in tutorial.blocks():
         if language == "console":
-            for command, quoted in re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", text, re.MULTILINE):
+            for command, quoted in tutorial.commands(text):
                 printed += type_in(tmp_path, command, quoted)
         elif language == "diff":
             change(tmp_path / name, text)

@@ -29,12 +29,13 @@ NAMES = (
     "check",
     "federation",
     "scale",
+    "survive",
     "hunt",
     "soak",
     "idle",
     "day",
 )
-LONG = ("scale", "hunt", "soak", "idle", "day")
+LONG = ("scale", "survive", "hunt", "soak", "idle", "day")
 """Not among `all`: they take many minutes."""
 
 
@@ -71,7 +72,7 @@ def _numbers(_: click.Context, parameter: click.Parameter, value: str) -> tuple[
 @out.as_json
 def bench_command(name: str, output: str, **chosen: Any) -> int:
     """Measure NAME: boot, failover, links, traffic, containers, sim, store, api, workloads, dns, ui, memory, check,
-    federation, or all of these; or scale, hunt, soak, idle or day, which take longer.
+    federation, or all of these; or scale, survive, hunt, soak, idle or day, which take longer.
 
     Exit status 1 if a figure misses its target (docs/benchmarks.md)."""
     if name != "all" and name not in NAMES:
