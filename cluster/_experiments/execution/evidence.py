@@ -177,13 +177,22 @@ def _describe_counts(fault: InjectedFault, links: Sequence[LinkCount]) -> str:
         return describe_changes(links) or _NO_CONTAINER_HIT.get(ACTIONS[fault.action].group, "no container was running")
     what = "watch event" if fault.args.get("way") == "missed" else COUNTED.get(fault.action, "message")
     hit, passed = sum(link.hit for link in links), sum(link.passed for link in links)
-    if all(is_traffic(link.dst) for link in links) and (links or (_names_pods(fault) and what == "message")):
+    if not links and _names_pods(fault) and what == "message":
         what = "connection"
-    elif connections := sum(link.hit for link in links if is_traffic(link.dst)):
-        return f"{counted(hit - connections, what)} and {counted(connections, 'connection')} hit, {passed} let through"
+    hits = _hits_by_unit(links, what)
     if not hit and not passed:
-        return f"no {what} that it applies to came while it lasted"
-    return f"{counted(hit, what)} hit, {passed} let through"
+        return f"no {next(iter(hits), what)} that it applies to came while it lasted"
+    units = [unit for unit in hits if hits[unit]] or list(hits)
+    return f"{' and '.join(counted(hits[unit], unit) for unit in units)} hit, {passed} let through"
+
+
+def _hits_by_unit(links: Sequence[LinkCount], otherwise: str) -> dict[str, int]:
+    """Adds up the hits of connections, of datagrams, and of what the fault counts `otherwise`."""
+    hits: dict[str, int] = {}
+    for link in sorted(links, key=lambda link: (is_traffic(link.dst), link.dst)):
+        unit = "datagram" if link.dst.startswith("udp:") else "connection" if is_traffic(link.dst) else otherwise
+        hits[unit] = hits.get(unit, 0) + link.hit
+    return hits
 
 
 def _during(fault: InjectedFault, time: float) -> bool:

@@ -68,7 +68,8 @@ async def partition(act: ActionContext) -> ActionResult:
 
 def _describe_sides(shape: str, groups: Sequence[Sequence[str]]) -> str:
     """Returns the sides of a partition as text, in which a bar stands only between sides that are cut off."""
-    sides = [",".join(abridged(group)) for group in groups]
+    alone = {group[0] for group in groups if len(group) == 1}  # such a pod may be in another group too
+    sides = [",".join(abridged([name for name in group if name not in alone] or group)) for group in groups]
     if shape == "majorities-ring":
         return f"in the ring {join_names(sides)}, each receives only from {len(sides) // 2} of its neighbours"
     if shape == "bridge":

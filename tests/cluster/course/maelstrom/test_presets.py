@@ -36,6 +36,7 @@ def test_a_bar_in_a_description_stands_only_between_sides_that_are_cut_off():
     ring = _describe_sides("majorities-ring", [[name] for name in "abcde"])
     assert ring == "in the ring a, b, c, d, e, each receives only from 2 of its neighbours"
     assert _describe_sides("bridge", ["ab", "c", "de"]) == "a,b | d,e, and c reaches both sides"
+    assert _describe_sides("", ["b", "abc"]) == "b | a,c"
 
 
 def test_a_stronger_model_is_decided_in_full_and_forbids_all_that_the_weaker_one_does():

@@ -71,3 +71,10 @@ def test_in_a_run_faults_without_effect_are_not_confirmed() -> None:
 def test_connections_are_counted_apart_from_messages() -> None:
     found = confirmed(ActionResult("", rules=("f1",)), f1=[("a", "b", 2, 1), ("outside", "tcp:pod/x/y", 1, 3)])
     assert found.effect == "2 messages and 1 connection hit, 4 let through"
+
+
+def test_datagrams_are_no_connections() -> None:
+    datagrams, connections = ("pod/x/a", "udp:pod/x/b", 7, 0), ("pod/x/a", "tcp:pod/x/b", 1, 2)
+    result = ActionResult("", rules=("f1",))
+    assert confirmed(result, f1=[datagrams]).effect == "7 datagrams hit, 0 let through"
+    assert confirmed(result, f1=[datagrams, connections]).effect == "1 connection and 7 datagrams hit, 2 let through"
