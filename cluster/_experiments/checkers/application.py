@@ -10,11 +10,12 @@ It then consists of all pods, and `unseen` says why.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Literal
 
-from cluster._base.cluster_names import in_world, split
+from cluster._base.cluster_names import HUB, in_world, split
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.fault_windows import fault_end, machine_of
 from cluster._experiments.checkers.inventory import Inventory, ObjectName, SeenPod
@@ -32,10 +33,8 @@ NOT_RECORDED = "an earlier release has recorded the run"
 _INGRESS, _DNS = "kube-system/kube-ingress", "kube-system/kube-dns"
 _END_PODS = ("poweroff", "drain", "leave")
 """These actions on a machine end the containers on it."""
-_OWNED = frozenset(
-    "Pod Deployment ReplicaSet ReplicationController StatefulSet DaemonSet Job CronJob Service ConfigMap Secret "
-    "PersistentVolumeClaim Node Namespace".split()
-)
+_WORKLOADS = frozenset("Deployment ReplicaSet ReplicationController StatefulSet DaemonSet Job CronJob".split())
+_OWNED = _WORKLOADS.union("Pod Service ConfigMap Secret PersistentVolumeClaim Node Namespace".split())
 """The pods tell which objects of these kinds are the application's. An object of another kind, such as a NetworkPolicy
 or a custom resource, may act on it if it is in one of its namespaces or in none."""
 _MOST_NAMED = 3
@@ -108,6 +107,12 @@ def _with_pods(application: Application, members: Sequence[SeenPod]) -> Applicat
     )
 
 
+def without_addons(application: Application) -> Application:
+    """Returns it without kube-dns and the Ingress controller, unless it consists of nothing else."""
+    own = [pod for pod in application.members if not pod.is_addon]
+    return _with_pods(application, own) if own else application
+
+
 def why_unseen(run: Run, pods: Iterable[SeenPod]) -> str:
     """Returns why the run's contacts may lack connections of these pods, or "" if they have all."""
     if not (run.meta.traced or run.contacts):
@@ -174,13 +179,30 @@ def changes_touching(run: Run, application: Application) -> tuple[TimelineEvent,
     return tuple(each for each in changes if application.unseen or _owns_any(application, each.objects))
 
 
+def changes_reaching_pods(run: Run, application: Application) -> list[TimelineEvent]:
+    """Returns `changes_touching` without the writes to workloads after which no pod of the application changed."""
+    # The revisions of a member cannot be compared with those of its hub.
+    revisions = (meta.revision_of(pod.object) if pod.cluster == HUB else math.inf for pod in application.members)
+    newest = max(revisions, default=0)
+    changes = changes_touching(run, application)
+    return [each for each in changes if newest > each.revision or any(k not in _WORKLOADS for k, _ in each.objects)]
+
+
 def touch_of(run: Run, application: Application, fault: InjectedFault) -> Touch:
     if fault.error or fault.proof == "nothing to hit":
         return ""
     under = pods_under(run, application.members, fault)
-    if _meets_pods(application, fault) or (under and fault.action in _END_PODS):
+    if _meets_pods(application, fault) or _ends_any(fault, under):
         return "pods"
     return "nodes" if under or not application.sites.isdisjoint(machines_of(run, fault)) else ""
+
+
+def _ends_any(fault: InjectedFault, under: Sequence[SeenPod]) -> bool:
+    """Returns whether it ended one of the pods on its machines. A drain spares DaemonSets and what budgets keep."""
+    if fault.evictions:
+        evicted = {each.pod for each in fault.evictions if each.evicted}
+        return any(meta.key_of(pod.object) in evicted for pod in under)
+    return bool(under) and fault.action in _END_PODS
 
 
 def machines_of(run: Run, fault: InjectedFault) -> set[str]:

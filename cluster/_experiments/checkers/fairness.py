@@ -9,21 +9,26 @@ Only an ok needs a fair run. A violation is one whatever the faults did.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from cluster._base.cluster_names import split
 from cluster._experiments.checkers.application import (
     Application,
+    changes_reaching_pods,
     changes_touching,
     machines_of,
     pods_under,
     touch_of,
+    without_addons,
 )
 from cluster._experiments.checkers.checker import STORE, Missing
-from cluster._experiments.checkers.fault_windows import machine_of
+from cluster._experiments.checkers.clients.requests import workload_of
+from cluster._experiments.checkers.fault_windows import Window, fault_end, machine_of
 from cluster._experiments.checkers.inventory import SeenPod
 from cluster._experiments.checkers.subjects import Subjects
+from cluster._experiments.history.record import CLIENT_OFF
 from cluster._experiments.history.run import AT_ONCE, InjectedFault, Run
 from cluster._world.faults import POD
 
@@ -31,6 +36,8 @@ NO_FAULT, NO_HIT, NO_POD = "there was no fault", "no fault hit anything", "no po
 _OF_CONTROL_PLANE = ("api", "cloud", "alarm", "ambush")
 """These actions need no target to mean the control plane."""
 _OF_CLOCKS = ("clockJump", "clockDrift", "clockStrobe")
+_OUTLASTING = ("delete", "restart", "evict", "drain", "leave")
+"""What these actions do to pods goes on when the action is over."""
 _WRITABLE = ("persistentVolumeClaim", "ephemeral", "hostPath", "emptyDir")
 _MOST_NAMED = 3
 
@@ -125,11 +132,12 @@ def untested(run: Run, subjects: Subjects, applications: Sequence[Application], 
     if not subjects.has_cluster or "timeline" not in (run.meta.phases or ("timeline",)):
         return ()
     faults, found = _hitting(run), list[str]()
-    if not faults and not any(each.role == "change" for each in run.moments):
+    is_calm = not faults and not any(each.role == "change" for each in run.moments)
+    if is_calm:
         found.append(NO_HIT if run.strikes else NO_FAULT)
     elif applications:
-        found += _untouched(run, applications)
-    if store and faults and not _touch_store(run, faults):
+        found += [*_untouched(run, applications), *_only_addons(run, applications), *_unasked(run, applications)]
+    if store and not is_calm and not _touch_store(run, faults):
         found.append(f"no fault touched {STORE}")
     found += _unjudged(run, subjects, applications)
     found += _weaker(run, applications)
@@ -148,7 +156,7 @@ def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[str]:
     faults = _hitting(run)
     touches = [[touch_of(run, application, fault) for fault in faults] for application in applications]
     spared = [a for a, own in zip(applications, touches, strict=True) if "pods" not in own]
-    spared = [each for each in spared if not changes_touching(run, each)]
+    spared = [each for each in spared if not changes_reaching_pods(run, each)]
     if len(spared) == len(applications):
         yield NO_POD if faults else f"{NO_FAULT}, and {NO_POD}"
         return
@@ -156,6 +164,39 @@ def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[str]:
     aside = [fault for at, fault in enumerate(faults) if not any(own[at] == "pods" for own in touches)]
     if aside := [fault for fault in aside if not names_control_plane(run, fault)]:
         yield f"{_listed(aside)} touched no pod of the application"
+
+
+def _on_pods(run: Run, application: Application) -> list[InjectedFault]:
+    return [fault for fault in _hitting(run) if touch_of(run, application, fault) == "pods"]
+
+
+def _only_addons(run: Run, applications: Sequence[Application]) -> Iterator[str]:
+    """A client that looks up one name makes kube-dns a part of its application, wherever that happens to run."""
+    for each in applications:
+        own = without_addons(each)
+        if _on_pods(run, each) and not _on_pods(run, own) and not changes_reaching_pods(run, own):
+            yield f"only pods of kube-system were touched in {each.title}"
+
+
+def _unasked(run: Run, applications: Sequence[Application]) -> Iterator[str]:
+    """Yields what no request can have noticed, because the clients ask too seldom or lost their power too."""
+    for each in applications:
+        own = [o for o in run.operations if workload_of(o) in each.workloads and o.error != CLIENT_OFF]
+        spans = [(o.start, o.failure.time if o.failure else o.end) for o in own]
+        if missed := [fault for fault in _on_pods(run, each) if not _overlaps(spans, _time_of_effect(run, fault))]:
+            yield f"no client asked during {_listed(missed)}"
+        if any(not _overlaps(spans, (change.time, math.inf)) for change in changes_reaching_pods(run, each)[:1]):
+            yield f"no client asked after {each.title} was changed"
+
+
+def _time_of_effect(run: Run, fault: InjectedFault) -> Window:
+    end = fault_end(fault, run)
+    is_momentary = fault.action in _OUTLASTING or fault.healed_at_once or end - fault.since < AT_ONCE
+    return fault.since, math.inf if is_momentary else end
+
+
+def _overlaps(spans: Sequence[Window], window: Window) -> bool:
+    return any(since < window[1] and window[0] < until for since, until in spans)
 
 
 def _unjudged(run: Run, subjects: Subjects, applications: Sequence[Application]) -> Iterator[str]:

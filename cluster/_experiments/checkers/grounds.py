@@ -290,6 +290,11 @@ class Grounds:
         """The missing start of a workload that was never answered, if no check or condition says that this is meant."""
         return next((missing for name, missing in self._unanswered.items() if not self._is_judged(name)), None)
 
+    def with_uncounted_failures(self, workloads: Sequence[str]) -> list[str]:
+        """Returns those of the workloads whose requests to Services failed, and no check or condition counts that."""
+        failed = {workload_of(o) for o in self._recorded.operations if o.asks_service and o.outcome == "fail"}
+        return [name for name in dict.fromkeys(workloads) if name in failed and not self._is_judged(name)]
+
     def _is_judged(self, workload: str) -> bool:
         """Returns whether a check counts the workload's failures, or a condition on operations asks for them."""
         run = self._recorded

@@ -193,10 +193,16 @@ def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
     if not verdict.about:
         subject = _subject_of_all(grounds, results)
         verdict = replace(verdict, subject=subject.name, about=subject.about)
+    untested = () if verdict.could_not_start else _untested(grounds, results)
+    return replace(verdict, runtime=runtime, caveats=grounds.caveats, untested=untested)
+
+
+def _untested(grounds: Grounds, results: Sequence[CheckResult]) -> tuple[str, ...]:
     applications = list(dict.fromkeys(each.application for each in grounds.judged if each.application))
     store = _subjects_of(results) - {"application"} == {"store"}
-    untested = () if verdict.could_not_start else fairness.untested(run, grounds.subjects, applications, store=store)
-    return replace(verdict, runtime=runtime, caveats=grounds.caveats, untested=untested)
+    found = fairness.untested(grounds.run, grounds.subjects, applications, store=store)
+    failing = grounds.with_uncounted_failures([name for each in applications for name in each.workloads])
+    return (*found, f"no check counts the failed requests of {', '.join(failing)}") if failing else found
 
 
 def _subjects_of(results: Sequence[CheckResult]) -> set[str]:

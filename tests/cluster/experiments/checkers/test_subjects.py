@@ -8,7 +8,7 @@ from cluster._experiments.checkers.application import application_of, faults_tou
 from cluster._experiments.checkers.checker import Finding
 from cluster._experiments.checkers.fault_windows import add_causes
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
-from cluster._experiments.history.run import AskedCondition, Contact, LinkCount, TimelineEvent
+from cluster._experiments.history.run import AskedCondition, Contact, Eviction, LinkCount, TimelineEvent
 from cluster._experiments.report.junit import junit
 from cluster._experiments.report.summary import summary
 from cluster._experiments.report.verdict import from_data, to_data
@@ -47,7 +47,7 @@ CONTACTS = [contact("default/web-0", service="default/web"), contact("default/db
 
 def shop(*strikes, objects=OBJECTS, contacts=CONTACTS, own=True, traced=True, found=1, **parts):
     """Returns a run in which a client writes and reads through web, which uses db. An agent stands by."""
-    operations = [write(1, 1, 2, workload="shop"), read(found, 8, 9, workload="shop")]
+    operations = [write(1, 1, 4, workload="shop"), read(found, 8, 9, workload="shop")]
     events = [seen(0, "ADDED", each) for each in objects]
     case = run(operations=operations, strikes=strikes, events=events, contacts=contacts if own else (), **parts)
     machines = {**MACHINES, **{f"proxy-{n}": f"worker-{n}" for n in range(3)}}
@@ -132,6 +132,58 @@ def test_a_run_without_a_fault_is_a_measurement_and_a_rollout_is_an_experiment(c
 def test_a_fault_that_missed_is_named_beside_one_that_touched():
     verdict = evaluate(shop(fault("kill", "pod/default/db-0"), fault("pause", "pod/other/agent-0")), [AVAILABLE])
     assert (verdict.outcome, verdict.untested) == ("holds", ("`pause it` touched no pod of the application",))
+
+
+def untested(case, check=AVAILABLE):
+    verdict = evaluate(case, [check])
+    assert verdict.outcome == "holds"
+    return verdict.untested
+
+
+def change(kind, name, time=3, revision=0):
+    return [TimelineEvent(time, "it", "f:1", revision=revision, role="change", objects=((kind, name),))]
+
+
+def test_what_no_request_can_have_noticed_is_not_tested():
+    assert untested(shop(strike("pause", 5, 7, "pod/default/db-0"))) == ("no client asked during `pause it`",)
+    assert untested(shop(strike("restart", 5, 7, "pod/default/db-0"))) == ()
+    late = shop(moments=change("StatefulSet", "default/db", time=10))
+    assert untested(late) == ("no client asked after application web was changed",)
+
+
+def test_a_write_after_which_no_pod_changed_has_touched_none():
+    case = shop(moments=change("StatefulSet", "default/db", revision=2))
+    assert untested(case) == ("there was no fault, and no pod was touched",)
+    assert untested(shop(moments=change("Service", "default/web", revision=2))) == ()
+
+
+def test_a_rollout_does_not_test_the_store():
+    assert untested(shop(moments=change("StatefulSet", "default/db"), own=False)) == (
+        "no fault touched Capstan's store",
+    )
+
+
+@pytest.mark.parametrize("evicted", [True, False])
+def test_a_drain_touches_only_the_pods_that_it_evicts(evicted):
+    evictions = (Eviction("other/agent-1", "worker-1", True), Eviction("default/db-0", "worker-1", evicted))
+    assert untested(shop(fault("drain", "worker-1", evictions=evictions))) == ("no pod was touched",) * (not evicted)
+
+
+def test_a_fault_on_kube_dns_alone_is_named():
+    objects = [*OBJECTS, pod("kube-dns-0", "worker-2", namespace="kube-system")]
+    contacts = [*CONTACTS, contact("kube-system/kube-dns-0", service="kube-system/kube-dns")]
+    case = shop(fault("poweroff", "worker-2"), objects=objects, contacts=contacts)
+    assert untested(case) == ("only pods of kube-system were touched in application web",)
+
+
+def test_latency_alone_does_not_vouch_for_requests_that_failed():
+    asking = {"key": "http/web", "workload": "shop", "service": "default/web"}
+    requests = (read(200, 1, 2, **asking), read(None, 4, 5, outcome="fail", error="refused", **asking))
+    case = replace(shop(fault("kill", "pod/default/db-0")), operations=requests)
+    assert untested(case, ManualCheckRequest("latency", {"atMost": "2s"})) == (
+        "no check counts the failed requests of shop",
+    )
+    assert untested(case, ManualCheckRequest("availability", {"atLeast": "50%"})) == ()
 
 
 def test_a_client_that_reached_no_pod_says_nothing_about_the_application():
