@@ -18,6 +18,11 @@ proc/test_shipped_scenarios.py outcomes_on_real_processes
 proc/test_installed.py a_scenario_has_the_simulators_outcomes_on_real_processes
 proc/test_runs.py on_a_cluster_that_is_up_it_heals
 
+# A sample of the mutants of experiments stays, in the simulator.
+scenarios/test_mutants.py an_experiment_is_violated
+proc/test_mutants.py an_experiment_is_violated
+proc/test_mutants.py a_mutant_gives
+
 # One experiment on real Redis stays, and so do the tests of real applications and of etcd as the store.
 proc/test_real_redis.py min_replicas_to_write
 proc/test_real_postgres.py the_promoted_replica

@@ -1,0 +1,98 @@
+"""No mutant of an experiment with an own client holds, unless it says what it has not tested. A sample of the mutants
+runs; with more than one seed, all do."""
+
+import json
+import shutil
+import threading
+
+import pytest
+
+from cluster._experiments.execution import run_directory
+from cluster._world.proc.network import seccomp
+from tests.lanes import asked_seeds
+from tests.proc.harness import running, until
+from tests.scenarios.mutants import registers, rule
+from tests.scenarios.mutants.experiments import EXPERIMENTS, LOCALHOST, MANIFEST, manifest
+from tests.scenarios.mutants.operators import mutants, sample
+
+pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason="seccomp is forbidden")]
+
+SAMPLE = 4
+
+
+def pytest_generate_tests(metafunc):
+    if "mutant" in metafunc.fixturenames:
+        found = mutants("proc") if asked_seeds(metafunc.config) > 1 else sample(mutants("proc"), SAMPLE)
+        metafunc.parametrize("mutant", found, ids=str)
+
+
+@pytest.fixture(scope="module")
+def localhost():
+    """Yields the address of a database outside of the cluster, as a developer has one."""
+    with registers.Server(("127.0.0.1", 0)) as server:
+        threading.Thread(target=server.serve_forever).start()
+        yield "{}/{}".format(*server.server_address)
+        server.shutdown()
+
+
+@pytest.fixture(scope="module")
+def play(tmp_path_factory, localhost):
+    """Yields a function that returns a document's run and verdict, or None if it is refused."""
+
+    def played(document):
+        until(lambda: is_fresh(shell))
+        shutil.rmtree(shell.folder / "run", ignore_errors=True)
+        file = shell.file("experiment.yaml", json.dumps(document).replace(LOCALHOST, localhost))
+        done = shell.attempt("run", file, "--on", "dev", "--no-report", "--out", "run")
+        assert "Traceback" not in done.error, done.error
+        if not (shell.folder / "run/verdict.json").exists():
+            assert done.status == 2, done.text
+            return None
+        run, verdict = run_directory.load(shell.folder / "run")
+        assert done.status == verdict.status
+        return run, verdict
+
+    with running(tmp_path_factory.mktemp("mutants"), "--dns", "--workers", "2") as shell:
+        shell.run("apply", "-f", shell.file(MANIFEST, json.dumps(manifest("proc"))))
+        yield played
+
+
+def is_fresh(shell):
+    """Returns whether all databases are ready. It replaces pods that were restarted, whose back-off would grow."""
+    ready = 0
+    for pod in shell.data("get", "pods", "-A")["items"]:
+        name, namespace = pod["metadata"]["name"], pod["metadata"]["namespace"]
+        for status in () if "deletionTimestamp" in pod["metadata"] else pod["status"].get("containerStatuses", ()):
+            if status["restartCount"]:
+                shell.run("delete", "pod", name, "-n", namespace)
+            if status["restartCount"] or not status["ready"]:
+                return False
+            ready += namespace != "kube-system"
+    return ready == sum(each["kind"] == "StatefulSet" for each in manifest("proc")["items"])
+
+
+@pytest.fixture(scope="module")
+def original(play):
+    verdicts = {}
+
+    def verdict_of(experiment):
+        if experiment.name not in verdicts:
+            run, verdict = play(experiment.document)
+            rule.assert_right(run, verdict)
+            verdicts[experiment.name] = verdict
+        return verdicts[experiment.name]
+
+    return verdict_of
+
+
+@pytest.mark.parametrize("experiment", [each for each in EXPERIMENTS if each.world == "proc"], ids=lambda e: e.name)
+def test_an_experiment_is_violated(original, experiment):
+    assert original(experiment).outcome == "violated"
+
+
+def test_a_mutant_gives_no_false_green(play, original, mutant):
+    played = play(mutant.document)
+    if mutant.is_equivalent:
+        rule.assert_same(played[1], original(mutant.experiment))
+    if played:
+        rule.assert_no_false_green(*played)

@@ -1,0 +1,78 @@
+"""Decides whether the verdict of a mutant may stand.
+
+A mutant is refused, unknown or violated, or it holds and its first line says what was not tested. It may hold without
+that only if it is another fair experiment. That is read from the run's records and from what the tests know about their
+application, without the checkers' own idea of an application or of a touch.
+"""
+
+import math
+
+from cluster._experiments.report.summary import summary
+from tests.scenarios.mutants.experiments import OWN_PODS
+
+OF_ANSWERS = {"availability", "latency", "linearizable", "lost-writes"}
+
+
+def assert_right(run, verdict):
+    """An experiment itself leaves nothing untested, so each such clause of a mutant comes from its mistake."""
+    assert (verdict.outcome, verdict.untested) == ("violated", ()), summary(run, verdict)
+    assert not why_unfair(run, verdict)
+
+
+def assert_same(verdict, original):
+    def facts(each):
+        return each.outcome, each.missing, each.subject, each.untested, [r.finding.outcome for r in each.results]
+
+    assert facts(verdict) == facts(original)
+
+
+def assert_no_false_green(run, verdict):
+    if verdict.outcome != "holds":
+        return
+    first_line = summary(run, verdict).splitlines()[0]
+    if verdict.untested:
+        assert f"not tested: {'; '.join(verdict.untested)}" in first_line
+    else:
+        assert not (why := why_unfair(run, verdict)), f"{why}, and yet: {first_line}"
+
+
+def why_unfair(run, verdict):
+    """Returns why the run is no experiment on the application, or "" if it is one."""
+    checks = {result.finding.check for result in verdict.results}
+    asking = {each.workload for each in run.contacts if each.pod.startswith(OWN_PODS)}
+    operations = [o for o in run.operations if o.workload in asking and o.mode != "final"]
+    if not any(o.outcome == "ok" for o in operations):
+        return "the application answered no client"
+    if not (times := list(_times_of_harm(run))):
+        return "nothing happened to its pods"
+    if not any(o.start < until and since < _end(o) for since, until in times for o in operations):
+        return "no client asked while something happened to its pods"
+    if checks.isdisjoint(OF_ANSWERS):
+        return "no check read its answers"
+    if "availability" not in checks and any(o.asks_service and o.outcome == "fail" for o in operations):
+        return "no check counted the requests that failed"
+    return ""
+
+
+def _end(operation):
+    return operation.failure.time if operation.failure else operation.end
+
+
+def _times_of_harm(run):
+    """Yields the times in which a pod of the application was struck, cut off, without power or deleted."""
+    start, _ = run.meta.phases["timeline"]
+    pods = [event for event in run.events if event.kind == "Pod" and _name(event.object).startswith(OWN_PODS)]
+    yield from ((event.time, math.inf) for event in pods if event.type == "DELETED" and event.time >= start)
+    nodes = {event.object["spec"].get("nodeName") for event in pods}
+    for fault in run.strikes:
+        hit = " ".join(f"{link.src} {link.dst}" for link in fault.links if link.hit)
+        machines = {run.meta.machines.get(name, name) for name in fault.targets}
+        if any(name in hit for name in OWN_PODS) or (fault.action == "poweroff" and machines & nodes):
+            if fault.action == "restart" or fault.until is None:
+                yield fault.since, math.inf
+            elif fault.until - fault.since >= 0.1:
+                yield fault.since, fault.until
+
+
+def _name(pod):
+    return f"{pod['metadata']['namespace']}/{pod['metadata']['name']}"

@@ -1,0 +1,67 @@
+"""No mutant of an experiment holds in the simulator, unless it says what it has not tested. A sample of the mutants
+runs; with more than one seed, all do."""
+
+import json
+from functools import cache
+
+import pytest
+
+from cluster._base.errors import UsageError
+from cluster._experiments.checkers.registry import CHECKS, evaluate
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.scenario import files
+from tests.lanes import asked_seeds
+from tests.scenarios.mutants import rule
+from tests.scenarios.mutants.experiments import EXPERIMENTS, MANIFEST, manifest
+from tests.scenarios.mutants.operators import mutants, sample
+
+SAMPLE = 10
+SIMULATED = {each.name: each for each in EXPERIMENTS if each.world == "sim"}
+
+
+def pytest_generate_tests(metafunc):
+    if "mutant" in metafunc.fixturenames:
+        found = mutants("sim") if asked_seeds(metafunc.config) > 1 else sample(mutants("sim"), SAMPLE)
+        metafunc.parametrize("mutant", found, ids=str)
+
+
+def play(folder, document):
+    """Returns the run and its verdict. Raises UsageError if the document is refused."""
+    file = folder / "experiment.yaml"
+    file.write_text(json.dumps(document.get("chaos", document)))
+    manifests = [str(folder / name) for name in document.get("manifests", ())]
+    scenario = files.load_with_application(
+        str(file), CHECKS, manifests, document.get("url", ""), None, own_cluster=True
+    )
+    run = simulate(scenario, 0)
+    return run, evaluate(run, scenario.checks)
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    path = tmp_path_factory.mktemp("mutants")
+    (path / MANIFEST).write_text(json.dumps(manifest("sim")))
+    return path
+
+
+@cache
+def original(folder, name):
+    run, verdict = play(folder, SIMULATED[name].document)
+    rule.assert_right(run, verdict)
+    return verdict
+
+
+@pytest.mark.parametrize("name", SIMULATED)
+def test_an_experiment_is_violated(folder, name):
+    assert original(folder, name).outcome == "violated"
+
+
+def test_a_mutant_gives_no_false_green(folder, mutant):
+    try:
+        run, verdict = play(folder, mutant.document)
+    except UsageError:
+        assert not mutant.is_equivalent
+        return
+    if mutant.is_equivalent:
+        rule.assert_same(verdict, original(folder, mutant.experiment.name))
+    rule.assert_no_false_green(run, verdict)
