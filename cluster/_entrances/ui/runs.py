@@ -89,8 +89,8 @@ def recording(folder: Path) -> tuple[History, tuple[float, float]]:
 class Job:
     """`id` cannot be guessed: a link to the report can carry no header. `on`: a running cluster, or "".
 
-    `interrupt` asks the work to end. A run that was found in the folder has none, and no `scenario`, whose manifests
-    may be gone by now. A `survive` has no `scenario` either, and knows its `folder` only at its end.
+    A scenario runs in a `process`, and a `survive` in a `task`. A run that was found in the folder has neither, and no
+    `scenario`, whose manifests may be gone by now. A `survive` has none either, and knows its `folder` only at its end.
     `changed` is when the page started it, or when the run that was found was last written."""
 
     scenario: Scenario | None
@@ -99,25 +99,34 @@ class Job:
     on: str
     command: str
     parent: Job | None
-    interrupt: Callable[[], object] | None
+    process: asyncio.subprocess.Process | None
     id: str = field(default_factory=lambda: secrets.token_hex(16))
     lines: deque[str] = field(default_factory=lambda: deque(maxlen=MAX_LINES))
     result: dict[str, Any] = field(default_factory=lambda: {"outcome": "running"})
     stopped: bool = False
     changed: float = 0.0
+    task: asyncio.Task[Survival] | None = None
+
+    @property
+    def was_found(self) -> bool:
+        return self.process is None and self.task is None
 
     def shown(self) -> dict[str, Any]:
         about = {name: getattr(self, name) for name in ("id", "world", "on", "command", "changed")}
         about["title"] = self.scenario.title if self.scenario else TITLE
-        about |= {} if self.interrupt else {"folder": str(self.folder)}
+        about |= {"folder": str(self.folder)} if self.was_found else {}
         return {**about, "parent": self.parent.id if self.parent else "", "lines": list(self.lines), **self.result}
 
     def stop(self) -> None:
         """It undoes its faults, and records what it has."""
-        if self.interrupt and self.result["outcome"] == "running" and not self.stopped:
-            with suppress(ProcessLookupError):  # it has just ended by itself
-                self.interrupt()
-                self.stopped = True
+        if self.was_found or self.result["outcome"] != "running" or self.stopped:
+            return
+        with suppress(ProcessLookupError):  # it has just ended by itself
+            if self.process is not None:
+                self.process.terminate()
+            if self.task is not None:
+                self.task.cancel()
+            self.stopped = True
 
 
 class Runs:
@@ -131,7 +140,7 @@ class Runs:
     async def find(self) -> int:
         """Lists the latest runs in the folder that the page has not started itself. Returns how many it leaves out."""
         async with self._starting:
-            own = {job.folder for job in self.jobs.values() if job.interrupt}
+            own = {job.folder for job in self.jobs.values() if not job.was_found}
             found, total = await asyncio.to_thread(_latest, Path(STATE) / RUNS, own, self._found)
             for folder in self._found.keys() - found.keys():
                 del self.jobs[self._found[folder].id]
@@ -173,7 +182,7 @@ class Runs:
                 limit=1 << 24,
             )
             command = replaying(file, world, seed, on=on)
-            job = Job(files.parse(text, file), folder, world, on, command, parent, process.terminate)
+            job = Job(files.parse(text, file), folder, world, on, command, parent, process)
             job.changed = folder.stat().st_mtime
             return self._add(job, self._outcome_of_command(job, process))
 
@@ -191,7 +200,7 @@ class Runs:
             work = asyncio.create_task(survive_in_cluster(cluster_folder(on), faults=faults, on_progress=report))
             chosen = ("--faults", ",".join(faults)) if faults and set(faults) != set(FAULTS) else ()
             command = command_line("survive", "--on", on, *chosen, folder=Path.cwd())
-            job = Job(None, Path(STATE) / RUNS, "proc", on, command, None, work.cancel, changed=now)
+            job = Job(None, Path(STATE) / RUNS, "proc", on, command, None, None, changed=now, task=work)
             job.lines.append("asking each Service while nothing is broken")
             return self._add(job, _outcome_of_survive(job, work))
 
@@ -202,7 +211,8 @@ class Runs:
     def _add(self, job: Job, outcome: Coroutine[Any, Any, dict[str, Any]]) -> Job:
         self.jobs[job.id] = job
         self._running[job.id] = asyncio.create_task(self._follow(job, outcome))
-        for id in [id for id, each in self.jobs.items() if each.interrupt and id not in self._running][:-MAX_LISTED]:
+        ended = [id for id, each in self.jobs.items() if not each.was_found and id not in self._running]
+        for id in ended[:-MAX_LISTED]:
             del self.jobs[id]
         self._notify()
         return job

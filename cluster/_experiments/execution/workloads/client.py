@@ -23,7 +23,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.workloads.schedule import Schedule, extended, settled
-from cluster._experiments.history.record import CLIENT_OFF, Failure, Kind, Turns
+from cluster._experiments.history.record import CLIENT_OFF, Failure, FailureKind, Kind, Turns
 from cluster._experiments.scenario.model import Workload
 from cluster._kubernetes.topology import store_machines
 from cluster._world.host import Address
@@ -201,7 +201,7 @@ class WorkloadClient:
         try:
             answer = await operation()
         except StatusError as error:
-            how = error.details.get("failure") or ("timeout" if error.reason == "Timeout" else "other")
+            how: FailureKind = error.details.get("failure") or ("timeout" if error.reason == "Timeout" else "other")
             recorder.went_wrong(number, Failure(log.now(), how, error.details.get("status", 0)))
             recorder.failed(number, log.now(), definite=error.definite, error=error.details.get("seen", error.reason))
             log.count_operation(label, "failed" if error.definite else "unknown")
