@@ -47,8 +47,8 @@ def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
 
 
 def _missing_images(scenario: Scenario, cluster: Path | None, registry: Registry) -> list[str]:
-    if not named_images(scenario):
-        remedy = "name the manifests under cluster.objects or with -f, or leave it out"
+    if cluster is None and not named_images(scenario):
+        remedy = "name the manifests under cluster.objects or with -f, name a cluster with --on, or leave it out"
         raise UsageError("`realImages` is set, but the scenario names no image", place=scenario.place, remedy=remedy)
     _check_runtime(scenario, cluster)
     if cluster is not None and load_spec(cluster).pull:

@@ -217,6 +217,8 @@ def _meets_any_pod(run: Run, subjects: Subjects, fault: InjectedFault) -> bool:
 
 def _touch_store(run: Run, faults: Sequence[InjectedFault]) -> bool:
     """Returns whether a fault may have met the control plane, or a client of the store on a worker."""
+    if run.meta.acts_for_pods and any(kind == "Pod" for fault in faults for kind, _ in fault.objects):
+        return True
     sites = {machine_of(run, o.site) for o in run.operations if not o.asks_service and not _is_own(run, o.workload)}
     machines = [machines_of(run, fault) if fault.targets else {""} for fault in faults if not fault.objects]
     return any(not _is_worker(machine) or machine in sites for each in machines for machine in each)

@@ -45,13 +45,14 @@ def ask(parts, **options):
             spec = {"clusterIP": "127.0.0.1", "ports": [{"port": server.sockets[0].getsockname()[1]}]}
             target = services.ServiceTarget(RealNetwork(0, None, services.LINE), "default", "web", "", {"spec": spec})
             workload = Workload("", "http", timeout=0.05 if HANG in parts else 60, options=options)
-            client = WorkloadClient(SimpleNamespace(), workload, 0, "c", "", 0, None, None, {"web": target})
+            context = SimpleNamespace(log=SimpleNamespace(traffic=SimpleNamespace(dials=lambda *_: None)))
+            client = WorkloadClient(context, workload, 0, "c", "", 0, None, None, {"web": target})
             try:
-                return (await http.get(client, None, "web")).result
+                result = (await http.get(client, None, "web")).result
             except StatusError as error:
-                return error.details["seen"]
-            finally:
-                await served.wait()
+                result = error.details["seen"]
+            await served.wait()  # not after any other error, which may have come before a connection
+            return result
 
     return asyncio.run(main()), b"".join(received)
 

@@ -9,7 +9,7 @@ from cluster._entrances.admin import options
 from cluster._entrances.admin.session import save_spec
 from cluster._entrances.cli.main import main
 from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.execution.evidence import proof_of
+from cluster._experiments.execution.evidence import link_of, proof_of
 from cluster._experiments.execution.nemesis.programs import Reach
 from cluster._experiments.history.run import LinkCount
 from cluster._experiments.scenario import files
@@ -110,7 +110,7 @@ def test_a_fault_that_reaches_none_of_its_targets_is_refused(rule):
 def test_a_fault_that_reaches_some_of_its_targets_is_never_confirmed():
     rule, missed = REACH.narrow(DiskFault(src=("apiserver-0", "store-0")))
     assert rule.src == ("apiserver-0",)
-    assert proof_of([LinkCount("apiserver-0", "audit", 3, 0), *(LinkCount(*row) for row in missed)]) == "out of reach"
+    assert proof_of([LinkCount("apiserver-0", "audit", 3, 0), *map(link_of, missed)]) == "out of reach"
 
 
 @pytest.mark.parametrize("rule", [Partition(src=("store-0",)), Delay(src=("store-0",), kinds=("tcp.*",))])

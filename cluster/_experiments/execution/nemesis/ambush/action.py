@@ -6,13 +6,13 @@ import asyncio
 from collections.abc import Mapping
 from contextlib import nullcontext
 
-from cluster._experiments.execution.evidence import describe_changes, proof_of
+from cluster._experiments.execution.evidence import describe_changes, link_of, proof_of
 from cluster._experiments.execution.inspection.inspector import Inspector
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.nemesis.ambush import elections, logs, members
 from cluster._experiments.execution.nemesis.ambush.scene import MissedError, Scene, Way
 from cluster._experiments.execution.nemesis.membership import changing
-from cluster._experiments.history.run import InjectedFault, LinkCount
+from cluster._experiments.history.run import InjectedFault
 
 OF_MEMBERS: Mapping[str, Way] = {
     "joint": members.joint,
@@ -60,7 +60,7 @@ def _targets(scene: Scene) -> tuple[str, ...]:
 
 def _log_interrupted(act: ActionContext, name: str, scene: Scene) -> None:
     """The timeline logs a fault when its action returns. But an ambush that causes a violation ends the run before."""
-    log, links = act.context.log, tuple(LinkCount(*row) for row in scene.hits)
+    log, links = act.context.log, tuple(map(link_of, scene.hits))
     if links:
         when = (act.step.place, act.since, log.now())
         fault = InjectedFault(
