@@ -14,7 +14,7 @@ from pathlib import Path
 from cluster._containers.images.catalogue import CATALOGUE
 from cluster._containers.images.entry_point import SERVER_COMMANDS, entry_point, short_name
 from cluster._containers.images.registry import StoredImage
-from cluster._kubernetes.api.placeholders import PLACEHOLDER_ID
+from cluster._kubernetes.api.placeholders import BUILTIN_ID, PLACEHOLDER_ID
 from nodes._runtime.absent_image import absent_warning, how_to_load
 
 PROGRAMS = "nodes._runtime.programs"
@@ -47,7 +47,7 @@ class ImageProgram:
 
 def image_id(image: str) -> str:
     """Returns the id of an image that the node has no files of."""
-    return f"builtin://{short_name(image)}"
+    return BUILTIN_ID + short_name(image)
 
 
 def id_of_running(image: str, built: StoredImage | None, chosen: ImageProgram) -> str:

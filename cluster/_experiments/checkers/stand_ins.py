@@ -12,7 +12,7 @@ from cluster._containers.images.entry_point import short_name
 from cluster._experiments.checkers.object_checks import Object, journal_events, observer_events
 from cluster._experiments.history.run import Run
 from cluster._kubernetes.api import meta, views
-from cluster._kubernetes.api.placeholders import guessed_images, placeholder_images, started_images
+from cluster._kubernetes.api.placeholders import builtin_images, guessed_images, placeholder_images, started_images
 
 EVENTS = ("ImageAbsent", "SimulatorGuess")
 """Reasons of the Events with which a kubelet says that a container does not run what its manifest asks for."""
@@ -56,6 +56,9 @@ def _in_pods(run: Run, pods: Mapping[str, Object]) -> Iterator[tuple[Sequence[st
         key = meta.key_of(event.object)
         for image in placeholder_images(event.object):
             yield [image], key, f"a placeholder ran for the absent image {image} in pod {key}"
+        if run.meta.real_images and meta.namespace_of(event.object) != "kube-system":
+            for image in builtin_images(event.object):
+                yield [image], key, f"a built-in imitation ran for the image {image} in pod {key}"
         guessed.update(dict.fromkeys((image, key) for image in guessed_images(event.object)))
         started = started_images(event.object) if run.meta.own_images else ()
         own.update(dict.fromkeys((image, key) for image in started if short_name(image) in run.meta.own_images))

@@ -71,6 +71,8 @@ class Meta:
     """Why some connections of pods are missing from the `contacts` all the same."""
     api_workloads: tuple[str, ...] = ()
     """The names of the workloads whose operations go to the apiservers."""
+    real_images: bool = False
+    """Whether the scenario demands real images, so that a built-in one counts as a stand-in."""
     acts_for_pods: bool = False
     """Whether clients of the store stood for pods, so that what happened to a pod happened to such a client."""
 

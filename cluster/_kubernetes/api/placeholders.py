@@ -7,6 +7,8 @@ from typing import Any
 
 PLACEHOLDER_ID = "placeholder://"
 """The beginning of the imageID of a container whose image the node does not have."""
+BUILTIN_ID = "builtin://"
+"""The beginning of the imageID of a real container in which one of Capstan's own small programs runs."""
 GUESS_ID = "guessed://"
 """The beginning of the imageID of a simulated container whose behaviour is a guess. An Event can be lost or expire, and
 this stays."""
@@ -24,6 +26,11 @@ def placeholder_images(pod: Mapping[str, Any]) -> list[str]:
 def guessed_images(pod: Mapping[str, Any]) -> list[str]:
     """Returns the images of the pod's containers about which the simulator has guessed."""
     return [entry.get("image", "") for entry in _statuses(pod) if str(entry.get("imageID")).startswith(GUESS_ID)]
+
+
+def builtin_images(pod: Mapping[str, Any]) -> list[str]:
+    """Returns the images of the pod's containers for which a built-in image was started."""
+    return [entry.get("image", "") for entry in _statuses(pod) if str(entry.get("imageID")).startswith(BUILTIN_ID)]
 
 
 def started_images(pod: Mapping[str, Any]) -> list[str]:

@@ -243,6 +243,18 @@ def test_a_placeholder_counts_only_for_what_depends_on_its_pod(name, namespace, 
     assert evaluate(case, [ManualCheckRequest("faults-hit", expect="unknown")]).missing == "real" * counts
 
 
+@pytest.mark.parametrize(
+    ("name", "namespace", "demanded", "outcome"),
+    [("db-2", "default", True, "unknown"), ("db-2", "default", False, "holds"), ("agent-1", "other", True, "holds")],
+)
+def test_with_real_images_a_built_in_one_in_the_application_is_a_stand_in(name, namespace, demanded, outcome):
+    imitated = pod(name, "worker-1", name[:-2], namespace, placeholder=True)
+    imitated["status"]["containerStatuses"][0]["imageID"] = "builtin://redis"
+    case = shop(fault("kill", "pod/default/db-0"), objects=[*OBJECTS, imitated])
+    verdict = evaluate(replace(case, meta=replace(case.meta, real_images=demanded)), [LINEARIZABLE])
+    assert (verdict.outcome, verdict.stand_in) == (outcome, "db:1" * (outcome == "unknown"))
+
+
 @pytest.mark.parametrize(("struck", "outcome"), [(fault("kill", "pod/other/agent-0"), "holds"), (HALVES, "unknown")])
 def test_any_pod_may_be_the_application_of_a_run_without_contacts(struck, outcome):
     verdict = evaluate(shop(struck, contacts=(), traced=False), [AVAILABLE])

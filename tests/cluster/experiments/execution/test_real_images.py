@@ -43,8 +43,8 @@ def load(image):
     assert main(["image", "load", "image.tar"]) == 0
 
 
-def running_cluster(**spec):
-    where = Path("elsewhere/.capstan/dev")
+def running_cluster(name="dev", **spec):
+    where = Path("elsewhere/.capstan", name)
     where.mkdir(parents=True)
     (where / "cluster.json").write_text(json.dumps(asdict(ClusterSpec(**spec))))
     return where
@@ -140,6 +140,12 @@ def test_a_running_cluster_needs_the_runtime_and_images_of_its_own_folder(spec, 
 
 def test_a_cluster_that_pulls_needs_no_image_beforehand():
     check_requirements(write(pod("redis:7")), running_cluster(runtime="container", pull=True))
+
+
+def test_on_a_running_cluster_it_needs_to_name_no_image():
+    check_requirements(write(), running_cluster(runtime="container"))
+    with pytest.raises(UsageError, match="with the runtime process"):
+        check_requirements(write(), running_cluster("other", runtime="process"))
 
 
 def simulated(**fields):
