@@ -15,6 +15,7 @@ from cluster._base.cluster_names import HUB
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line, program
 from cluster._entrances.admin.session import SPEC, STATE, folder
+from cluster._entrances.admin.survive.standing import refuse_gym
 from cluster._entrances.gym import moves
 from cluster._entrances.gym.catalogue import PARTS
 from cluster._entrances.gym.catalogue import catalogue as gym_catalogue
@@ -236,8 +237,7 @@ class Operations:
     async def _survive(self, body: Body) -> dict[str, str]:
         live = self.live(body.cluster)
         connection = live.connection
-        if connection.in_gym:
-            raise UsageError("its runs would heal the gym's incident", place="survive", remedy="end the round first")
+        refuse_gym(connection.session.folder)
         if await connection.refresh():
             raise UsageError("a fault is in force, which would spoil the answer", remedy="press Heal all first")
         job = await self.runs.survive(live.name, body.faults, connection.world.time())

@@ -198,7 +198,10 @@ class _Study:
         for outcome in (each for each in outcomes if each.causes):
             trial, file = outcome.trial, self._keep(outcome.trial, {r: outcome.harms[r] for r in outcome.causes})
             for ref, causes in outcome.causes.items():
-                incident = Incident(self._name(ref), trial.fault, trial.moment, outcome.harms[ref], file)
+                # One run strikes several workloads, and only those on which this Service depends are of interest.
+                needed = [each for each in self._setup.needs[ref] if each in outcome.struck] or trial.workloads
+                moment = trials.moment_of(self._setup, trial.fault, needed)
+                incident = Incident(self._name(ref), trial.fault, moment, outcome.harms[ref], file)
                 for cause in [each for each in causes if CAUSES[each.kind].is_flaw] or causes:
                     incidents.setdefault(cause, []).append((ref, incident))
         for own in incidents.values():

@@ -79,14 +79,20 @@ def trial_of(setup: Setup, fault: str, workloads: Sequence[Workload], suffix: st
     fast = setup.stage.is_fast if setup.is_running else kind.is_slow and setup.is_real
     course = Course(setup, workloads, kind, fast=fast)
     timeline = [course.answering(30.0), *kind.entries(course), course.answering(_BACK_OFF * kind.withholds)]
-    names = [application.name_of(each.ref) for each in workloads]
-    name = "-".join([fault, *names[: kind.aim != "all"]]) + suffix
-    moment = kind.moment.format(names[0] if kind.aim in ("nodes", "zones") else listed(names))
+    refs = tuple(each.ref for each in workloads)
+    name = "-".join([fault, *map(application.name_of, refs[: kind.aim != "all"])]) + suffix
+    moment = moment_of(setup, fault, refs)
     rate, timeout = course.rate, course.timeout
     clients = [_clients(setup, application.services[r], setup.questions[r], rate, timeout) for r in course.asked]
     title = f"The application answers when {moment}"
     document = _document(setup, name, title, clients, timeline, fast=fast)
-    return Trial(name, fault, moment, tuple(each.ref for each in workloads), document, setup.is_running)
+    return Trial(name, fault, moment, refs, document, setup.is_running)
+
+
+def moment_of(setup: Setup, fault: str, workloads: Sequence[Ref]) -> str:
+    """Returns the words for a fault on these workloads, such as "a pod of web is killed"."""
+    kind, names = FAULTS[fault], list(map(setup.application.name_of, workloads))
+    return kind.moment.format(names[0] if kind.aim in ("nodes", "zones") else listed(names))
 
 
 def _clients(setup: Setup, service: Service, question: Question, rate: float, timeout: float) -> dict[str, Any]:

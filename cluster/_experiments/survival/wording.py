@@ -55,18 +55,22 @@ def step_text(step: Step) -> str:
 def headline(survival: Survival) -> str:
     """Returns the verdict in one sentence, without its word."""
     cells = [(name, fault, cell) for fault, row in survival.table.items() for name, cell in row.items()]
-    of_all = f"of the {counted(len(survival.table), 'fault')} tried"
+
+    def under(how_many: object) -> str:
+        tried = len(survival.table)
+        return "under the one fault tried" if tried == 1 else f"under {how_many} of the {tried} faults tried"
+
     if survival.outcome == "unknown":
         open_ = next((f"when {FAULTS[fault].title}: {cell.problem}" for _, fault, cell in cells if cell.problem), "")
         return f"Nothing is known of what happens {open_}." if open_ else "No fault could be tried."
     if survival.outcome == "unharmed":
-        return f"No request failed under any {of_all}."
+        return f"No request failed {under('any')}."
     is_down = survival.outcome == "down"
     worst = [(name, fault) for name, fault, cell in cells if (cell.outcome == "down" if is_down else cell.harm)]
     names, faults = list(dict.fromkeys(name for name, _ in worst)), {fault for _, fault in worst}
     verb = "went down" if is_down else f"{'was' if len(names) == 1 else 'were'} harmed"
     flaws = f"{counted(len(survival.flaws), 'cause')} can be mended" if survival.flaws else "No flaw was found"
-    return f"{'No Service went down; ' * (not is_down)}{listed(names)} {verb} under {len(faults)} {of_all}. {flaws}."
+    return f"{'No Service went down; ' * (not is_down)}{listed(names)} {verb} {under(len(faults))}. {flaws}."
 
 
 def incident_text(incident: Incident) -> str:
@@ -102,6 +106,14 @@ def _details(finding: Finding, path: Naming, command: Naming) -> Iterator[tuple[
 
 def _sentence(finding: Finding) -> str:
     return finding.sentence if finding.is_flaw else f"{finding.sentence} {finding.advice}".rstrip()
+
+
+def _ways_of_asking(survival: Survival) -> Iterator[str]:
+    asked: dict[str, list[str]] = {}
+    for name, way in survival.services.items():
+        asked.setdefault(way, []).append(name)
+    for way, names in asked.items():
+        yield f"The clients asked {listed(names)} by {way}."
 
 
 def remarks(survival: Survival) -> Iterator[str]:
@@ -147,8 +159,7 @@ def text(survival: Survival, path: Naming, command: Naming, width: int = 120) ->
             head = f"   {label + ':':8}"
             lines.append(head + printable(words) if label in ("Repeat", "Patch") else wrapped(words, head, len(head)))
         lines.append("")
-    asked = "; ".join(f"{name}: {way}" for name, way in survival.services.items())
-    lines += [wrapped(each, indent=2) for each in (f"Asked {asked}.", *remarks(survival))]
+    lines += [wrapped(each, indent=2) for each in (*_ways_of_asking(survival), *remarks(survival))]
     word = f"{WORDS[survival.outcome]}  "
     return "\n".join([*lines, "", wrapped(headline(survival), word, len(word))])
 
@@ -165,8 +176,8 @@ def markdown(survival: Survival) -> str:
         for finding in findings:
             details = _details(finding, str, lambda name: f"capstan run {name}")
             lines += [f"- **{_plain(_sentence(finding))}**", *(f"  - {key}: {_plain(words)}" for key, words in details)]
-    asked = (f"{name} was asked by {way}." for name, way in survival.services.items())
-    lines += ["", "### What this rests on", "", *(f"- {_plain(each)}" for each in (*asked, *remarks(survival)))]
+    grounds = (*_ways_of_asking(survival), *remarks(survival))
+    lines += ["", "### What this rests on", "", *(f"- {_plain(each)}" for each in grounds)]
     return "\n".join(lines) + "\n"
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.objects.kinds import with_type_meta
 from cluster._entrances.admin.runs import spec_to_run_on
-from cluster._entrances.admin.session import Session
+from cluster._entrances.admin.session import Session, hides_faults
 from cluster._experiments.survival.application import AUTOSCALER, BUDGET, CLAIM, WORKLOAD_KINDS, Application, Manifest
 from cluster._experiments.survival.staging import Stage
 from cluster._kubernetes.api import meta, views
@@ -22,9 +22,16 @@ _KINDS = (
 _MADE_BY_CLUSTER = (("Service", "kubernetes"), ("ConfigMap", "kube-root-ca.crt"), ("ServiceAccount", "default"))
 
 
+def refuse_gym(where: Path) -> None:
+    """Raises UsageError while a round of the gym is open in the cluster."""
+    if hides_faults(where):
+        raise UsageError("its runs would heal the gym's incident", place="survive", remedy="end the round first")
+
+
 async def read_cluster(where: Path, namespace: str) -> tuple[list[Manifest], Stage]:
     """Returns the objects of one namespace, or without one of all but Kubernetes' own, and the cluster's nodes."""
     spec = spec_to_run_on(where)
+    refuse_gym(where)
     if spec.federation is not None or spec.runtime == "simulated":
         remedy = "name a cluster whose workers run containers, or give the manifests instead"
         raise UsageError(f"the cluster {where.name} runs no programs", place="--on", remedy=remedy)

@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+from dataclasses import asdict
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -10,6 +11,7 @@ import pytest
 import yaml
 
 import capstan
+from cluster._base.config import ClusterSpec
 from cluster._entrances.admin.survive.sources import Sources
 from cluster._entrances.cli.main import main
 from cluster._experiments.survival import records, wording
@@ -114,6 +116,13 @@ def test_an_application_that_does_not_work_gets_no_fault(objects, said, capsys):
     write("app.yaml", *objects)
     assert main(["survive", "app.yaml", "--world", "sim", "--jobs", "1"]) == 2
     assert re.search(said, capsys.readouterr().err)
+
+
+def test_a_round_of_the_gym_is_not_healed(capsys):
+    write(".capstan/dev/cluster.json", json.dumps(asdict(ClusterSpec(runtime="container"))))
+    write(".capstan/dev/gym.json", "{}")
+    assert main(["survive", "--on", "dev"]) == 2
+    assert "would heal the gym's incident; end the round first" in capsys.readouterr().err
 
 
 def test_a_folder_is_read_with_those_below_it():
