@@ -33,6 +33,8 @@ class Score:
     failure: Failure | None = None
     detail: str = ""
     """The lines that explain the loss of a program in any language, which has no `failure`."""
+    unknown: bool = False
+    """It has no points because it could not be judged, and not because a rule was broken."""
 
     @property
     def passed(self) -> bool:
@@ -160,6 +162,7 @@ class Tally:
 
     def _score(self, name: str, check: Check) -> Score:
         failed, held, seeds = self._failed.get(name, {}), self._held(name), len(self._seeds)
+        unknown = bool(self.error) or not self._held(self._lab.requires) or not held
         if self.error:
             points, reason = 0, "unknown: the solution was stopped"
         elif not self._held(self._lab.requires):
@@ -175,7 +178,7 @@ class Tally:
             return Score(name, points, check.points, reason, next(iter(failed.values())))
         if name in self._found:
             return Score(name, 0, check.points, "broken in an order that the search found", self._found[name])
-        return Score(name, points, check.points, reason)
+        return Score(name, points, check.points, reason, unknown=unknown)
 
 
 def difference(first: Sequence[Simulation], second: Sequence[Simulation]) -> str:
@@ -202,7 +205,8 @@ def score_questions(lab: Lab, run: Sequence[Simulation], answers: Mapping[str, A
             reason = "unknown until the run of your own seed passes"
         else:
             right, reason = answer_sheets.judge(given, found, lab.questions[name])
-        yield Score(f"question {name}", QUESTION_POINTS * right, QUESTION_POINTS, one_line(reason))
+        unknown = given is not None and (found is None or not sound)
+        yield Score(f"question {name}", QUESTION_POINTS * right, QUESTION_POINTS, one_line(reason), unknown=unknown)
 
 
 def grade(

@@ -94,7 +94,7 @@ def junit(grades: Sequence[Grade]) -> str:
         for score in grade.scores:
             case = ElementTree.SubElement(suite, "testcase", classname=grade.lab.name, name=score.name)
             if not score.passed:
-                tag = "error" if score.reason.startswith("unknown") else "failure"
+                tag = "error" if score.unknown else "failure"
                 ElementTree.SubElement(case, tag, message=score.reason).text = score_text(grade, score)
         for tag in ("failure", "error"):
             suite.set(f"{tag}s", str(len(suite.findall(f"testcase/{tag}"))))

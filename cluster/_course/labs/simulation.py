@@ -78,6 +78,8 @@ class Simulation:
         """If not None, other rules are not judged."""
         self.figures: dict[str, float | str] = {}
         self.error = ""
+        self.out_of_cpu = False
+        """Whether the `error` of a search's replay is the end of the CPU time."""
         self.max_steps = MAX_STEPS
         self.sent: Counter[str] = Counter()
         self.heal()
@@ -208,7 +210,7 @@ class _Remote:
             except NonsenseError as error:
                 raise SolutionError(f"answers nonsense: {error} ({host}, {shown})") from None
             except SolutionError as error:
-                raise SolutionError(f"{error} ({host}, {shown})") from None
+                raise type(error)(f"{error} ({host}, {shown})") from None
             finally:
                 if sim.trace:
                     sim.trace.call(sim.now, host, shown, args, result, process.printed)

@@ -89,7 +89,7 @@ def grade_challenge(
     except UsageError as error:
         return ungraded(lab, student, str(error).replace(str(folder), "."))
     except _PostponedError as error:
-        scores = [Score(name, 0, check.points, "unknown") for name, check in lab.checks.items()]
+        scores = [Score(name, 0, check.points, "unknown", unknown=True) for name, check in lab.checks.items()]
         return Grade(lab, student, "", scores, one_line(str(error)), postponed=True)
     return Grade(lab, student, "", sorted(scores, key=lambda score: list(lab.checks).index(score.name)))
 
@@ -202,7 +202,8 @@ class _Program:
         for name in (correct, *bars):
             most = lab.checks[name].points
             reason, detail = lost.get(name, (f"holds in {len(seeds)} of {len(seeds)} seeds", ""))
-            scores.append(Score(name, most * (name not in lost), most, reason, detail=detail))
+            unknown = name != correct and correct in lost
+            scores.append(Score(name, most * (name not in lost), most, reason, detail=detail, unknown=unknown))
         return scores
 
     def _play(self, settings: Settings) -> tuple[NodeRun, Verdict]:

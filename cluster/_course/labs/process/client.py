@@ -32,6 +32,10 @@ class SolutionError(Exception):
         super().__init__(one_line(reason))
 
 
+class OutOfCpuError(SolutionError):
+    """All runs together have used up the solution's CPU time, which says nothing about the call that was under way."""
+
+
 def one_line(text: str, limit: int = 500) -> str:
     """Text that a solution had a part in, fit for a terminal and for XML."""
     return "".join(c if c.isprintable() else " " for c in text[:limit]).strip() + "..." * (len(text) > limit)
@@ -75,6 +79,9 @@ class SolutionProcess:
         self.printed = str(printed)
         if outcome == "ok":
             return value
+        if outcome == "exhausted":
+            self.close()
+            raise OutOfCpuError(str(value))
         raise SolutionError(str(value)) if outcome == "raised" else self._ended(str(value))
 
     def _start(self) -> None:

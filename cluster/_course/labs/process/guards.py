@@ -95,8 +95,12 @@ def _is_foreign_code(path: str, frame: FrameType) -> bool:
 class Guards(io.TextIOBase):
     """Also the solution's stdout and stderr. `stop(reason)` ends the process, which no `except` can prevent."""
 
-    def __init__(self, stop: Callable[[str], NoReturn], seconds: int) -> None:
+    def __init__(
+        self, stop: Callable[[str], NoReturn], seconds: int, exhausted: Callable[[str], NoReturn] | None = None
+    ) -> None:
+        """`exhausted` is called in place of `stop` when the `seconds` of CPU are used up."""
         self._stop = stop
+        self._exhausted = exhausted or stop
         self._seconds = seconds
         self._ticks = 0
         self.ticks_in_call = 0
@@ -200,4 +204,4 @@ class Guards(io.TextIOBase):
         if self.ticks_in_call * TICK_SECONDS >= CALL_SECONDS:
             self._stop(f"{place}: one call has computed for {CALL_SECONDS:g} s: an endless loop?")
         if self._ticks * TICK_SECONDS > self._seconds:
-            self._stop(f"{place}: too slow: all runs together may take {self._seconds} s of CPU")
+            self._exhausted(f"{place}: too slow: all runs together may take {self._seconds} s of CPU")

@@ -1,6 +1,7 @@
 """The program in which a solution runs: it answers the grader's requests, one frame each, on stdin and stdout.
 
 An answer is [outcome, value, printed text]. The outcome is "ok", "raised", or "stopped" before the process ends.
+It is "exhausted" if the process ends because its CPU time is used up.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ class Worker:
         self._answers = os.fdopen(os.dup(1), "wb")
         os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
         os.dup2(2, 1)
-        self._guards = Guards(self._stop, seconds)
+        self._guards = Guards(self._stop, seconds, lambda reason: self._stop(reason, "exhausted"))
         self._states: States | None = None
         self.begin({}, [])
 
@@ -75,9 +76,9 @@ class Worker:
         self._answers.flush()
         self._guards.printed.clear()
 
-    def _stop(self, reason: str) -> NoReturn:
+    def _stop(self, reason: str, outcome: str = "stopped") -> NoReturn:
         try:
-            self._answer("stopped", reason)
+            self._answer(outcome, reason)
         finally:
             os._exit(1)
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 
 from cluster._base.errors import UsageError
 from cluster._course.labs.definition import OTHER_RULES, Lab
-from cluster._course.labs.process.client import SolutionError, one_line
+from cluster._course.labs.process.client import OutOfCpuError, SolutionError, one_line
 from cluster._course.labs.search.once import OnceWorld
 from cluster._course.labs.search.raft import ElectionWorld, LogWorld
 from cluster._course.labs.search.world import BrokenRule, Hosts, ReplayedHosts, Scope, Step, World
@@ -30,8 +30,6 @@ RULES = {
 CALL_COST = 6
 """A call of the solution takes about as long as this many steps whose calls are known already."""
 MAX_ORDER = 100
-_TOO_SLOW = ": too slow: all runs together "
-"""The guards' words for the end of the CPU time, which says nothing about the order that was being played."""
 
 Order = tuple[Step, ...]
 
@@ -62,8 +60,8 @@ def search(solution: Solution, factor: float) -> Outcome:
         broken = explorer.run(factor, exact)
         # Without a failure, the last order is replayed to see that the copies have behaved as the hosts do.
         sim, _, views = _play(solution, explorer.order)
-        if _TOO_SLOW in sim.error:
-            raise SolutionError(sim.error)
+        if sim.out_of_cpu:
+            raise OutOfCpuError(sim.error)
         if found := next(iter(sim.failures.values()), None):
             return Outcome(explorer.covered, found)
         if not broken and views == explorer.views:
@@ -95,9 +93,9 @@ class _Explorer:
                 self._explore(start, scope, self._spent() + (factor * start.bound - self._spent()) * scope.share)
         except BrokenRule:
             return True
-        except SolutionError as error:
-            if _TOO_SLOW in str(error):
-                raise
+        except OutOfCpuError:
+            raise
+        except SolutionError:
             return True
         self.order, self.views = self._kept[1], self._kept[0].views()
         return False
@@ -189,11 +187,10 @@ def _play(solution: Solution, order: Sequence[Step]) -> tuple[Simulation, list[s
                 steps[-1] += "".join(f"\n     {view}" for view in changed)
     except BrokenRule as broken:
         sim.require(False, broken.rule, broken.sentence, broken.saw)
+    except OutOfCpuError as error:
+        sim.error, sim.out_of_cpu = str(error), True
     except SolutionError as error:
-        if _TOO_SLOW in str(error):
-            sim.error = str(error)
-        else:
-            sim.require(False, NO_EXCEPTION, str(error), "a host stops")
+        sim.require(False, NO_EXCEPTION, str(error), "a host stops")
     for rule, failure in sim.failures.items():
         sim.failures[rule] = replace(failure, after="", order=_text_of(order), steps=tuple(steps))
     return sim, steps, views

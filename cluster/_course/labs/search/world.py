@@ -55,7 +55,7 @@ class Hosts:
         except NonsenseError as error:
             raise SolutionError(f"answers nonsense: {error} ({host}, {method})") from None
         except SolutionError as error:
-            raise SolutionError(f"{error} ({host}, {method})") from None
+            raise type(error)(f"{error} ({host}, {method})") from None
 
     def sent(self, message: Hashable, src: str, dst: str, kind: str) -> None:
         """Draws a message on the page of a replay."""

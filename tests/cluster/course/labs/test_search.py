@@ -9,7 +9,7 @@ import pytest
 
 from cluster._course.labs import explain, grading
 from cluster._course.labs.definition import edited, shipped_lab
-from cluster._course.labs.process.client import SolutionError, SolutionProcess
+from cluster._course.labs.process.client import OutOfCpuError, SolutionProcess
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Solution
 from tests.cluster.course.labs.folders import change, solve
@@ -136,13 +136,20 @@ def test_the_again_line_replays_the_order(lab, monkeypatch):
 
 def test_the_end_of_the_cpu_time_in_the_last_replay_is_no_exception_of_the_student(solution, monkeypatch):
     def call(*args):
-        raise SolutionError("once.py:3: too slow: all runs together may take 70 s of CPU")
+        raise OutOfCpuError("once.py:3: too slow: all runs together may take 70 s of CPU")
 
     monkeypatch.setattr(explore.ReplayedHosts, "call", call)
-    with pytest.raises(SolutionError, match="too slow"):
+    with pytest.raises(OutOfCpuError, match="too slow"):
         explore.search(solution("1", {}), 0.01)
     sim, _ = explore.replay(solution("1", {}), "ask.0")
     assert (sim.failures, "too slow" in sim.error) == ({}, True)
+
+
+def test_a_process_that_has_used_up_its_cpu_time_ends_the_search(solution):
+    sound = solution("1", {})
+    files = {name: f"{text}\nwhile True:\n    pass\n" for name, text in sound.files.items()}
+    with SolutionProcess(0) as process, pytest.raises(OutOfCpuError, match="too slow"):
+        explore.search(replace(sound, files=files, process=process), 0.01)
 
 
 @pytest.mark.parametrize(
