@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple
 
 from cluster._experiments.checkers.options import Option, Options
-from cluster._experiments.history.run import Run
+from cluster._experiments.history.run import Run, TimelineEvent
 
 CheckOutcome = Literal["ok", "violated", "unknown"]
 About = Literal["store", "cluster", "application"]
@@ -39,7 +39,11 @@ class Finding:
 
     `subject` says in a few words what it has judged, such as "application web", and `about` which kind of subject that
     is. Both are empty for a history that stands alone. `missing` is the ground without which it is unknown, and
-    `stand_in` the image for which something else ran, if that is the reason."""
+    `stand_in` the image for which something else ran, if that is the reason.
+
+    `hosts` are the hosts and machines that a violation concerns, and `add_causes` adds the faults on them to its proof.
+    `explained` has each host, with the id of a fault on it, that one of the check's own sentences explains already. A
+    run's folder keeps neither."""
 
     check: str
     outcome: CheckOutcome
@@ -53,6 +57,8 @@ class Finding:
     about: About | Literal[""] = ""
     missing: Ground = ""
     stand_in: str = ""
+    hosts: Sequence[str] = field(default=(), compare=False)
+    explained: Sequence[tuple[str, str]] = field(default=(), compare=False)
 
     @property
     def sentence(self) -> str:
@@ -75,16 +81,36 @@ def nothing_to_check(check: str, what: str) -> Finding:
 
 
 def summarize(
-    check: str, violations: Sequence[str], looked_at: int, what: str, evidence: Mapping[str, Any] | None = None
+    check: str,
+    violations: Sequence[str],
+    looked_at: int,
+    what: str,
+    evidence: Mapping[str, Any] | None = None,
+    *,
+    hosts: Iterable[str] = (),
 ) -> Finding:
     """The finding for a sentence per violation. `what` was checked: "events of pods"."""
     if violations:
         more = f" (and {len(violations) - 1} more)" if len(violations) > 1 else ""
         sentences = tuple(violations[:MAX_SENTENCES])
-        return Finding(check, "violated", violations[0] + more, looked_at, sentences, evidence or {})
+        return Finding(
+            check, "violated", violations[0] + more, looked_at, sentences, evidence or {}, hosts=tuple(hosts)
+        )
     if not looked_at:
         return nothing_to_check(check, what)
     return Finding(check, "ok", f"holds for {looked_at} {what}", looked_at)
+
+
+Located = tuple[str, Sequence[str]]
+"""The sentence of a violation, and the hosts or machines that it concerns."""
+
+
+def summarize_located(
+    check: str, violations: Sequence[Located], looked_at: int, what: str, evidence: Mapping[str, Any] | None = None
+) -> Finding:
+    """Returns what `summarize` does, with the hosts of the violations whose sentences it keeps."""
+    hosts = (host for _, own in violations[:MAX_SENTENCES] for host in own)
+    return summarize(check, [sentence for sentence, _ in violations], looked_at, what, evidence, hosts=hosts)
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +120,7 @@ class Violation:
     rule: str
     sentence: str
     evidence: tuple[Any, ...] = ()
+    hosts: tuple[str, ...] = field(default=(), compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,6 +158,8 @@ class Verdict:
     """The ground without which it is unknown, and the image that is to blame, as in a `Finding`."""
     untested: tuple[str, ...] = ()
     """A clause for each thing that the run seems to test and did not, such as "no pod was touched"."""
+    failed_event: TimelineEvent | None = field(default=None, compare=False)
+    """The event of the timeline that has made it violated, if no check has. A run's folder does not keep it."""
 
     @property
     def could_not_start(self) -> bool:

@@ -12,7 +12,7 @@ from cluster._base.config import Timing
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.checker import Check, Finding, Needs, PodChoice, nothing_to_check
 from cluster._experiments.checkers.failover_timeline import FailoverStep, FailoverTimeline, Object
-from cluster._experiments.checkers.fault_windows import fault_end, machine_of
+from cluster._experiments.checkers.fault_windows import fault_end, machine_of, struck_by
 from cluster._experiments.checkers.object_checks import journal_events, observer_events
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import InjectedFault, ObjectEvent, Run
@@ -35,6 +35,7 @@ class _FailoverReport:
     sentences: list[str] = field(default_factory=list)
     late: list[str] = field(default_factory=list)
     figures: dict[str, float] = field(default_factory=dict)
+    hosts: list[str] = field(default_factory=list)
 
     def add(self, sentence: str, late: bool) -> None:
         self.sentences.append(sentence)
@@ -59,7 +60,9 @@ def _check_failover(run: Run, options: Options) -> Finding:
     if not report.looked_at:
         return nothing_to_check(NAME, what)
     if report.late:
-        return Finding(NAME, "violated", report.late[0], report.looked_at, report.sentences, {}, report.figures)
+        return Finding(
+            NAME, "violated", report.late[0], report.looked_at, report.sentences, {}, report.figures, hosts=report.hosts
+        )
     return Finding(NAME, "ok", report.sentences[-1], report.looked_at, report.sentences, {}, report.figures)
 
 
@@ -90,11 +93,13 @@ def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) 
         if after is not None and fault.action == "partition" and after[0] > fault_end(fault, run):
             continue
         report.looked_at += 1
+        report.hosts += [old, *struck_by([fault])]
         head = f"{fault.name} at {fault.since:.3f} s took away {old}, the leader of {role}"
         if after is None:
             report.add(f"{head}; no new leader was elected", True)
             continue
         took = after[0] - fault.since
+        report.hosts.append(after[1])
         report.record_max("seconds", took)
         sentence = f"{head}; {after[1]} was elected {took:.3f} s later"
         writes = (o for o in run.operations if o.kind == "write" and o.workload not in run.meta.own_clients)
@@ -139,6 +144,7 @@ def _check_workload_failover(run: Run, selector: PodSelector, options: Options, 
                 elif event.time > fault.since and _concerns(event, selector, namespace):
                     timeline.feed(event.kind, event.type, event.object, event.time)
             report.looked_at += 1
+            report.hosts += [node, timeline.new_node, *struck_by([fault])]
             _check_steps(
                 f"{node} ({fault.name} at {fault.since:.1f} s)", timeline.steps(renewed, _timing(run)), options, report
             )

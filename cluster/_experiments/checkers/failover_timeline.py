@@ -75,6 +75,8 @@ class FailoverTimeline:
     _replacements: dict[str, str] = field(default_factory=dict)
     _deleted_early: set[str] = field(default_factory=set)
     """uids of victims that were deleted before the node's loss was detected, by a rollout for example."""
+    new_node: str = ""
+    """The node to which the first replacement was bound."""
 
     def start(self, pods: Sequence[Object]) -> None:
         """`pods`: all of the workload before the fault."""
@@ -123,6 +125,7 @@ class FailoverTimeline:
         self._replacements[uid] = name_of(pod)
         self._mark("recreated", now, name_of(pod))
         if pod_node(pod):
+            self.new_node = self.new_node or pod_node(pod)
             self._mark("bound", now, f"{name_of(pod)} to {pod_node(pod)}")
         address = pod.get("status", {}).get("podIP", "")
         if address:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import re
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
@@ -102,11 +101,16 @@ def faults_affecting(run: Run, name: str, since: float, end: float) -> list[Inje
     ]
 
 
+def struck_by(faults: Iterable[InjectedFault]) -> list[str]:
+    """Returns the targets of these faults, and the sides of those that have none."""
+    return [
+        name for fault in faults for group in ([fault.targets] if fault.targets else fault.groups) for name in group
+    ]
+
+
 def _affects(fault: InjectedFault, names: set[str]) -> bool:
     """Whether one of them is a target, or is on a side of a partition without targets."""
-    if fault.targets or not fault.groups:
-        return bool(names & set(fault.targets))
-    return any(names & set(group) for group in fault.groups)
+    return not names.isdisjoint(struck_by([fault]))
 
 
 _ACTION_EFFECTS = {
@@ -135,17 +139,16 @@ _API_FAULT_EFFECTS = {
 
 def explain_faults(run: Run, name: str, since: float, end: float) -> list[str]:
     """A sentence for each fault on this host or machine in that time: "worker-1 was cut off from 5.0 s to 15.0 s"."""
-    sentences = []
-    for fault in faults_affecting(run, name, since, end):
-        table, key = (
-            (_API_FAULT_EFFECTS, str(fault.args.get("way")))
-            if fault.action == "api"
-            else (_ACTION_EFFECTS, fault.action)
-        )
-        words = table.get(key) or _describe_cut(run, fault, name) or f"was affected by {fault.action}"
-        until = "on" if fault.until is None else f"to {fault.until:.1f} s"
-        sentences.append(f"{name} {words} from {fault.since:.1f} s {until} ({fault.name})")
-    return sentences
+    return [_explain(run, fault, name) for fault in faults_affecting(run, name, since, end)]
+
+
+def _explain(run: Run, fault: InjectedFault, name: str) -> str:
+    table, key = (
+        (_API_FAULT_EFFECTS, str(fault.args.get("way"))) if fault.action == "api" else (_ACTION_EFFECTS, fault.action)
+    )
+    words = table.get(key) or _describe_cut(run, fault, name) or f"was affected by {fault.action}"
+    until = "on" if fault.until is None else f"to {fault.until:.1f} s"
+    return f"{name} {words} from {fault.since:.1f} s {until} ({fault.name})"
 
 
 def _describe_cut(run: Run, fault: InjectedFault, name: str) -> str:
@@ -182,14 +185,17 @@ def _shown_by(run: Run, finding: Finding) -> float:
 
 
 def add_causes(run: Run, finding: Finding) -> Finding:
-    """Returns a violation with the faults on the hosts and machines that its sentences name. A fault that began after
+    """Returns a violation with the faults on the hosts and machines that it concerns. A fault that began after
     the operations which show the violation cannot be a cause, and is left out."""
     if finding.outcome != "violated" or not run.strikes:
         return finding
-    text = " ".join((finding.summary, *finding.because))
     known = {*run.meta.machines, *run.meta.machines.values()} - {o.client for o in run.operations}
-    named = [name for name in sorted(known) if re.search(rf"(?<![\w.-]){re.escape(name)}(?![\w-])", text)]
     until = _shown_by(run, finding)
-    causes = dict.fromkeys(sentence for name in named for sentence in explain_faults(run, name, -math.inf, until))
-    new = [sentence for sentence in causes if sentence not in text][:MAX_CAUSES]
+    causes = dict.fromkeys(
+        _explain(run, fault, name)
+        for name in sorted(known.intersection(finding.hosts))
+        for fault in faults_affecting(run, name, -math.inf, until)
+        if (name, fault.id) not in finding.explained
+    )
+    new = [sentence for sentence in causes if sentence not in finding.because][:MAX_CAUSES]
     return replace(finding, because=(*(finding.because or (finding.summary,)), *new)) if new else finding

@@ -27,7 +27,7 @@ def _check(name: str, doc: str, counted: str, what: str) -> Check:
         count = report["counts"].get(counted, 0)
         if broken := report["broken"].get(name):
             sentence = f"{broken['rule']}: {broken['text']} (found at {broken['time']:.3f} s)"
-            return summarize(name, [sentence], count, what, {"rule": broken["rule"]})
+            return summarize(name, [sentence], count, what, {"rule": broken["rule"]}, hosts=broken.get("hosts", ()))
         if not report["finished"]:
             return Finding(name, "unknown", f"the run did not reach its end: {run.meta.problem or 'no write'}", count)
         return summarize(name, [], count, what)

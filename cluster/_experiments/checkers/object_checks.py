@@ -5,7 +5,7 @@ The objects are those that the run's own observer saw, one watch event after the
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -27,8 +27,11 @@ class ViolationCollector:
     looked_at: int = 0
     violations: list[str] = field(default_factory=list)
     objects: list[tuple[str, str, str]] = field(default_factory=list)
+    hosts: list[str] = field(default_factory=list)
 
-    def add_violation(self, sentence: str, *shown: Object) -> None:
+    def add_violation(self, sentence: str, *shown: Object, hosts: Iterable[str] = ()) -> None:
+        """Adds a violation that concerns these hosts or machines."""
+        self.hosts.extend(hosts)
         self.violations.append(sentence)
         self.objects.extend(object_reference(obj) for obj in shown)
 
@@ -38,7 +41,15 @@ class ViolationCollector:
             evidence = {"objects": [list(entry) for entry in dict.fromkeys(self.objects)]}
             first, more = self.violations[0], len(self.violations) - 1
             summary = f"{first} (and {more} more)" if more else first
-            return Finding(self.check, "violated", summary, self.looked_at, tuple(self.violations), evidence)
+            return Finding(
+                self.check,
+                "violated",
+                summary,
+                self.looked_at,
+                tuple(self.violations),
+                evidence,
+                hosts=tuple(self.hosts),
+            )
         if not self.looked_at:
             return nothing_to_check(self.check, what)
         return Finding(self.check, "ok", f"holds for {self.looked_at} {what}", self.looked_at)

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
-from cluster._experiments.checkers.checker import Check, Finding, Violation, nothing_to_check, summarize
+from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, Violation, nothing_to_check, summarize
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
 from cluster._world.journal import JOURNAL_SPOOLING, Record
@@ -51,9 +51,10 @@ def _stream(records: Iterable[Record], event: str) -> Iterator[RaftEvent]:
             yield RaftEvent(number, float(r[0]), str(r[2]), int(r[3]), r[5])
 
 
-def _finding(check: str, violations: Sequence[RaftViolation], looked_at: int, what: str) -> Finding:
+def _finding(run: Run, check: str, violations: Sequence[RaftViolation], looked_at: int, what: str) -> Finding:
     evidence = {"records": violations[0][1]} if violations else {}
-    return summarize(check, [sentence for sentence, _ in violations], looked_at, what, evidence)
+    hosts = (str(run.records[number][2]) for _, numbers in violations[:MAX_SENTENCES] for number in numbers)
+    return summarize(check, [sentence for sentence, _ in violations], looked_at, what, evidence, hosts=hosts)
 
 
 # ── terms and leaders ────────────────────────────────────────────────────────────────────────────────────────
@@ -92,7 +93,7 @@ def _check_one_leader_per_term(run: Run, _: Options) -> Finding:
         )
         for first, second in _duplicate_leaders(roles)
     ]
-    return _finding("one-leader-per-term", violations, len(roles), "role changes")
+    return _finding(run, "one-leader-per-term", violations, len(roles), "role changes")
 
 
 def _check_terms_monotonic(run: Run, _: Options) -> Finding:
@@ -112,7 +113,7 @@ def _check_terms_monotonic(run: Run, _: Options) -> Finding:
             text = f"the term of {event.label} went back from {before.get('term')} at {before.time:.3f} s to"
             violations.append((f"{text} {event.get('term')} at {event.time:.3f} s", [before.number, event.number]))
         newest[event.host] = event
-    return _finding("term-never-back", violations, len(roles), "role changes")
+    return _finding(run, "term-never-back", violations, len(roles), "role changes")
 
 
 def _wiped_hosts(run: Run) -> set[str]:
@@ -144,7 +145,7 @@ def _check_removed_members(run: Run, options: Options) -> Finding:
         for event in raft_events(run.records, "role")
         if event.data.get("role") == "leader" and event.time > removed.get(event.host, event.time)
     ]
-    return _finding("removed-never-leads", violations, len(removed), "removed members")
+    return _finding(run, "removed-never-leads", violations, len(removed), "removed members")
 
 
 # ── logs ─────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -171,7 +172,7 @@ def _check_commit_index(run: Run, _: Options) -> Finding:
         if event.get("commit") > event.get("last"):
             text = f"{event.label} had commit index {event.get('commit')} at {event.time:.3f} s, but its log ends at"
             violations.append((f"{text} {event.get('last')}", [event.number]))
-    return _finding("commit-never-back", violations, looked_at, "log states")
+    return _finding(run, "commit-never-back", violations, looked_at, "log states")
 
 
 def _consecutive_events(events: Iterable[RaftEvent]) -> Iterator[tuple[RaftEvent, RaftEvent]]:
@@ -204,7 +205,7 @@ def _check_leader_completeness(run: Run, _: Options) -> Finding:
                 f"{newest.time:.3f} s"
             )
             violations.append((text, [leader.number, own.number, newest.number]))
-    return _finding("leader-completeness", violations, looked_at, "new leaders with a known log")
+    return _finding(run, "leader-completeness", violations, looked_at, "new leaders with a known log")
 
 
 def _telling_logs(logs: Iterable[RaftEvent], leaders: Sequence[RaftEvent]) -> list[RaftEvent]:
@@ -246,6 +247,7 @@ def _check_state_machine_safety(run: Run, _: Options) -> Finding:
             )
             violations.append((text, [first.number, event.number]))
     finals: dict[Any, tuple[str, Any]] = {}
+    differing: list[str] = []
     for name, row in sorted((run.finals.get("store") or {}).items()):
         looked_at += 1
         revision, digest = row.get("revision"), row.get("hash")
@@ -253,7 +255,9 @@ def _check_state_machine_safety(run: Run, _: Options) -> Finding:
         if expected != digest:
             text = f"at revision {revision} the state of {other} is {expected}, that of {name} {digest}"
             violations.append((text, []))
-    return _finding("log-matching-from-journal", violations, looked_at, "states of members")
+            differing += [other, name]
+    finding = _finding(run, "log-matching-from-journal", violations, looked_at, "states of members")
+    return replace(finding, hosts=(*finding.hosts, *differing))
 
 
 RECORDS = ("records",)

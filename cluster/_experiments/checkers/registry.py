@@ -233,7 +233,9 @@ def _add_up(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
     if wrong := [r for r in results if not r.as_expected and r.finding.outcome != "unknown"]:
         return _decided_by(wrong, "violated", results)
     if failed := [m for m in grounds.run.moments if m.outcome == "violated"]:
-        return Verdict("violated", f"{failed[0].place or 'timeline'}: {failed[0].text}", results)
+        return Verdict(
+            "violated", f"{failed[0].place or 'timeline'}: {failed[0].text}", results, failed_event=failed[0]
+        )
     if missing := _missing_of_run(grounds, results):
         return _unknown(missing, results)
     if undecided := [r for r in results if not r.as_expected]:

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
+from cluster._experiments.checkers.fault_windows import struck_by
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import InjectedFault, Run
@@ -28,7 +29,8 @@ def _check_faults_hit(run: Run, options: Options) -> Finding:
     evidence = {"strikes": [f.id for f in (*passed, *failed, *idle)]}
     count = len(run.strikes)
     if passed:
-        return Finding("faults-hit", "violated", _describe_fault(passed[0]), count, sentences, evidence, figures)
+        first, hosts = _describe_fault(passed[0]), struck_by(run.strikes)
+        return Finding("faults-hit", "violated", first, count, sentences, evidence, figures, hosts=hosts)
     if failed or idle:
         first = _describe_fault((*failed, *idle)[0])
         return Finding("faults-hit", "unknown", first, count, sentences, evidence, figures)
@@ -79,7 +81,8 @@ def _check_steady_state(run: Run, _: Options) -> Finding:
     failed = next((m for m in conditions if m.outcome == "violated"), None)
     if failed is not None:
         summary = f"{failed.text} did not hold at {failed.time:.1f} s"
-        return Finding("steady-state", "violated", summary, len(conditions), sentences)
+        hosts = [str(name) for m in conditions if (c := m.condition) for name in (c.name, c.value, c.where)]
+        return Finding("steady-state", "violated", summary, len(conditions), sentences, hosts=hosts)
     unknown = next((m for m in conditions if m.outcome != "ok"), None)
     if unknown is not None:
         summary = f"unknown at {unknown.time:.1f} s: {unknown.text}"
@@ -114,7 +117,7 @@ def _check_converged(run: Run, _: Options) -> Finding:
         text += f"; {counted(differences['count'], 'key')} differ{'s' * (differences['count'] == 1)}: {keys[0][0]}"
         sentences += [sentence for sentence, _ in keys]
         evidence["operations"] = [number for _, numbers in keys for number in numbers]
-    return Finding("converged", "violated", text, count, sentences, evidence)
+    return Finding("converged", "violated", text, count, sentences, evidence, hosts=tuple(replicas))
 
 
 def _describe_difference(run: Run, row: Mapping[str, Any]) -> tuple[str, list[int]]:

@@ -92,7 +92,7 @@ def _check_availability(run: Run, options: Options) -> Finding:
     finding = Finding("availability", "ok", summary, len(found.requests), sentences, {}, figures)
     if all(options[limit] is None for limit in ("atLeast", "atMost", "within")):
         return replace(finding, outcome="unknown", summary=f"{summary}; no limit is set")
-    return _violation(finding, found) if found.too_few or found.too_many or found.too_long else finding
+    return _violation(run, finding, found) if found.too_few or found.too_many or found.too_long else finding
 
 
 def _measure(run: Run, options: Options) -> _Measurement | None:
@@ -141,14 +141,26 @@ def _summary(found: _Measurement, options: Options) -> str:
     return text
 
 
-def _violation(finding: Finding, found: _Measurement) -> Finding:
+def _violation(run: Run, finding: Finding, found: _Measurement) -> Finding:
     """Returns the finding as a violation, with the requests that show it and their errors."""
     since = -math.inf if found.too_few or found.too_many else found.silence.since
     shown = [r for r in found.requests if (r.outcome == "ok") is found.too_many and r.due >= since]
     evidence = {"operations": list(dict.fromkeys(r.number for r in shown))[:50]}
     failures = [] if found.too_many else answers(r for r in found.requests if r.outcome != "ok")
     because = [*finding.because, *(f"{count} times {_explain(error)}" for error, count in failures[:5])]
-    return replace(finding, outcome="violated", because=because, evidence=evidence)
+    return replace(finding, outcome="violated", because=because, evidence=evidence, hosts=_sites(run, found))
+
+
+def _sites(run: Run, found: _Measurement) -> list[str]:
+    """Returns the sites that are counted by themselves. The store's clients on a side of a partition are not, unless
+    they are of several workloads or have had the longest silence."""
+    groups = by_group(found.requests)
+    several = len({workload_of(each[0].operation) for each in groups.values()}) > 1
+    return [
+        each[0].operation.site
+        for group, each in groups.items()
+        if several or group == found.silence.group or any(r.operation.asks_service or not _side(run, r) for r in each)
+    ]
 
 
 def of_these_clients(run: Run, request: Request, options: Options) -> bool:

@@ -65,12 +65,14 @@ def _check_lock_exclusive(run: Run, options: Options) -> Finding:
         return nothing_to_check("lock-exclusive", "acquired locks")
     sentences: list[str] = []
     numbers: list[int] = []
+    sites: list[str] = []
     holding: dict[str, list[LockHold]] = {}
     for hold in found:
         others = [t for t in holding.get(hold.key, ()) if t.until > hold.since]
         for other in others:
             if other.owner != hold.owner:
                 numbers += [*other.numbers, *hold.numbers]
+                sites += [other.site, hold.site]
                 sentences += _describe_overlap(run, other, hold)
         holding[hold.key] = [*others, hold]
     if not sentences and (clients := len({hold.client for hold in found})) < options["holders"]:
@@ -78,7 +80,9 @@ def _check_lock_exclusive(run: Run, options: Options) -> Finding:
         return Finding("lock-exclusive", "unknown", summary, len(found))
     if not sentences:
         return Finding("lock-exclusive", "ok", f"holds for {len(found)} lock holders", len(found))
-    return Finding("lock-exclusive", "violated", sentences[0], len(found), sentences, {"operations": numbers[:50]})
+    return Finding(
+        "lock-exclusive", "violated", sentences[0], len(found), sentences, {"operations": numbers[:50]}, hosts=sites
+    )
 
 
 def _describe_overlap(run: Run, first: LockHold, second: LockHold) -> Iterator[str]:
@@ -122,7 +126,8 @@ def _check_lease_not_early(run: Run, options: Options) -> Finding:
         return nothing_to_check("lease-not-early", "answers about a granted lease")
     if not sentences:
         return Finding("lease-not-early", "ok", f"holds for {looked_at} answers", looked_at)
-    return Finding("lease-not-early", "violated", sentences[0], looked_at, sentences, {"operations": numbers[:50]})
+    evidence, sites = {"operations": numbers[:50]}, [run.operations[number].site for number in numbers]
+    return Finding("lease-not-early", "violated", sentences[0], looked_at, sentences, evidence, hosts=sites)
 
 
 def _reports_expired(o: Operation) -> bool:

@@ -137,8 +137,16 @@ def _check_staleness(run: Run, options: Options) -> Finding:
         f"before ({worst.versions} writes behind)"
     )
     evidence = {"operations": [worst.number, worst.missed]}
+    sites = sorted({history[each.number].site for each in counted})
     return Finding(
-        "staleness", "violated", f"{summary}: {sentence}", len(counted), [sentence, *sentences], evidence, figures
+        "staleness",
+        "violated",
+        f"{summary}: {sentence}",
+        len(counted),
+        [sentence, *sentences],
+        evidence,
+        figures,
+        hosts=sites,
     )
 
 

@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from cluster._experiments.checkers.checker import Check, Finding, summarize
+from cluster._experiments.checkers.checker import Check, Finding, summarize, summarize_located
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.record import Operation, freeze
 from cluster._experiments.history.run import Run, StoreWatchEvent
@@ -53,16 +53,17 @@ def _describe_event(seen: StoreWatchEvent) -> str:
     return f'{seen.type}{value} on "{seen.key}"'
 
 
-def _finding(check: str, violations: list[WatchViolation], looked_at: int) -> Finding:
+def _finding(run: Run, check: str, violations: list[WatchViolation], looked_at: int) -> Finding:
     evidence = {"watches": violations[0][1]} if violations else {}
-    return summarize(check, [sentence for sentence, _ in violations], looked_at, "events of store watches", evidence)
+    located = [(sentence, [run.watches[number].watcher for number in numbers]) for sentence, numbers in violations]
+    return summarize_located(check, located, looked_at, "events of store watches", evidence)
 
 
 def _check_watch_order(run: Run, _: Options) -> Finding:
     watchers = _watchers(run.watches)
     violations = [v for name, watcher in watchers.items() for v in _find_out_of_order(run.watches, name, watcher)]
     violations += _find_conflicting_events(run.watches)
-    return _finding("watch-order", violations, sum(len(w.events) for w in watchers.values()))
+    return _finding(run, "watch-order", violations, sum(len(w.events) for w in watchers.values()))
 
 
 def _find_out_of_order(watches: Sequence[StoreWatchEvent], name: str, watcher: _Watcher) -> Iterator[WatchViolation]:
@@ -106,7 +107,7 @@ def _check_watch_complete(run: Run, options: Options) -> Finding:
     for name, watcher in watchers.items():
         if watcher.events or watcher.start_revision is not None:
             violations += _find_missed_events(run, name, watcher, expected, deadline)
-    return _finding("watch-complete", violations, sum(len(w.events) for w in watchers.values()))
+    return _finding(run, "watch-complete", violations, sum(len(w.events) for w in watchers.values()))
 
 
 def _expected_events(run: Run) -> dict[tuple[int, str], tuple[float, str]]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
-from cluster._experiments.checkers.checker import Finding, summarize
+from cluster._experiments.checkers.checker import Finding, summarize_located
 from cluster._experiments.checkers.datatypes.final_reads import FINAL
 from cluster._experiments.history.record import Operation
 
@@ -72,11 +72,11 @@ def check_arrival(history: Sequence[Operation]) -> Finding | None:
     last = {(o.client, o.site, key): found for o in reads if o.outcome == "ok" for key, found in _values_read(o)}
     writes = {client: writes_for(client, history) for client in {o.client for o in reads}}
     lost = [
-        f"{write.sentence(site, found)} in the end"
+        (f"{write.sentence(site, found)} in the end", (write.source.site, site))
         for (client, site, key), found in last.items()
         for write in [w for w in writes[client].get(key, ()) if not w.shows_in(found)][:1]
     ]
     unanswered = [o for o in {(o.client, o.site): o for o in reads}.values() if o.outcome != "ok"]
     if unanswered and not lost:
         return Finding(NAME, "unknown", f"no final read was answered by {unanswered[0].site} ({unanswered[0].error})")
-    return summarize(NAME, list(dict.fromkeys(lost)), len({key for _, _, key in last}), "keys on every node")
+    return summarize_located(NAME, list(dict.fromkeys(lost)), len({key for _, _, key in last}), "keys on every node")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from cluster._experiments.checkers.checker import Finding, summarize
+from cluster._experiments.checkers.checker import Finding, summarize_located
 from cluster._experiments.checkers.datatypes.final_reads import final_reads, unless_unread
 from cluster._experiments.history.record import Operation
 
@@ -18,8 +18,11 @@ def check_counter(history: Sequence[Operation]) -> Finding:
         possible |= possible << abs(delta)
     doubt = f", and no choice of the {len(doubtful)} unanswered ones makes up the difference" if doubtful else ""
     wrong = [
-        f"{o.site} has {o.result} in the end, but the {len(done)} acknowledged adds sum to {sum(done)}{doubt}"
+        (
+            f"{o.site} has {o.result} in the end, but the {len(done)} acknowledged adds sum to {sum(done)}{doubt}",
+            [o.site],
+        )
         for o in final_reads(history)
         if o.result < least or not possible >> (o.result - least) & 1
     ]
-    return unless_unread(summarize("counter", wrong, len(done), "adds"), history)
+    return unless_unread(summarize_located("counter", wrong, len(done), "adds"), history)

@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from cluster._experiments.checkers.checker import Finding, summarize
+from cluster._experiments.checkers.checker import Finding, Located, summarize_located
 from cluster._experiments.checkers.datatypes.final_reads import missing_final_reads, unless_unread
 from cluster._experiments.history.record import Operation
 
@@ -39,18 +39,21 @@ def check_logs(history: Sequence[Operation]) -> Finding:
     if not missing_final_reads(history):
         seen = {(e.key, e.message) for e in polled}
         wrong += [
-            f'lost write: no poll shows {e.message!r} at offset {e.offset} of "{e.key}" ({_at(e.source)})'
+            (
+                f'lost write: no poll shows {e.message!r} at offset {e.offset} of "{e.key}" ({_at(e.source)})',
+                [e.source.site],
+            )
             for e in sent
             if (e.key, e.message) not in seen
         ]
-    return unless_unread(summarize("kafka", wrong, len(sent), "messages"), history)
+    return unless_unread(summarize_located("kafka", wrong, len(sent), "messages"), history)
 
 
 def _at(o: Operation) -> str:
     return f"{o.kind} by {o.client} at {o.site}, {o.end:.3f} s"
 
 
-def _contradictions(entries: Sequence[_Entry]) -> Iterator[str]:
+def _contradictions(entries: Sequence[_Entry]) -> Iterator[Located]:
     by_offset: dict[tuple[str, int], _Entry] = {}
     by_message: dict[tuple[str, Any], _Entry] = {}
     seen = set()
@@ -60,32 +63,36 @@ def _contradictions(entries: Sequence[_Entry]) -> Iterator[str]:
         seen.add(e[:3])
         if (first := by_offset.setdefault((e.key, e.offset), e)) is not e:
             both = f"{first.message!r} ({_at(first.source)}) and {e.message!r} ({_at(e.source)})"
-            yield f'inconsistent offsets: offset {e.offset} of "{e.key}" holds {both}'
+            text = f'inconsistent offsets: offset {e.offset} of "{e.key}" holds {both}'
+            yield text, [first.source.site, e.source.site]
         if (first := by_message.setdefault((e.key, e.message), e)) is not e:
             both = f"{first.offset} ({_at(first.source)}) and {e.offset} ({_at(e.source)})"
-            yield f'duplicate: {e.message!r} was sent to "{e.key}" once, and has the offsets {both}'
+            text = f'duplicate: {e.message!r} was sent to "{e.key}" once, and has the offsets {both}'
+            yield text, [first.source.site, e.source.site]
 
 
-def _never_sent(history: Sequence[Operation], polled: Sequence[_Entry]) -> Iterator[str]:
+def _never_sent(history: Sequence[Operation], polled: Sequence[_Entry]) -> Iterator[Located]:
     sends = {(o.key, o.value): o for o in history if o.kind == "send"}
     for e in polled:
         send = sends.get((e.key, e.message))
         if send is None or send.start > e.source.end:
-            yield f'{e.message!r:.200} is in "{e.key}" ({_at(e.source)}), and had not been sent'
+            yield f'{e.message!r:.200} is in "{e.key}" ({_at(e.source)}), and had not been sent', [e.source.site]
         elif send.outcome == "fail":
-            yield f'aborted read: {e.message!r} is in "{e.key}" ({_at(e.source)}), and was refused ({_at(send)})'
+            text = f'aborted read: {e.message!r} is in "{e.key}" ({_at(e.source)}), and was refused ({_at(send)})'
+            yield text, [e.source.site, send.site]
 
 
-def _send_order(sent: Sequence[_Entry]) -> Iterator[str]:
+def _send_order(sent: Sequence[_Entry]) -> Iterator[Located]:
     latest: dict[tuple[int, str], _Entry] = {}
     for e in sent:
         before = latest.get((e.source.process, e.key))
         if before and e.offset < before.offset:
-            yield f'nonmonotonic send: offset {e.offset} of "{e.key}" ({_at(e.source)}) after offset {before.offset}'
+            text = f'nonmonotonic send: offset {e.offset} of "{e.key}" ({_at(e.source)}) after offset {before.offset}'
+            yield text, [e.source.site]
         latest[e.source.process, e.key] = e
 
 
-def _poll_order(polls: Sequence[Operation], entries: Sequence[_Entry]) -> Iterator[str]:
+def _poll_order(polls: Sequence[Operation], entries: Sequence[_Entry]) -> Iterator[Located]:
     offsets = defaultdict(list)
     for key, offset in sorted({(e.key, e.offset) for e in entries}):
         offsets[key].append(offset)
@@ -95,15 +102,17 @@ def _poll_order(polls: Sequence[Operation], entries: Sequence[_Entry]) -> Iterat
             position = asked.get(key, 0)
             for offset, _ in pairs:
                 if offset < position:
-                    yield f'nonmonotonic poll: offset {offset} of "{key}" where {position} or more was due ({_at(o)})'
+                    text = f'nonmonotonic poll: offset {offset} of "{key}" where {position} or more was due ({_at(o)})'
+                    yield text, [o.site]
                     break
                 if (due := offsets[key][bisect_left(offsets[key], position)]) != offset:
-                    yield f'poll skip: offset {offset} of "{key}" came without offset {due} before it ({_at(o)})'
+                    text = f'poll skip: offset {offset} of "{key}" came without offset {due} before it ({_at(o)})'
+                    yield text, [o.site]
                     break
                 position = offset + 1
 
 
-def _commits(history: Sequence[Operation]) -> Iterator[str]:
+def _commits(history: Sequence[Operation]) -> Iterator[Located]:
     """An old offset makes a consumer repeat messages, which is allowed. One that is ahead makes it miss some."""
     commits = [(o.start, o) for o in history if o.kind == "commit" and o.outcome != "fail"]
     lists = [(o.end, o) for o in history if o.kind == "committed" and o.outcome == "ok"]
@@ -113,4 +122,5 @@ def _commits(history: Sequence[Operation]) -> Iterator[str]:
             if o.kind == "commit":
                 highest[key] = max(offset, highest.get(key, 0))
             elif offset > highest.get(key, -1) + 1:
-                yield f'{o.site} listed offset {offset} of "{key}" at {o.end:.3f} s, which no client had committed'
+                text = f'{o.site} listed offset {offset} of "{key}" at {o.end:.3f} s, which no client had committed'
+                yield text, [o.site]

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from cluster._base.quantiles import quantile
-from cluster._experiments.checkers.checker import Finding, summarize
+from cluster._experiments.checkers.checker import Finding, summarize_located
 from cluster._experiments.checkers.datatypes.final_reads import final_reads, unless_unread
 from cluster._experiments.history.record import Operation
 
@@ -31,15 +31,16 @@ def check_set(history: Sequence[Operation], name: str = "g-set", *, repeats: boo
             if element in added and added[element].start <= read.end:
                 certain.setdefault(element, read)
             else:
-                wrong.append(f"{where} {element!r:.200}, which had not been added")
+                wrong.append((f"{where} {element!r:.200}, which had not been added", [read.site]))
         if not repeats and len(set(read.result)) < len(read.result):
-            wrong.append(f"{where} {Counter(read.result).most_common(1)[0][0]!r:.200} twice")
+            wrong.append((f"{where} {Counter(read.result).most_common(1)[0][0]!r:.200} twice", [read.site]))
     finals = {read.site: set(read.result) for read in final_reads(history)}
     for element, o in certain.items():
-        if lacking := ", ".join(site for site, elements in finals.items() if element not in elements):
+        if lacking := [site for site, elements in finals.items() if element not in elements]:
             how = "acknowledged it" if o.kind == "add" else "showed it"
-            wrong.append(f"{element!r} is lost: {o.site} {how} at {o.end:.3f} s, and it is not on {lacking} in the end")
-    finding = unless_unread(summarize(name, wrong, len(certain), "elements"), history)
+            text = f"{element!r} is lost: {o.site} {how} at {o.end:.3f} s, and it is not on {', '.join(lacking)}"
+            wrong.append((f"{text} in the end", [o.site, *lacking]))
+    finding = unless_unread(summarize_located(name, wrong, len(certain), "elements"), history)
     if finding.outcome != "ok":
         return finding
     delays = _stable_latencies(certain, reads)

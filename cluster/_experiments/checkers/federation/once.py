@@ -42,7 +42,8 @@ def _check(run: Run, options: Options) -> Finding:
     sentences = [_describe(run, what, first, second) for first, second in twice[:MAX_SENTENCES]]
     more = f" (and {len(twice) - 1} more)" if len(twice) > 1 else ""
     evidence = {"intervals": [each.interval() for each in twice[0]]} if twice[0][0].until > twice[0][1].since else {}
-    return Finding(NAME, "violated", sentences[0] + more, len(runs), sentences, evidence)
+    nodes = [each.node for pair in twice[:MAX_SENTENCES] for each in pair]
+    return Finding(NAME, "violated", sentences[0] + more, len(runs), sentences, evidence, hosts=nodes)
 
 
 def _job_uid(pod: Object, job: str) -> str:
@@ -89,7 +90,7 @@ def _of_shares(run: Run, runs: Sequence[PodRun], job: str, key: str) -> Finding:
                 f"{what} asks for {counted(wanted, 'completion')}, and {len(begun)} pods ran or had succeeded "
                 f"({by_cluster(begun)}) when pod {last.name} started at {last.since:.2f} s"
             )
-            return Finding(NAME, "violated", summary, len(runs), (summary,))
+            return Finding(NAME, "violated", summary, len(runs), (summary,), hosts=[last.node])
     done = [each for each in runs if each.succeeded]
     progress = f"{len(done)} of {counted(wanted, 'completion')}" + (f" ({by_cluster(done)})" if done else "")
     if len(done) > wanted:

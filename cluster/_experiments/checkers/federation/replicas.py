@@ -13,6 +13,7 @@ from cluster._experiments.checkers.federation.running import (
     PodRun,
     by_cluster,
     listed,
+    nodes_listed,
     pod_runs,
     selected_by,
     span,
@@ -52,9 +53,10 @@ def _check(run: Run, options: Options) -> Finding:
         )
     )
     if wrong:
-        sentences = [sentence for _, *both in wrong for sentence in both if sentence][:MAX_SENTENCES]
+        sentences = [sentence for _, *both, _ in wrong for sentence in both if sentence][:MAX_SENTENCES]
         more = f" (and {len(wrong) - 1} more)" if len(wrong) > 1 else ""
-        return Finding(NAME, "violated", sentences[0] + more, len(runs), sentences, {}, figures)
+        nodes = [node for *_, own in wrong for node in own]
+        return Finding(NAME, "violated", sentences[0] + more, len(runs), sentences, {}, figures, hosts=nodes)
     number = counted(peak, "pod") if fewest == peak else f"{fewest} to {peak} pods"
     summary = f"{number} of {what} ran in all members together"
     if least is None and most is None:
@@ -83,7 +85,7 @@ def _stretches(periods: Sequence[_Period], least: float, most: float, slack: flo
 
 def _too_many(
     run: Run, periods: Sequence[_Period], what: str, most: int, slack: float
-) -> Iterator[tuple[float, str, str]]:
+) -> Iterator[tuple[float, str, str, list[str]]]:
     for stretch in _stretches(periods, 0, most, slack):
         worst = max(stretch, key=lambda period: len(period.pods))
         yield (
@@ -91,12 +93,13 @@ def _too_many(
             f"more than {counted(most, 'pod')} of {what} ran {span(run, stretch[0].since, stretch[-1].until)}: "
             f"{len(worst.pods)} at {worst.since:.2f} s ({by_cluster(worst.pods)})",
             f"at {worst.since:.2f} s these ran: {listed(worst.pods)}",
+            nodes_listed(worst.pods),
         )
 
 
 def _too_few(
     run: Run, periods: Sequence[_Period], runs: Sequence[PodRun], what: str, least: int, slack: float
-) -> Iterator[tuple[float, str, str]]:
+) -> Iterator[tuple[float, str, str, list[str]]]:
     for stretch in _stretches(periods, least, math.inf, slack):
         worst = min(stretch, key=lambda period: len(period.pods))
         stopped = [each for each in runs if stretch[0].since <= each.until <= worst.since]
@@ -106,6 +109,7 @@ def _too_few(
             f"fewer than {counted(least, 'pod')} of {what} ran {span(run, stretch[0].since, stretch[-1].until)}: "
             f"{left} at {worst.since:.2f} s",
             f"by {worst.since:.2f} s these had stopped: {listed(stopped)}" if stopped else "",
+            nodes_listed(stopped),
         )
 
 

@@ -86,5 +86,10 @@ def listed(pods: Sequence[PodRun]) -> str:
     return ", ".join(pod.name for pod in pods[:_MOST_NAMED]) + more
 
 
+def nodes_listed(pods: Sequence[PodRun]) -> list[str]:
+    """Returns the nodes of the pods that `listed` names."""
+    return [pod.node for pod in pods[:_MOST_NAMED]]
+
+
 def span(run: Run, since: float, until: float) -> str:
     return f"from {since:.2f} s to " + ("the end" if until >= run.meta.seconds else f"{until:.2f} s")

@@ -40,6 +40,7 @@ def _check_watch(
 ) -> None:
     """`events`: by resourceVersion, what the watch had to deliver."""
     watch = f"the watch of {data['kind']} by {watcher} at {data['server']} from resourceVersion {data['since']} on"
+    hosts = (watcher, data["server"])
     newest: int = data["since"]
     expected: Sequence[int] = sorted(revision for revision in events if revision > newest)
     place = 0
@@ -47,33 +48,42 @@ def _check_watch(
         if type == "BOOKMARK":
             missed = [r for r in expected[place:] if r <= revision]
             if missed:
-                _report_missed(violations, f"{watch} sent a bookmark at {revision}", missed, events)
+                _report_missed(violations, f"{watch} sent a bookmark at {revision}", missed, events, hosts)
                 return
             newest = max(newest, revision)
             continue
         violations.looked_at += 1
         if revision <= newest:
-            violations.add_violation(f"{watch} delivered {key} at {revision} after {newest}: out of order, or twice")
+            violations.add_violation(
+                f"{watch} delivered {key} at {revision} after {newest}: out of order, or twice", hosts=hosts
+            )
             return
         missed = [r for r in expected[place:] if r < revision]
         if missed:
-            _report_missed(violations, f"{watch} delivered {key} at {revision}", missed, events)
+            _report_missed(violations, f"{watch} delivered {key} at {revision}", missed, events, hosts)
             return
         if place >= len(expected) or expected[place] != revision:
-            violations.add_violation(f"{watch} delivered {key} at {revision}, a version that never existed")
+            violations.add_violation(
+                f"{watch} delivered {key} at {revision}, a version that never existed", hosts=hosts
+            )
             return
         newest = revision
         place += 1
 
 
 def _report_missed(
-    violations: ViolationCollector, prefix: str, missed: Sequence[int], events: Mapping[int, ObjectEvent]
+    violations: ViolationCollector,
+    prefix: str,
+    missed: Sequence[int],
+    events: Mapping[int, ObjectEvent],
+    hosts: Sequence[str],
 ) -> None:
     first = events[missed[0]]
     more = f", nor {len(missed) - 1} later changes" if len(missed) > 1 else ""
     violations.add_violation(
         f"{prefix}, but not {meta.key_of(first.object)}, {first.type} at {missed[0]} ({first.time:.3f} s){more}",
         first.object,
+        hosts=hosts,
     )
 
 
@@ -97,7 +107,8 @@ def check_client_caches(run: Run, _: Options) -> Finding:
         if revision < before:
             violations.add_violation(
                 f"the cache of {client} went back from resourceVersion {before} of {kind} {key} to {revision} at "
-                f"{now:.3f} s"
+                f"{now:.3f} s",
+                hosts=[client],
             )
         highest[client, kind, key] = max(before, revision)
         if data["gone"]:
@@ -105,7 +116,8 @@ def check_client_caches(run: Run, _: Options) -> Finding:
             if not any(time <= now and end >= revision for time, end in deletions.get((kind, key), ())):
                 violations.add_violation(
                     f"the cache of {client} removed {kind} {key} (resourceVersion {revision}) at {now:.3f} s, though "
-                    "it had not been deleted"
+                    "it had not been deleted",
+                    hosts=[client],
                 )
         else:
             cache[key] = revision
@@ -125,12 +137,13 @@ def _check_final_cache(
         if key not in actual:
             violations.add_violation(
                 f"at the end the cache of {client} has {kind} {key} (resourceVersion {cache[key]}), which does not "
-                "exist"
+                "exist",
+                hosts=[client],
             )
         elif cache.get(key) != actual[key]:
             has = f"resourceVersion {cache[key]}" if key in cache else "no version"
             violations.add_violation(
-                f"at the end the cache of {client} has {has} of {kind} {key}, which is at {actual[key]}"
+                f"at the end the cache of {client} has {has} of {kind} {key}, which is at {actual[key]}", hosts=[client]
             )
 
 
@@ -149,6 +162,7 @@ def check_observer_monotonic(run: Run, options: Options) -> Finding:
                 f"{event.time:.3f} s, after {_revision(before)} at {before.time:.3f} s",
                 before.object,
                 event.object,
+                hosts=[event.observer],
             )
         newest[key] = event
     watched = {(observer, kind) for observer, kind, _ in newest}
@@ -161,7 +175,8 @@ def check_observer_monotonic(run: Run, options: Options) -> Finding:
                 last = "it saw no version" if seen is None else f"the last that it saw is {_revision(seen)}"
                 violations.add_violation(
                     f"{observer} did not see resourceVersion {data['revision']} of {kind} {data['key']}, written at "
-                    f"{time:.3f} s: {last}"
+                    f"{time:.3f} s: {last}",
+                    hosts=[observer],
                 )
     return violations.finding("events of observers")
 

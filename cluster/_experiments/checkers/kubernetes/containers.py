@@ -141,7 +141,8 @@ def check_one_incarnation(run: Run, _: Options) -> Finding:
             violations.add_violation(
                 f"{container.label} ({names.get(container.uid, '?')}) was started on {container.node} at "
                 f"{container.since:.3f} s while attempt {other.attempt} ran on {other.node} from {other.since:.3f} s "
-                f"to {end}"
+                f"to {end}",
+                hosts=[container.node, other.node],
             )
         before.append(container)
     return violations.finding("containers")
@@ -166,7 +167,8 @@ def check_pod_ips_distinct(run: Run, _: Options) -> Finding:
             violations.add_violation(
                 f"pod {names.get(container.uid, container.uid)} got the address {container.ip} at "
                 f"{container.since:.3f} s on {container.node}, which pod {names.get(other.uid, other.uid)} has had "
-                f"since {other.since:.3f} s"
+                f"since {other.since:.3f} s",
+                hosts=[container.node],
             )
         before.append(container)
     return violations.finding("containers with an address")
@@ -187,7 +189,8 @@ def check_orphans_stopped(run: Run, options: Options) -> Finding:
             violations.add_violation(
                 f"{container.label} ({names.get(container.uid, '?')}) ran on {container.node} until {until:.3f} s, "
                 f"though the pod was deleted at {gone[container.uid]:.3f} s and the kubelet could stop it from "
-                f"{since:.3f} s on"
+                f"{since:.3f} s on",
+                hosts=[container.node],
             )
     return violations.finding("containers of deleted pods")
 
@@ -218,6 +221,7 @@ def check_graceful_termination(run: Run, options: Options) -> Finding:
                 f"{describe_object(pod)} was terminating from {since:.3f} s to {until:.3f} s with a grace period of "
                 f"{grace:g} s, though the kubelet of {node} was running and connected from {begun:.3f} s on",
                 pod,
+                hosts=[node],
             )
     return violations.finding("deleted pods")
 
@@ -347,6 +351,7 @@ def check_status_restored(run: Run, options: Options) -> Finding:
                 f"containers have run since {begun:.3f} s and the kubelet of {node} has been connected since "
                 f"{last:.3f} s",
                 pod,
+                hosts=[node],
             )
     return violations.finding("running pods at the end")
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from cluster._experiments.checkers.checker import Check, Finding, Needs, Violation
+from cluster._experiments.checkers.checker import Check, Finding, Located, Needs, Violation
 from cluster._experiments.checkers.kubernetes.scheduling import SchedulerView
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import (
@@ -44,7 +44,7 @@ def find_duplicate_daemon_pods(events: Iterable[RawWatchEvent]) -> list[Violatio
         if len(here) > 1 and event["type"] == "ADDED":
             sentence = f"node {node} has {len(here)} pods of one DaemonSet: {', '.join(here.values())}"
             evidence = ((key, pod["metadata"]["resourceVersion"]),)
-            violations.append(Violation("one DaemonSet pod per node", sentence, evidence))
+            violations.append(Violation("one DaemonSet pod per node", sentence, evidence, (node,)))
     return violations
 
 
@@ -83,10 +83,10 @@ def _check_daemonset_coverage(run: Run, options: Options) -> Finding:
             pods.append({"type": event.type, "object": event.object})
             violations.looked_at += 1
     for violation in find_duplicate_daemon_pods(pods):
-        violations.add_violation(violation.sentence)
+        violations.add_violation(violation.sentence, hosts=violation.hosts)
     for daemon_set in sets.values():
-        for sentence in _missing_pods(run, nodes, daemon_set, changed, run.meta.seconds - options["within"]):
-            violations.add_violation(sentence, daemon_set)
+        for sentence, hosts in _missing_pods(run, nodes, daemon_set, changed, run.meta.seconds - options["within"]):
+            violations.add_violation(sentence, daemon_set, hosts=hosts)
         violations.looked_at += 1
     finding = violations.finding("DaemonSets and their pods")
     seen = {meta.uid_of(event.object) for event in observer_events(run, "DaemonSet")}
@@ -111,7 +111,7 @@ def _eligibility(node: Object) -> tuple[object, ...]:
 
 def _missing_pods(
     run: Run, nodes: SchedulerView, daemon_set: Object, changed: Mapping[str, float], latest: float
-) -> Iterator[str]:
+) -> Iterator[Located]:
     uid = meta.uid_of(daemon_set)
     template: dict[str, Any] = daemon_set["spec"]["template"]
     for name, node in sorted(nodes.objects.by_kind("Node").items()):
@@ -122,10 +122,11 @@ def _missing_pods(
         if views.untolerated_taint(taints, views.tolerations(template)) is not None:
             continue
         if not any(_daemon_set_uid(pod) == uid and not meta.deleting(pod) for pod in nodes.pods_on_node(name)):
-            yield (
+            sentence = (
                 f"{name} has no pod of {describe_object(daemon_set)} at the end ({run.meta.seconds:.1f} s), though the "
                 f"node is Ready and eligible, and neither has changed since {since:.1f} s"
             )
+            yield sentence, [name]
 
 
 CHECKS: Mapping[str, Check] = {

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from cluster._experiments.checkers.checker import Check, Finding, summarize
+from cluster._experiments.checkers.checker import Check, Finding, summarize_located
 from cluster._experiments.checkers.options import Options
 from cluster._experiments.history.run import Eviction, InjectedFault, Run
 
 
 def _check_drains_end(run: Run, _: Options) -> Finding:
     tried = [(fault, eviction) for fault in run.strikes if not fault.error for eviction in fault.evictions]
-    refused = [_describe(fault, eviction) for fault, eviction in tried if not eviction.evicted]
-    return summarize("drains-end", refused, len(tried), "evictions")
+    refused = [(_describe(fault, eviction), [eviction.node]) for fault, eviction in tried if not eviction.evicted]
+    return summarize_located("drains-end", refused, len(tried), "evictions")
 
 
 def _describe(fault: InjectedFault, eviction: Eviction) -> str:

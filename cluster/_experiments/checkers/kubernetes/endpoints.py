@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from cluster._experiments.checkers.checker import Check, Finding, Needs
+from cluster._experiments.checkers.checker import Check, Finding, Located, Needs
 from cluster._experiments.checkers.object_checks import Object, ObjectCache, ViolationCollector, observer_events
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
@@ -21,7 +21,7 @@ Endpoint = tuple[str, str]
 class _UnfitEndpoints:
     """Endpoints that are marked ready but should not be: since when, and why."""
 
-    since: dict[Endpoint, tuple[float, str]] = field(default_factory=dict)
+    since: dict[Endpoint, tuple[float, Located]] = field(default_factory=dict)
     reported: set[Endpoint] = field(default_factory=set)
 
 
@@ -43,10 +43,10 @@ def _update_unfit(objects: ObjectCache, unfit: _UnfitEndpoints, now: float) -> N
     pods = {meta.uid_of(pod): pod for pod in objects.by_kind("Pod").values()}
     found = {}
     for endpoint, address in _ready_endpoints(objects):
-        reason = _unfit_reason(pods.get(endpoint[1]), objects)
+        reason, nodes = _unfit_reason(pods.get(endpoint[1]), objects)
         if reason:
-            found[endpoint] = f"{address} ({reason})"
-    unfit.since = {endpoint: unfit.since.get(endpoint, (now, text)) for endpoint, text in found.items()}
+            found[endpoint] = f"{address} ({reason})", nodes
+    unfit.since = {endpoint: unfit.since.get(endpoint, (now, why)) for endpoint, why in found.items()}
 
 
 def _ready_endpoints(objects: ObjectCache) -> Iterator[tuple[Endpoint, str]]:
@@ -57,23 +57,23 @@ def _ready_endpoints(objects: ObjectCache) -> Iterator[tuple[Endpoint, str]]:
                 yield (f"{key} of Service {meta.labels_of(slice).get(SERVICE, '')}", uid), str(entry["addresses"][0])
 
 
-def _unfit_reason(pod: Object | None, objects: ObjectCache) -> str:
+def _unfit_reason(pod: Object | None, objects: ObjectCache) -> Located:
     if pod is None:
-        return "the pod does not exist"
+        return "the pod does not exist", ()
     node = objects.by_kind("Node").get(views.pod_node(pod))
     if meta.deleting(pod) or not views.pod_ready(pod):
-        return f"pod {meta.key_of(pod)} is not ready"
+        return f"pod {meta.key_of(pod)} is not ready", ()
     if node is None or not views.node_ready(node):
-        return f"pod {meta.key_of(pod)} is on {views.pod_node(pod)}, which is not Ready"
-    return ""
+        return f"pod {meta.key_of(pod)} is on {views.pod_node(pod)}, which is not Ready", [views.pod_node(pod)]
+    return "", ()
 
 
 def _report_overdue(violations: ViolationCollector, unfit: _UnfitEndpoints, now: float, within: float) -> None:
-    for endpoint, (since, text) in unfit.since.items():
+    for endpoint, (since, (text, nodes)) in unfit.since.items():
         if now - since > within and endpoint not in unfit.reported:
             unfit.reported.add(endpoint)
             violations.add_violation(
-                f"EndpointSlice {endpoint[0]} listed {text} as ready from {since:.3f} s to {now:.3f} s"
+                f"EndpointSlice {endpoint[0]} listed {text} as ready from {since:.3f} s to {now:.3f} s", hosts=nodes
             )
 
 

@@ -32,7 +32,8 @@ def check_lease_holders(run: Run, options: Options) -> Finding:
             continue
         violations.add_violation(
             f"{host} wrote as the leader at {now:.3f} s ({data['verb']} of {data['kind']} {data['key']} at {server}), "
-            f"but {holder} has held the Lease {lease} since {since:.3f} s"
+            f"but {holder} has held the Lease {lease} since {since:.3f} s",
+            hosts=[host, server, holder],
         )
     return violations.finding("writes by leader-elected components")
 

@@ -102,6 +102,7 @@ def check_graceful_deletion(run: Run, _: Options) -> Finding:
                 f"{describe_object(before)} was removed at {event.time:.3f} s while it ran on {node}, without a "
                 "deletionTimestamp by which its kubelet would have stopped it",
                 before,
+                hosts=[node],
             )
     return violations.finding("removed pods")
 
@@ -177,7 +178,7 @@ def check_controller_deletions(run: Run, options: Options) -> Finding:
             continue
         why = f"its owner {owners[0]['kind']} {owners[0]['name']} exists" if owners else "it has no owner"
         violations.add_violation(
-            f"{host} deleted {describe_object(before)} at {event.time:.3f} s, though {why}", before
+            f"{host} deleted {describe_object(before)} at {event.time:.3f} s, though {why}", before, hosts=[host]
         )
     return violations.finding("deletions by controllers")
 

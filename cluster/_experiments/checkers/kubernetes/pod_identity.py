@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
-from cluster._experiments.checkers.fault_windows import explain_faults, fault_end
+from cluster._experiments.checkers.fault_windows import explain_faults, fault_end, faults_affecting
 from cluster._experiments.checkers.kubernetes.containers import ContainerRun, container_runs
 from cluster._experiments.checkers.object_checks import ObjectCache, describe_object, observer_events
 from cluster._experiments.checkers.options import Option, Options
@@ -31,19 +31,27 @@ def _check_one_running_pod(run: Run, _: Options) -> Finding:
         return nothing_to_check(name, "journal events about containers of known pods")
     sentences: list[str] = []
     objects: list[list[str]] = []
+    hosts: list[str] = []
+    explained: list[tuple[str, str]] = []
     for container in found:
         key = meta.key_of(history[container.uid][0].object)
         before = runs.setdefault(key, [])
         other = next((b for b in before if b.uid != container.uid and b.until > container.since), None)
         if other is not None:
             sentences += _explain_overlap(run, key, other, container, history)
+            hosts += [other.node, container.node, *_unaware(run, container, history)]
+            since = _deletion_time(history[other.uid], container.since)
+            faults = faults_affecting(run, other.node, other.since if since is None else since, container.since)
+            explained += [(other.node, fault.id) for fault in faults]
             objects += [
                 ["Pod", key, str(history[s.uid][-1].object["metadata"]["resourceVersion"])] for s in (other, container)
             ]
         before.append(container)
     if not sentences:
         return Finding(name, "ok", f"holds for {len(found)} containers", len(found))
-    return Finding(name, "violated", sentences[0], len(found), sentences, {"objects": objects})
+    return Finding(
+        name, "violated", sentences[0], len(found), sentences, {"objects": objects}, hosts=hosts, explained=explained
+    )
 
 
 def _explain_overlap(
@@ -61,8 +69,15 @@ def _explain_overlap(
     gone = _deletion_time(history[new.uid], new.since)
     if gone is not None:
         yield f"the pod on {new.node} had already been deleted at {gone:.3f} s, which its kubelet had not seen"
-        for name in (*_stale_apiservers(run, new.since), *_kubelets(run, new.node)):
+        for name in _unaware(run, new, history):
             yield from explain_faults(run, name, gone, new.since)
+
+
+def _unaware(run: Run, new: ContainerRun, history: Mapping[str, list[ObjectEvent]]) -> list[str]:
+    """Returns the hosts that may have missed the deletion of a pod, if its container was started after that."""
+    if _deletion_time(history[new.uid], new.since) is None:
+        return []
+    return [*_stale_apiservers(run, new.since), *_kubelets(run, new.node)]
 
 
 def _stale_apiservers(run: Run, at: float) -> list[str]:

@@ -80,7 +80,8 @@ class _ProxyState:
                 self.reported.add(route)
                 self.violations.add_violation(
                     f"{proxy} sent connections of {service} to {address} from {unfit:.3f} s to {now:.3f} s, though no "
-                    "pod with that address was ready"
+                    "pod with that address was ready",
+                    hosts=[proxy],
                 )
 
 
@@ -134,7 +135,8 @@ def check_policies(run: Run, options: Options) -> Finding:
         )
         if now - since > options["within"] and not absent:
             violations.add_violation(
-                f"{proxy} lacked the latest NetworkPolicy {policy} for {now - since:.1f} s, from {since:.1f} s on"
+                f"{proxy} lacked the latest NetworkPolicy {policy} for {now - since:.1f} s, from {since:.1f} s on",
+                hosts=[proxy],
             )
 
     for now, proxy, data, _ in journal_events(run, "policy"):

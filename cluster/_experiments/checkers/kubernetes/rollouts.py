@@ -240,6 +240,7 @@ def _check_eviction(
             f"{describe_object(pod)} was evicted from {node} at {now:.3f} s, though no node has been Ready since "
             f"{down:.3f} s, which means that the control plane is cut off",
             pod,
+            hosts=[node],
         )
     tolerated = []
     for (key, value, effect), since in nodes.taints_since.get(node, {}).items():
@@ -253,6 +254,7 @@ def _check_eviction(
             f"{describe_object(pod)} was evicted from {node} at {now:.3f} s, though it tolerates the taint {key} for "
             f"{delay:g} s, and the node has had it only since {since:.3f} s",
             pod,
+            hosts=[node],
         )
 
 

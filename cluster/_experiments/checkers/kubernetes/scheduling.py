@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 
-from cluster._experiments.checkers.checker import Check, Finding, Needs, Violation, nothing_to_check, summarize
+from cluster._experiments.checkers.checker import Check, Finding, Needs, Violation, nothing_to_check, summarize_located
 from cluster._experiments.checkers.object_checks import (
     Object,
     ObjectCache,
@@ -93,6 +93,7 @@ def check_taints(run: Run, options: Options) -> Finding:
                 f"{describe_object(event.object)} was bound to {node} at {event.time:.3f} s, but does not tolerate the "
                 f"node's taint {taint['key']}:{taint['effect']}, set at {since:.3f} s",
                 event.object,
+                hosts=[node],
             )
     return violations.finding("bindings")
 
@@ -115,6 +116,7 @@ def check_node_affinity(run: Run, options: Options) -> Finding:
                 f"labels {meta.labels_of(node)} do not match the pod's {required}",
                 event.object,
                 node,
+                hosts=[meta.name_of(node)],
             )
     return violations.finding("bindings")
 
@@ -134,6 +136,7 @@ def check_node_exists(run: Run, options: Options) -> Finding:
             violations.add_violation(
                 f"{describe_object(event.object)} was bound to {node} at {event.time:.3f} s, but that node {why}",
                 event.object,
+                hosts=[node],
             )
     return violations.finding("bindings")
 
@@ -156,6 +159,7 @@ def check_host_ports(run: Run, _: Options) -> Finding:
                     f"{clash[2]} is in use by {describe_object(other)}",
                     pod,
                     other,
+                    hosts=[views.pod_node(pod)],
                 )
     return violations.finding("bindings of pods with host ports")
 
@@ -182,6 +186,7 @@ def check_resources_fit(run: Run, _: Options) -> Finding:
                     f"{allocatable.get(resource, 0)}{unit} are allocatable",
                     event.object,
                     node,
+                    hosts=[name],
                 )
     return violations.finding("bindings")
 
@@ -217,6 +222,7 @@ def check_node_ready(run: Run, options: Options) -> Finding:
                 f"{describe_object(event.object)} was bound to {node} at {event.time:.3f} s, but that node has not "
                 f"been Ready since {since[node]:.3f} s",
                 event.object,
+                hosts=[node],
             )
     return violations.finding("bindings")
 
@@ -265,7 +271,7 @@ def check_pending_pods(run: Run, options: Options) -> Finding:
         if rule := _rule_not_computed(pod, claims, nodes.objects, profile):
             undecided.append(f"{sentence}; this check does not work out whether {rule} keeps it from there")
         else:
-            violations.add_violation(sentence, pod, room[0])
+            violations.add_violation(sentence, pod, room[0], hosts=[meta.name_of(room[0])])
     if undecided and not violations.violations:
         return Finding(violations.check, "unknown", undecided[0], violations.looked_at, tuple(undecided[1:]))
     return violations.finding("pods at the end")
@@ -360,7 +366,7 @@ def find_rebound_pods(events: Iterable[RawWatchEvent]) -> list[Violation]:
         if before and node != before:
             sentence = f"pod {key} was bound to {before} and then to {node or 'none'}"
             evidence = ((key, revision), (key, pod["metadata"]["resourceVersion"]))
-            violations.append(Violation("a pod is bound once", sentence, evidence))
+            violations.append(Violation("a pod is bound once", sentence, evidence, (before, node)))
         if node != before:
             nodes[uid] = (node, pod["metadata"]["resourceVersion"])
         if event["type"] == "DELETED":
@@ -374,7 +380,9 @@ def check_bound_once(run: Run, _: Options) -> Finding:
         return nothing_to_check("bound-once", "events of pods")
     violations = find_rebound_pods(events)
     evidence = {"objects": [["Pod", *pair] for v in violations for pair in v.evidence]}
-    return summarize("bound-once", [v.sentence for v in violations], len(events), "events of pods", evidence)
+    return summarize_located(
+        "bound-once", [(v.sentence, v.hosts) for v in violations], len(events), "events of pods", evidence
+    )
 
 
 SLACK = {"slack": Option("duration", "how stale the scheduler's cache may be", 2.0)}

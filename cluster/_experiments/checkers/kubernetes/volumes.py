@@ -49,6 +49,7 @@ def _check_one_writer(run: Run, _: Options) -> Finding:
             mounts.setdefault(data["uid"], {})[data["disk"]] = data
     writers: dict[str, list[ContainerRun]] = {}
     sentences: list[str] = []
+    nodes: list[str] = []
     for new in container_runs(run):
         for disk, mount in mounts.get(new.uid, {}).items():
             if new.name not in mount["writers"]:
@@ -63,9 +64,10 @@ def _check_one_writer(run: Run, _: Options) -> Finding:
                     f"{end}, and pod {mount['pod']} on {new.node} from {new.since:.3f} s"
                 )
                 sentences += [*_forced(run, disk, old), *explain_faults(run, old.node, old.since, new.since)]
+                nodes += [old.node, new.node]
     count = sum(map(len, writers.values()))
     if sentences:
-        return Finding(name, "violated", sentences[0], count, sentences)
+        return Finding(name, "violated", sentences[0], count, sentences, hosts=nodes)
     what = "containers that write to ReadWriteOnce disks"
     return Finding(name, "ok", f"holds for {count} {what}", count) if count else nothing_to_check(name, what)
 

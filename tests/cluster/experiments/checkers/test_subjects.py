@@ -134,6 +134,12 @@ def test_a_fault_that_missed_is_named_beside_one_that_touched():
     assert (verdict.outcome, verdict.untested) == ("holds", ("`pause it` touched no pod of the application",))
 
 
+def test_a_fault_that_may_miss_is_not_named_beside_one_that_touched():
+    touching, aside = fault("kill", "pod/default/db-0"), fault("kill", "pod/other/agent-0")
+    assert untested(shop(touching, aside)) != ()
+    assert untested(shop(touching, replace(aside, may_miss=True))) == ()
+
+
 def untested(case, check=AVAILABLE):
     verdict = evaluate(case, [check])
     assert verdict.outcome == "holds"
@@ -287,5 +293,20 @@ def test_the_checks_of_the_members_and_clients_of_the_store_are_about_it():
 
 def test_a_fault_that_began_after_a_violation_is_not_among_its_causes():
     strikes = [strike("kill", 1, 2, "store-0", name="early"), strike("kill", 12, 13, "store-0", name="late")]
-    finding = Finding("staleness", "violated", "store-0 was stale", 2, evidence={"operations": [0, 1]})
+    finding = Finding(
+        "staleness", "violated", "store-0 was stale", 2, evidence={"operations": [0, 1]}, hosts=["store-0"]
+    )
     assert add_causes(shop(*strikes), finding).because[1:] == ("store-0 was down from 1.0 s to 2.0 s (early)",)
+
+
+def test_the_causes_of_a_violation_follow_its_hosts_and_not_its_words():
+    fault = strike("kill", 1, 2, "store-0", name="early")
+    cause = "store-0 was down from 1.0 s to 2.0 s (early)"
+
+    def because(summary, **values):
+        return add_causes(shop(fault), Finding("converged", "violated", summary, **values)).because
+
+    assert because("a member differs", hosts=["store-0"]) == ("a member differs", cause)
+    assert because('the key "store-0" differs') == ()
+    assert because("it differs", hosts=["store-0"], because=(cause,)) == (cause,)
+    assert because("it differs", hosts=["store-0"], explained=[("store-0", fault.id)]) == ()
