@@ -17,9 +17,21 @@ from cluster._world.faults import POD, Link, Rule, from_data
 from cluster._world.protocol_rules import PROTOCOL_RULES
 
 OUT_OF_REACH = "is out of reach: "
-"""Begins the effect of a count that says why a fault cannot be applied. No hit confirms such a fault."""
+"""Marks the effect of a count. Only `out_of_reach_effect` writes it, and only `why_out_of_reach` reads it."""
 KEPT_DOWN = "KeptDown"
 """The reason for which a container waits while a fault keeps it from starting."""
+
+
+def out_of_reach_effect(why: str) -> str:
+    """Returns the effect of a count that says why a fault cannot be applied. No hit confirms such a fault.
+
+    It is no field of its own, because routes answer with counts of four fields, and earlier programs read those."""
+    return OUT_OF_REACH + why
+
+
+def why_out_of_reach(effect: str) -> str:
+    """Returns the reason that `out_of_reach_effect` was given, or "" for any other effect."""
+    return effect.removeprefix(OUT_OF_REACH) if effect.startswith(OUT_OF_REACH) else ""
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,6 @@ from cluster._base.cluster_names import in_world
 from cluster._world.api_faults import ApiFaultInjector
 from cluster._world.container_rules import (
     KEPT_DOWN,
-    OUT_OF_REACH,
     ContainerClock,
     ContainerRule,
     IdleContainer,
@@ -17,6 +16,7 @@ from cluster._world.container_rules import (
     StressContainer,
     VolumeFault,
     container_label,
+    out_of_reach_effect,
 )
 from cluster._world.host import Host
 from cluster._world.member_host import cluster_of_host
@@ -104,7 +104,7 @@ class SimulatedFaults:
         for rule in (rule for rule in met if rule.id in new):
             label = container_label(pod, name)
             if isinstance(rule, ContainerClock | VolumeFault):
-                self._rules.count(rule.id, label, OUT_OF_REACH + _NO_PROGRAM, False)
+                self._rules.count(rule.id, label, out_of_reach_effect(_NO_PROGRAM), False)
             else:
                 effect = {KillContainer: "killed", PauseContainer: "paused"}.get(type(rule), "under pressure")
                 self._rules.count(rule.id, label, effect, True)

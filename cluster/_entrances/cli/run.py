@@ -141,7 +141,7 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     if output == "json":
         data = {"folder": str(place), "seed": seed, "world": chosen, **to_data(verdict)}
         print(out.to_json(data | ({"explanation": lines} if (lines := explanation_lines(run, verdict)) else {})))
-    return INTERRUPTED if run.meta.problem == "it was interrupted" else verdict.status
+    return INTERRUPTED if run.meta.interrupted else verdict.status
 
 
 def load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path, ...]]:

@@ -11,7 +11,6 @@ from typing import Protocol
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.state_folder import make_output_folder
-from cluster._experiments.campaign.job import A_BUG
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.shrink import ShrinkResult
 from cluster._experiments.checkers.checker import Verdict
@@ -85,7 +84,7 @@ def save_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> Minimal
     replay = files.run_command(str(file), "sim", failing.seed, failing.schedule)
     scenario = replace(files.parse(failing.scenario.text, str(file), place), own_images=before.own_images)
     verdict = None
-    if not shrunk.reason.startswith(A_BUG):  # such a run would raise here too, so there is none to record
+    if not shrunk.raised:  # such a run would raise here too, so there is none to record
         verdict = _write(scenario, failing.seed, failing.schedule, replay, place / _RUN)
     return Minimal(before, scenario, shrunk, place, replay, verdict)
 

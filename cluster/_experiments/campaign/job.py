@@ -87,5 +87,5 @@ def run_task(runs: SeedFunction, task: Task, worker: str) -> TaskResult:
         at = traceback.extract_tb(error.__traceback__)[-1]
         where = f"{at.filename.rsplit('/', 1)[-1]}:{at.lineno}"
         kind = f"{A_BUG} {where}: {type(error).__name__}"
-        result = replace(unknown(task.seed, f"{kind}: {error}"), findings=(kind,))
+        result = replace(unknown(task.seed, f"{kind}: {error}"), findings=(kind,), raised=True)
     return TaskResult(task, replace(result, real=time.perf_counter() - began, worker=worker), records)

@@ -42,6 +42,8 @@ class Result:
     could_not_start: bool = False
     stand_ins: tuple[str, ...] = ()
     """The images whose stand-ins have kept a check or a condition from judging."""
+    raised: bool = False
+    """Whether the simulator or a check has raised an exception, so that there is no run."""
 
     @property
     def kind(self) -> str:

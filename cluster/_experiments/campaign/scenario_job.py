@@ -18,13 +18,15 @@ from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.registry import evaluate
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._experiments.execution.runner import simulate
-from cluster._experiments.history.run import Run
+from cluster._experiments.history.run import Run, TimelineEvent
 from cluster._experiments.hunt.realizing import for_seed, plan_of, realize
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
 from cluster._world.journal import Record
 
 TARGET = "cluster._experiments.campaign.scenario_job:prepare"
+_ASKED = {"await": "await ", "steady": "steady state: ", "steady again": "steady state again: "}
+"""The words before a condition, by its role."""
 
 
 def job(text: str, place: str, folder: str, schedule: str = "", *, own_images: Sequence[str] = ()) -> Job:
@@ -92,15 +94,22 @@ def _findings(run: Run, verdict: Verdict) -> tuple[str, ...]:
     wrong = [j.finding.check for j in verdict.results if not j.as_expected and j.finding.outcome != "unknown"]
     if wrong:
         return tuple(dict.fromkeys(wrong))
-    if verdict.outcome == "violated":
-        failed = (each.text for each in run.moments if each.outcome == "violated" and each.text in verdict.reason)
-        return (_without_details(next(failed, verdict.reason)),)
-    raised = re.match(r"\w+(Error|Exception)\b", run.meta.problem)
-    if raised or not (run.meta.complete or verdict.could_not_start):
-        return (f"the run did not finish: {raised[0] if raised else _without_details(run.meta.problem)}",)
+    if verdict.failed_event is not None:
+        return (_for_any_host(_kind_of(verdict.failed_event)),)
+    if run.meta.raised or not (run.meta.complete or verdict.could_not_start):
+        return (f"the run did not finish: {_for_any_host(run.meta.problem_kind or run.meta.problem)}",)
     return ()
 
 
-def _without_details(text: str) -> str:
-    """Drops what was seen, the message of an error, and the numbers of hosts."""
-    return re.sub(r"-\d+\b", "-N", re.split(r" \(|;|(?<=Error): ", text)[0])
+def _kind_of(event: TimelineEvent) -> str:
+    """Returns what failed at an event, without what was seen and without the message of an error."""
+    if event.condition is not None:
+        return _ASKED.get(event.role, "") + event.condition.text
+    if event.host:
+        return f"{event.host} ended by itself: {event.raised or 'it returned'}"
+    return event.place or event.text
+
+
+def _for_any_host(kind: str) -> str:
+    """Drops the numbers of hosts, since each seed picks others."""
+    return re.sub(r"-\d+\b", "-N", kind)

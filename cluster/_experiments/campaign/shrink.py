@@ -50,6 +50,8 @@ class ShrinkResult:
     complete: bool
     pinned: bool
     reason: str
+    raised: bool = False
+    """Whether its run raises an exception instead of ending."""
 
 
 class Shrinker:
@@ -72,7 +74,7 @@ class Shrinker:
         self._first = first
         self._place = place
         self._folder = folder
-        self._reason = first.reason
+        self._latest = first
         self._best: FailingCase | None = None
         self._passed: set[str] = set()
         """Candidates that did not fail."""
@@ -113,7 +115,7 @@ class Shrinker:
         if best.schedule:
             text = f"# Run this with --schedule {best.schedule}, or it may not fail.\n{text}"
         final = replace(best, scenario=replace(scenario, text=text))
-        return ShrinkResult(final, self.check, self.runs, complete, pinned, self._reason)
+        return ShrinkResult(final, self.check, self.runs, complete, pinned, self._latest.reason, self._latest.raised)
 
     def _smaller(self, failing: FailingCase) -> Iterator[FailingCase]:
         scenario = failing.scenario
@@ -153,7 +155,7 @@ class Shrinker:
             batch = attempts[start : start + self.batch]
             for (seed, schedule), result in zip(batch, self._try(text, batch), strict=True):
                 if result is not None and self._same(result):
-                    self._reason = result.reason
+                    self._latest = result
                     self._best = replace(candidate, seed=seed, schedule=schedule)
                     self.on_progress(self.runs, self._best)
                     return self._best

@@ -264,4 +264,4 @@ async def restore_cluster(context: RunContext) -> None:
             elif status.state == "down" and context.initial_states.get(name) != "down":
                 await world.restart(name)
         except (UsageError, StatusError, OSError) as error:
-            context.log.problem = context.log.problem or f"{name} could not be restored: {error}"
+            context.log.fail(f"{name} could not be restored: {error}", f"{name} could not be restored")

@@ -556,7 +556,7 @@ DAEMON_FIELDS = {"ready": "numberReady", "available": "numberAvailable", "update
 
 def as_asked(c: Condition, never: bool = False) -> AskedCondition:
     """Returns a condition as a run records it."""
-    return AskedCondition(c.subject, c.name, c.predicate, c.operator, c.value, c.negated, c.where, never)
+    return AskedCondition(c.subject, c.name, c.predicate, c.operator, c.value, c.negated, c.where, never, c.text)
 
 
 def is_rolled_out(obj: Mapping[str, Any]) -> bool:

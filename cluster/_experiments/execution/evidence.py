@@ -21,7 +21,7 @@ from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.execution.run_log import with_broken_disks
 from cluster._experiments.history.run import InjectedFault, LinkCount, Proof, TimelineEvent
 from cluster._experiments.scenario.actions import ACTIONS
-from cluster._world.container_rules import OUT_OF_REACH
+from cluster._world.container_rules import why_out_of_reach
 from cluster._world.faults import POD
 from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, Record
 from cluster._world.ruleset import Count, is_traffic
@@ -68,9 +68,9 @@ def _out_of_reach(links: Iterable[LinkCount]) -> list[LinkCount]:
 
 
 def link_of(row: Sequence[Any]) -> LinkCount:
-    """Decodes a count as the worlds and the actions pass it on. Its second field may have the mark OUT_OF_REACH."""
+    """Decodes a count as the worlds and the actions pass it on."""
     src, dst, hit, passed = row
-    return LinkCount(src, dst, hit, passed, dst.removeprefix(OUT_OF_REACH) if dst.startswith(OUT_OF_REACH) else "")
+    return LinkCount(src, dst, hit, passed, why_out_of_reach(dst))
 
 
 def describe_changes(links: Sequence[LinkCount]) -> str:
@@ -147,11 +147,21 @@ def _names_pods(fault: InjectedFault) -> bool:
     return any(name.startswith(POD) for name in fault.targets)
 
 
-def unexpected_ends(faults: Sequence[InjectedFault], records: Iterable[Record]) -> list[TimelineEvent]:
-    """Hosts that ended by themselves although no fault was injected into their disks. Each is a violation."""
+def unexpected_ends(
+    faults: Sequence[InjectedFault], records: Iterable[Record], raised: Mapping[tuple[str, int], str] | None = None
+) -> list[TimelineEvent]:
+    """Hosts that ended by themselves although no fault was injected into their disks. Each is a violation. `raised` has
+    the type of the exception by host and boot, where the world knows it."""
     with_disk_faults = with_broken_disks(faults)
     return [
-        TimelineEvent(r[0], f"{r[2]} ended by itself: {r[5].get('error') or 'it returned'}", "", "violated")
+        TimelineEvent(
+            r[0],
+            f"{r[2]} ended by itself: {r[5].get('error') or 'it returned'}",
+            "",
+            "violated",
+            host=r[2],
+            raised=(raised or {}).get((r[2], r[3]), ""),
+        )
         for r in records
         if r[4] == "exit" and r[2] not in with_disk_faults
     ]

@@ -32,7 +32,7 @@ from cluster._experiments.scenario.model import ClusterShape, Scenario, Step
 from cluster._experiments.scenario.semantics import walk_steps
 from cluster._experiments.scenario.target import names_machines_by_pods, names_pods, parse
 from cluster._experiments.scenario.yaml_source import FileError
-from cluster._world.container_rules import OUT_OF_REACH
+from cluster._world.container_rules import out_of_reach_effect
 from cluster._world.member_world import renamed
 from cluster._world.ruleset import Count
 
@@ -109,7 +109,7 @@ async def _act(action: ActionContext) -> ActionResult:
     if ACTIONS[name].group in ("clock", "disk") and names_machines_by_pods(targets):
         remedy = "name them with pod: or pods:" if name in ON_PODS else f"{name} cannot reach them"
         why = f"its containers have a {ACTIONS[name].group} of their own; {remedy}"
-        result.hits.append((", ".join(target.text for target in targets), OUT_OF_REACH + why, 0, 1))
+        result.hits.append((", ".join(target.text for target in targets), out_of_reach_effect(why), 0, 1))
     return result
 
 
@@ -120,7 +120,7 @@ def out_of_reach(rows: Iterable[Count | LinkCount]) -> dict[str, str]:
 
 
 def describe_missed(missed: Mapping[str, str]) -> list[str]:
-    return [f"{name} {OUT_OF_REACH}{why}" for name, why in missed.items()]
+    return [f"{name} {out_of_reach_effect(why)}" for name, why in missed.items()]
 
 
 async def _finish_if_cancelled(action: ActionContext, acting: Awaitable[ActionResult]) -> ActionResult:

@@ -247,6 +247,7 @@ def _meta(data: dict[str, Any]) -> Meta:
     values = {name: value for name, value in data.items() if name in known}
     values["phases"] = {name: tuple(span) for name, span in values.get("phases", {}).items()}
     values |= {name: tuple(values.get(name, ())) for name in ("stand_ins", "own_images", "api_workloads")}
+    values.setdefault("interrupted", values.get("problem") == "it was interrupted")  # earlier releases had only words
     return Meta(**values)
 
 

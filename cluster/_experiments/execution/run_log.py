@@ -43,6 +43,10 @@ class RunLog:
         self.phases: dict[str, tuple[float, float]] = {}
         self.finals: dict[str, Any] = {}
         self.problem = ""
+        self.problem_kind = ""
+        self.raised = ""
+        self.interrupted = False
+        """These four become the fields of `Meta` that have their names."""
         self.answered: list[tuple[str, bool]] = []
         """The workload of each counted operation and whether it was answered, in the order of their ends."""
         self._shared: dict[tuple[str, bool], tuple[str, bool]] = {}
@@ -60,6 +64,21 @@ class RunLog:
 
     def report_progress(self, line: str) -> None:
         self._on_progress(self.now(), line)
+
+    def fail(self, problem: str, kind: str = "") -> None:
+        """Records why the run cannot reach its end, unless it has a problem already. `kind` is the problem without its
+        details, if it has any."""
+        if not self.problem:
+            self.problem, self.problem_kind = problem, kind or problem
+
+    def fail_by(self, error: BaseException, *, overrule: bool = False) -> None:
+        """Records an unexpected exception or an interruption. With `overrule` it replaces an earlier problem."""
+        if self.problem and not overrule:
+            return
+        self.interrupted = type(error).__name__ in ("KeyboardInterrupt", "CancelledError")
+        self.raised = "" if self.interrupted else type(error).__name__
+        self.problem_kind = self.raised or "it was interrupted"
+        self.problem = f"{self.raised}: {error}" if self.raised and str(error) else self.problem_kind
 
     # ── phases, timeline, operations ─────────────────────────────────────────────────────────────────────────
 

@@ -78,9 +78,9 @@ class Runner:
             self.log.start_phase("timeline")
             await self.workloads.unless_aborted(self._timeline.run())
         except (StatusError, TimeoutError) as error:
-            self.log.problem = self.log.problem or str(error)
+            self.log.fail(str(error), error.reason if isinstance(error, StatusError) else "a wait timed out")
         except BaseException as error:
-            self.log.problem = self.log.problem or _describe(error)
+            self.log.fail_by(error)
             await self._end()
             raise
         await self._heal()
@@ -223,11 +223,12 @@ class Runner:
         ends = JOURNAL_SPOOLING.select(records, ("exit", "exited", "standstill"))
         log = self.log
         faults = confirm_faults(log.faults, self._timeline.results, evidence, records)
+        raised = self.world.raised if isinstance(self.world, SimWorld) else {}
         return Run(
             meta=self._meta(digest),
             scenario=self.scenario.text,
             strikes=tuple(faults),
-            moments=(*log.timeline_events, *unexpected_ends(faults, ends), *data_path_outages(ends)),
+            moments=(*log.timeline_events, *unexpected_ends(faults, ends, raised), *data_path_outages(ends)),
             records=records,
             events=log.events.snapshot(),
             watches=tuple(log.watches),
@@ -296,6 +297,9 @@ class Runner:
             api_workloads=tuple(each.name or each.type for each in scenario.workloads if each.type == "objects"),
             real_images=scenario.real_images,
             acts_for_pods=any(each.type == "lock" and each.options.get("pods") for each in scenario.workloads),
+            interrupted=self.log.interrupted,
+            raised=self.log.raised,
+            problem_kind=self.log.problem_kind,
         )
 
 
@@ -335,20 +339,13 @@ def _simulate(
         except UsageError:
             raise
         except (Exception, KeyboardInterrupt) as error:  # a component may raise anything in a callback
-            runner.log.problem = _describe(error)
+            runner.log.fail_by(error, overrule=True)
         run = runner.without_operations(world.network.records, world.network.rules.counts(), world.digest())
         return run, runner.log.recorder.history_for_later()
 
 
 def _relative(record: Record, began: float) -> Record:
     return (record[0] - began, *record[1:])
-
-
-def _describe(error: BaseException) -> str:
-    name = type(error).__name__
-    if name in ("KeyboardInterrupt", "CancelledError"):
-        return "it was interrupted"
-    return f"{name}: {error}" if str(error) else name
 
 
 def _estimated_duration(scenario: Scenario) -> float:

@@ -139,7 +139,7 @@ class Timeline:
     def _on_done(self, task: asyncio.Task[None], group: set[asyncio.Task[None]]) -> None:
         group.discard(task)
         if not task.cancelled() and (error := task.exception()) is not None:
-            self._log.problem = self._log.problem or f"{type(error).__name__}: {error}"
+            self._log.fail_by(error)
 
     # ── what ─────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -202,7 +202,7 @@ class Timeline:
         outcome = await self.conditions.expect(condition, step.within, text, step.place, never=never)
         # In a timeline without faults, the condition is what the scenario tests, and its failure is a violation.
         if outcome == "violated" and self.abort and any(map(_is_fault, walk_steps(self.context.scenario.timeline))):
-            self._log.problem = self._log.problem or f"{step.place}: {self._log.timeline_events[-1].text}"
+            self._log.fail(f"{step.place}: {self._log.timeline_events[-1].text}", f"await {condition.text}")
             self._log.amend_timeline_event(ended_run=True)
             self.abort()
 
@@ -298,7 +298,8 @@ class Timeline:
             if not last_try:
                 self._active_faults.append(fault)
                 return
-            self._log.problem = self._log.problem or f"{fault.result.name} could not be undone: {error}"
+            kind = f"{fault.result.name} could not be undone"
+            self._log.fail(f"{kind}: {error}", kind)
         self._log.end_fault(fault.number)
         if _is_brief(fault, began, self._log.faults[fault.number]):
             self._log.update_fault(fault.number, healed_at_once=True)

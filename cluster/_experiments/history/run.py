@@ -75,6 +75,12 @@ class Meta:
     """Whether the scenario demands real images, so that a built-in one counts as a stand-in."""
     acts_for_pods: bool = False
     """Whether clients of the store stood for pods, so that what happened to a pod happened to such a client."""
+    interrupted: bool = False
+    """Whether the `problem` is that a user or a signal has interrupted the run."""
+    raised: str = ""
+    """The type of the unexpected exception that is the `problem`, if it is one."""
+    problem_kind: str = ""
+    """The `problem` without what was seen or answered, so that runs which failed alike have the same."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,6 +161,8 @@ class AskedCondition:
     negated: bool = False
     where: str = ""
     never: bool = False
+    text: str = field(default="", compare=False)
+    """The condition as it was written."""
 
     def is_met_by(self, count: float) -> bool:
         """Returns whether a condition that compares a number is ok with this one."""
@@ -185,6 +193,9 @@ class TimelineEvent:
     """The kind and the name, with its namespace, of each object that a write has changed."""
     ended_run: bool = False
     """The timeline was stopped here, because the condition failed before the first fault."""
+    host: str = ""
+    raised: str = ""
+    """The host that has ended by itself, if that is the event, and in the simulator the type of its exception."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -83,9 +83,9 @@ class _Timestamps:
 
 
 def _status(run: Run, before: Mapping[str, Any] | None) -> str:
-    interrupted = not run.meta.complete and run.meta.problem in ("", "it was interrupted")
+    interrupted = not run.meta.complete and (run.meta.interrupted or not run.meta.problem)
     if before is not None and not before["steady_state_met"]:
-        return "interrupted" if interrupted and run.meta.problem else "failed"
+        return "interrupted" if run.meta.interrupted else "failed"
     return "completed" if run.meta.complete else "interrupted" if interrupted else "aborted"
 
 

@@ -306,7 +306,7 @@ def _checks(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
         return  # the workloads are drawn, and the checks are held against those
     if scenario.nemesis is None and (not part.path or (part.is_list and not part.items())):
         reading.problems.add(part, "nothing to check", f"checks: [linearizable], see `{program()} check --list`")
-    if any(str(error.args[0]).startswith("workload") for _, error in reading.problems.found):
+    if any(path.startswith("workload") for path in reading.problems.paths):
         return  # what there is to look at is not known
     types = {workload.type for workload, _ in reading.workloads}
     names = [workload.name or workload.type for workload, _ in reading.workloads]

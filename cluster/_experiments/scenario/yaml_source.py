@@ -112,10 +112,13 @@ class Problems:
     """What is wrong with a file, so far."""
 
     found: list[tuple[int, UsageError]] = field(default_factory=list)
+    paths: list[str] = field(default_factory=list)
+    """The paths of the parts that `add` was called for."""
 
     def add(self, part: YamlPart, text: str, remedy: str = "") -> None:
         path = f"{part.path}: " if part.path else ""
         remedy = "; ".join(filter(None, (lookalike(part.path + (part.text or "")), remedy)))
+        self.paths.append(part.path)
         self.found.append((part.line, UsageError(f"{path}{text}", place=part.place, remedy=remedy)))
 
     def add_error(self, part: YamlPart, error: UsageError) -> None:

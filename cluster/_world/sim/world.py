@@ -60,6 +60,8 @@ class SimWorld:
         self.network.schedule = parse_schedule(schedule, seed)
         self.tolerate_exits = tolerate_exits
         self.exits: dict[Address, BaseException] = {}
+        self.raised: dict[tuple[Address, int], str] = {}
+        """By host and boot, the type of the exception with which its component has ended."""
         self.marks = MarkLog()
         self._machines: dict[str, Machine] = {}
         self._components: dict[Address, Component] = {}
@@ -338,6 +340,7 @@ class SimWorld:
             if boot.dead:
                 return  # killed in the middle of a turn: what the rest of it raises does not count
             self.exits[host.name] = failure
+            self.raised[host.name, host.boots] = type(failure).__name__
         self.network.note(host, boot, "exit", {"error": f"{type(error).__name__}: {error}" if error else ""})
         self._kill(host, "")
         if isinstance(error, InvariantViolation) or (error is not None and not self.tolerate_exits):

@@ -61,7 +61,7 @@ def _answer(order: Order) -> Observation | tuple[str, str, str]:
         run = simulate(scenario, scenario.seed) if scenario.worlds == ("sim",) else asyncio.run(_real(scenario, order))
     except UsageError as error:
         return error.args[0], error.place, error.remedy
-    if run.meta.problem == "it was interrupted":
+    if run.meta.interrupted:
         raise KeyboardInterrupt
     seen = observe(run)
     if order.explains and (seen.problem or seen.given_up):

@@ -15,8 +15,8 @@ from store.client.client import Event, WatchBatch
 from store.mvcc.rows import EventRow
 from store.mvcc.values import in_range
 
-Broken = tuple[str, str]
-"""The name of a rule, and a sentence that says how it was broken."""
+Broken = tuple[str, str] | tuple[str, str, str]
+"""The name of a rule, a sentence that says how it was broken, and the member that broke it if that is known."""
 
 
 # ── answers ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -41,7 +41,7 @@ def wrong_answers(inspector: Inspector) -> Iterator[Broken]:
     for (member, _), calls in by_boot.items():
         for call, newer in _overtaken(calls):
             text = f"{member} served revision {call.revision} to {call}, after revision {newer.revision}"
-            yield "a member's state never goes back", text
+            yield "a member's state never goes back", text, member
 
 
 def _misfits(call: Call, inspector: Inspector) -> Iterator[Broken]:

@@ -36,7 +36,7 @@ class _ReportingMember(InspectedMember):
         super()._process_ready(ready)
 
     def _on_broken_duty(self, duty: str, sentence: str) -> None:
-        self._inspector.broken(SAFETY, duty, f"{self.host.name} {sentence}")
+        self._inspector.broken(SAFETY, duty, f"{self.host.name} {sentence}", self.host.name)
         super()._on_broken_duty(duty, sentence)
 
     def _apply(self, committed: Sequence[Entry]) -> None:

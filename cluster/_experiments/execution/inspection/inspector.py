@@ -84,12 +84,13 @@ class Inspector:
         self._applied: dict[int, _Applied] = {}
         self._awaited: dict[str, list[asyncio.Future[tuple[str, str]]]] = {}
 
-    def broken(self, check: str, rule: str, text: str) -> None:
-        """Records a violation. It ends the run if the scenario expects the check to hold, since all that follows
-        would be a consequence."""
-        self.report["broken"].setdefault(check, {"rule": rule, "time": self._log.now(), "text": text})
+    def broken(self, check: str, rule: str, text: str, *hosts: str) -> None:
+        """Records a violation that concerns these members. It ends the run if the scenario expects the check to
+        hold, since all that follows would be a consequence."""
+        found = {"rule": rule, "time": self._log.now(), "text": text, "hosts": list(hosts)}
+        self.report["broken"].setdefault(check, found)
         if check in self._fatal:
-            self._log.problem = self._log.problem or f"it was stopped when {check} was violated"
+            self._log.fail(f"it was stopped when {check} was violated")
             self.ending = True
             self._abort()
 
@@ -135,7 +136,7 @@ class Inspector:
         if name in with_broken_disks(self._log.faults):
             self.counts["members stopped by a disk"] += 1
         else:
-            self.broken(RECOVERY, "members run on", f"{name} has stopped: {type(error).__name__}: {error}")
+            self.broken(RECOVERY, "members run on", f"{name} has stopped: {type(error).__name__}: {error}", name)
 
     def on_ready(self, member: InspectedMember, ready: Ready) -> None:
         name = member.host.name
@@ -154,14 +155,14 @@ class Inspector:
         first, first_boot = self._leaders.setdefault(term, (name, boot))
         if (first, first_boot) != (name, boot):
             text = f"{first} (boot {first_boot}) and {name} (boot {boot}) both lead in term {term}"
-            self.broken(SAFETY, "one leader per term", text)
+            self.broken(SAFETY, "one leader per term", text, first, name)
         self.counts["elections"] += 1
         self._announce("leader", name)
         log = member.node._state.log
         earlier = next((each.entry for each in reversed(self._applied.values()) if each.term < term), None)
         if earlier is not None and earlier.index >= log.first and log.term(earlier.index) != earlier.term:
             text = f"{name} leads in term {term} without entry {earlier.index}, which was applied"
-            self.broken(SAFETY, "committed is never lost", text)
+            self.broken(SAFETY, "committed is never lost", text, name)
 
     def _on_append(self, member: InspectedMember, entries: Sequence[Entry]) -> None:
         before = member.node._state.log.term(entries[0].index - 1)
@@ -178,7 +179,7 @@ class Inspector:
         for expected, entry in enumerate(committed, index + 1):
             if entry.index != expected:
                 text = f"{name} applied entry {entry.index} where {expected} was due"
-                self.broken(SAFETY, "applied in order", text)
+                self.broken(SAFETY, "applied in order", text, name)
             known = self._applied.get(entry.index)
             if known is None:
                 self._applied[entry.index] = _Applied(entry, member.node.term)
@@ -188,7 +189,7 @@ class Inspector:
                 self._is_founded |= entry.kind == CONFIGURATION
             elif known.entry != entry:
                 text = f"{name} applied another entry {entry.index} (term {entry.term}) than was applied before"
-                self.broken(SAFETY, "state machine safety", f"{text} (term {known.entry.term})")
+                self.broken(SAFETY, "state machine safety", f"{text} (term {known.entry.term})", name)
         if committed[-1].index > self.last:
             self.last = committed[-1].index
             self._announce("commit", name)
@@ -206,7 +207,7 @@ class Inspector:
             if known is None and at > self.revision:
                 self._on_new_revision(name, at, events)
             elif known is not None and known != events:
-                self.broken(SAFETY, "equal states", f"revision {at} is {events} on {name}, and {known} elsewhere")
+                self.broken(SAFETY, "equal states", f"revision {at} is {events} on {name}, and {known} elsewhere", name)
         if revision > self.revision:
             self.complete = False
             self.revision = revision
@@ -219,7 +220,7 @@ class Inspector:
             history = self.by_key.setdefault(kv[0], [])
             if self.complete and (history[-1] if history and history[-1][4] else None) != previous:
                 text = f"{name} replaced {previous} by {kv} at revision {at}; there was {history[-1:]}"
-                self.broken(SAFETY, "previous value", text)
+                self.broken(SAFETY, "previous value", text, name)
             history.append(kv)
             first = self.written_once.get((kv[0], kv[1])) if kv[4] else None
             if first == 0:

@@ -54,9 +54,8 @@ async def finish(context: RunContext, inspector: Inspector) -> None:
         return f"the leases {alive} are no longer kept alive, and their keys are still there" if alive else ""
 
     def members_behind() -> str:
-        members = _members(inspector)
-        behind = ", ".join(f"{m.host.name} has applied {m.applied}" for m in members if m.applied != inspector.last)
-        return (behind and f"{behind} of {inspector.last} entries") if members else "there is no leader"
+        behind = ", ".join(f"{name} has applied {applied}" for name, applied in _behind(inspector).items())
+        return (behind and f"{behind} of {inspector.last} entries") if _members(inspector) else "there is no leader"
 
     def watchers_behind() -> str:
         behind = ", ".join(f"{name} waits for {next}" for name, next in inspector.watchers.items() if next <= final)
@@ -68,8 +67,8 @@ async def finish(context: RunContext, inspector: Inspector) -> None:
             _compare_leases(inspector)
         await _until(context, inspector, watchers_behind, WATCHES, "watch completeness")
     for check, found in ((ANSWERS, answers.wrong_answers(inspector)), (LEASES, answers.early_ends(inspector))):
-        for rule, text in islice(found, 1):
-            inspector.broken(check, rule, text)
+        for broken in islice(found, 1):
+            inspector.broken(check, *broken)
     inspector.report["finished"] = bool(final) and not context.log.problem
 
 
@@ -80,11 +79,16 @@ def _members(inspector: Inspector) -> list[InspectedMember]:
     return [inspector.members[name] for name in names if name in inspector.members]
 
 
+def _behind(inspector: Inspector) -> dict[str, int]:
+    """Returns the last applied index of each member that has not caught up."""
+    return {member.host.name: member.applied for member in _members(inspector) if member.applied != inspector.last}
+
+
 def _compare_leases(inspector: Inspector) -> None:
     """The check `converged` compares the keys, but no request reveals a follower's leases."""
     leases = {member.host.name: tuple(member.machine.leases.rows()) for member in _members(inspector)}
     if len(set(leases.values())) > 1:
-        inspector.broken(SAFETY, "equal states", f"members at the same index hold different leases: {leases}")
+        inspector.broken(SAFETY, "equal states", f"members at the same index hold different leases: {leases}", *leases)
 
 
 async def _write(context: RunContext, inspector: Inspector) -> int:
@@ -114,7 +118,8 @@ async def _until(context: RunContext, inspector: Inspector, missing: Callable[[]
     end = context.log.now() + CAUGHT_UP_WITHIN
     while text := missing():
         if context.log.now() >= end:
-            inspector.broken(check, rule, f"after {CAUGHT_UP_WITHIN:g} s without faults, {text}")
+            members = _behind(inspector) if check == RECOVERY else ()
+            inspector.broken(check, rule, f"after {CAUGHT_UP_WITHIN:g} s without faults, {text}", *members)
         if context.log.now() >= end or context.log.problem:
             return False
         inspector.ending |= context.log.now() >= end - CAUGHT_UP_WITHIN + BUSY_FOR

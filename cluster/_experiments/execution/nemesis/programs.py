@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from cluster._base.errors import UsageError
-from cluster._world.container_rules import OUT_OF_REACH
+from cluster._world.container_rules import out_of_reach_effect
 from cluster._world.faults import (
     Bandwidth,
     Corrupt,
@@ -64,4 +64,4 @@ class Reach:
         if missed and missed == hosts:
             text = f"this fault cannot reach {missed[0]}, because {self.programs[missed[0]]} {why}"
             raise UsageError(text, remedy=REMEDY)
-        return [(host, f"{OUT_OF_REACH}{self.programs[host]} {why}", 0, 1) for host in missed]
+        return [(host, out_of_reach_effect(f"{self.programs[host]} {why}"), 0, 1) for host in missed]

@@ -258,8 +258,8 @@ class _User:
         first = inspector.watchers[name]
         async with self._store.watch(watched.key, watched.end, revision=first, prev=watched.previous) as batches:
             async for batch in batches:
-                for rule, text in wrong_events(inspector, watched, inspector.watchers[name], batch):
-                    inspector.broken(WATCHES, rule, text)
+                for broken in wrong_events(inspector, watched, inspector.watchers[name], batch):
+                    inspector.broken(WATCHES, *broken)
                 inspector.watchers[name] = batch.revision + 1
                 inspector.counts["batches watched"] += 1
                 inspector.counts["events watched"] += len(batch.events)

@@ -101,7 +101,7 @@ class OwnClients:
 
     def _give_up(self, driver: _Driver, why: str) -> None:
         self.report["problem"] = self.report["problem"] or f"{self.workload.place}: {driver.client.name}: {why}"
-        self.context.log.problem = self.context.log.problem or self.report["problem"]
+        self.context.log.fail(self.report["problem"], f"{self.workload.place}: an own client has failed")
         self._abort()
 
     async def run_client(self, client: WorkloadClient) -> None:

@@ -175,8 +175,8 @@ class WorkloadRunner:
         """A client ends only when it is cancelled. Any other end is a bug, which is reported as the run's problem."""
         if not task.cancelled() and (error := task.exception()) is not None:
             error = error.exceptions[0] if isinstance(error, ExceptionGroup) else error
-            log = self.context.log
-            log.problem = log.problem or f"client {task.get_name()}: {type(error).__name__}: {error}"
+            kind = f"client {task.get_name()}: {type(error).__name__}"
+            self.context.log.fail(f"{kind}: {error}", kind)
 
     async def stop(self) -> None:
         """Cancel all clients. Operations that have no answer yet stay unknown."""

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._world.container_rules import CONTAINER_RULES, OUT_OF_REACH, any_rule_from_data
+from cluster._world.container_rules import CONTAINER_RULES, any_rule_from_data, why_out_of_reach
 from cluster._world.faults import to_data
 from cluster._world.proc.supervisor.control_protocol import Message
 from cluster._world.proc.supervisor.event_log import EventLog
@@ -102,7 +102,7 @@ class Broadcaster:
         """Returns {hit, passed} over all boots of all hosts, as last reported. `outOfReach` names what the rule cannot
         act on."""
         rows = self.counts().get(rule_id, [])
-        missed = [f"{src} {dst}" for src, dst, _, _ in rows if dst.startswith(OUT_OF_REACH)]
+        missed = [f"{src} {dst}" for src, dst, _, _ in rows if why_out_of_reach(dst)]
         totals = {"hit": sum(row[2] for row in rows), "passed": sum(row[3] for row in rows)}
         return {**totals, "outOfReach": missed} if missed else totals
 

@@ -21,7 +21,6 @@ from typing import Protocol
 
 from cluster._world.container_rules import (
     KEPT_DOWN,
-    OUT_OF_REACH,
     ContainerClock,
     ContainerRule,
     KillContainer,
@@ -30,6 +29,7 @@ from cluster._world.container_rules import (
     VolumeFault,
     any_rule_from_data,
     container_label,
+    out_of_reach_effect,
 )
 from cluster._world.faults import to_data
 from cluster._world.proc.supervisor.control_protocol import Message, SelectorConnection, encode_frame
@@ -220,7 +220,9 @@ class ContainerFaults:
 
     def _out_of_reach(self, struck: _Struck, rules: Iterable[str], why: str) -> None:
         for rule in rules:
-            self._counts[rule, container_label(struck.container.pod, struck.container.name), OUT_OF_REACH + why] = [
+            self._counts[
+                rule, container_label(struck.container.pod, struck.container.name), out_of_reach_effect(why)
+            ] = [
                 0,
                 1,
             ]

@@ -22,7 +22,7 @@ from functools import partial
 from pathlib import Path
 from random import Random
 
-from cluster._world.container_rules import OUT_OF_REACH, ContainerClock, VolumeFault, any_rule_from_data
+from cluster._world.container_rules import ContainerClock, VolumeFault, any_rule_from_data, out_of_reach_effect
 from cluster._world.faults import Rule
 from cluster._world.proc.sandbox import identity, ptrace
 from cluster._world.proc.supervisor.control_protocol import FrameReader, Message, encode_frame
@@ -154,7 +154,7 @@ class _Tracer:
 
     def _out_of_reach(self, rules: Iterable[Rule], why: str) -> None:
         for rule in rules:
-            self._counts[rule.id, OUT_OF_REACH + why] = [0, 1]
+            self._counts[rule.id, out_of_reach_effect(why)] = [0, 1]
 
     # ── taking threads, and letting them go ──────────────────────────────────────────────────────────────────
 

@@ -1,18 +1,23 @@
 """A run records who reached whom and what each event was as values, so that no verdict depends on a wording."""
 
+import asyncio
 import json
 from dataclasses import replace
 from random import Random
 
 import pytest
 
-from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
+from cluster._experiments.campaign.scenario_job import summarize_run
+from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate, verdict_of
 from cluster._experiments.execution import run_directory
 from cluster._experiments.execution.conditions import as_asked
 from cluster._experiments.execution.contacts import contacts_in, without_vanished_pods
+from cluster._experiments.execution.evidence import unexpected_ends
+from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.history.run import Contact, LinkCount, TimelineEvent
 from cluster._experiments.scenario.condition import parse
 from cluster._experiments.scenario.notes import notes
+from cluster._world.sim import SimWorld
 from nodes._network.datapath.contacts import ContactBook, Way
 from tests.cluster.experiments.checkers.runs import obj, read, run, seen, strike
 from tests.cluster.experiments.execution.test_http_simulated import play, scenario_of
@@ -65,6 +70,55 @@ def test_a_folder_keeps_the_values_and_those_of_an_earlier_release_are_read_from
     old, verdict = run_directory.load(tmp_path)
     assert old.moments == tuple(replace(each, objects=()) for each in recorded.moments)
     assert (old.strikes[1], verdict.could_not_start) == (missed, True)
+
+
+def test_an_interruption_is_a_value_that_an_earlier_folder_has_in_words(played, tmp_path):
+    log = RunLog(lambda: 0.0)
+    log.fail_by(KeyboardInterrupt())
+    log.fail_by(KeyError("later"))
+    assert (log.problem, log.interrupted, log.raised) == ("it was interrupted", True, "")
+    meta = replace(played[0].meta, complete=False, problem=log.problem)
+    run_directory.write(replace(played[0], meta=meta), None, tmp_path)
+    assert not run_directory.load(tmp_path)[0].meta.interrupted
+    data = json.loads((tmp_path / "run.json").read_text())
+    del data["meta"]["interrupted"]
+    (tmp_path / "run.json").write_text(json.dumps(data))
+    assert run_directory.load(tmp_path)[0].meta.interrupted
+
+
+def kinds_of(run):
+    return summarize_run(run, verdict_of(run, ())).findings
+
+
+def test_the_kind_of_a_failed_condition_does_not_depend_on_the_words_of_its_event(played):
+    run = played[0]
+    (awaited,) = (each for each in run.moments if each.role == "await")
+    failed = replace(awaited, outcome="violated", text="other words; seen: 3")
+    assert kinds_of(replace(run, moments=(failed,), strikes=())) == (f"await {awaited.condition.text}",)
+    assert f"await {awaited.condition.text} (" in awaited.text
+
+
+def test_the_kind_of_an_exception_is_its_type(played):
+    class Overrun(Exception):
+        pass
+
+    async def component(host):
+        raise Overrun("at 17")
+
+    with SimWorld(0, tolerate_exits=True) as world:
+        world.run(start_and_wait(world, component))
+        ends = unexpected_ends((), world.network.records, world.raised)
+    assert kinds_of(replace(played[0], moments=tuple(ends))) == ("store-N ended by itself: Overrun",)
+    log = RunLog(lambda: 0.0)
+    log.fail_by(Overrun("at 17"))
+    values = {"problem": log.problem, "problem_kind": log.problem_kind, "raised": log.raised}
+    unfinished = replace(played[0], meta=replace(played[0].meta, complete=False, **values))
+    assert (log.problem, kinds_of(unfinished)) == ("Overrun: at 17", ("the run did not finish: Overrun",))
+
+
+async def start_and_wait(world, component):
+    world.add("store-2", "master-2", component)
+    await asyncio.sleep(1)
 
 
 def spellings(rng):

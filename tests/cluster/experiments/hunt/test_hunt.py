@@ -91,7 +91,7 @@ def test_a_run_that_raises_is_a_finding():
     hunt = hunted(lambda seed: run_task(lambda *_: {}[seed], Task(seed), "here").result, range(3))
     (finding,) = hunt.findings.values()
     assert finding.kind.startswith("a bug at test_hunt.py:")
-    assert (finding.runs, hunt.outcome) == (3, "violated")
+    assert (finding.runs, finding.first.raised, hunt.outcome) == (3, True, "violated")
 
 
 @pytest.mark.parametrize(

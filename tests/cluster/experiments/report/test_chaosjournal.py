@@ -108,7 +108,7 @@ def test_a_missing_steady_state_fails_and_one_that_does_not_return_deviates() ->
 
 
 def test_the_status_of_an_unfinished_run() -> None:
-    half = replace(RUN, meta=replace(META, complete=False, problem="it was interrupted"))
+    half = replace(RUN, meta=replace(META, complete=False, problem="it was interrupted", interrupted=True))
     assert write_journal(half, Verdict("unknown", ""))["status"] == "interrupted"
     broken = replace(RUN, meta=replace(META, complete=False, problem="no leader within 60 s"))
     assert write_journal(broken, Verdict("unknown", ""))["status"] == "aborted"
