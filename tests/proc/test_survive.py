@@ -45,3 +45,4 @@ def test_a_flaw_of_a_program_is_named_and_its_twin_has_none(name, fault, helped,
 def test_all_faults_on_real_containers_show_one_flaw_and_none_in_the_twin(name, tmp_path, shell):
     survival = capstan.survive(SHIPPED / name, directory=tmp_path)
     assert (survival.world, flaws_by_namespace(survival)) == ("proc", {name: {name}})
+    assert "unexplained" not in [each.cause for each in survival.findings]

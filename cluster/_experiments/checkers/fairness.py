@@ -162,7 +162,7 @@ def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[str]:
         return
     yield from (f"{NO_POD} in {each.title}" for each in spared)
     aside = [fault for at, fault in enumerate(faults) if not any(own[at] == "pods" for own in touches)]
-    if aside := [fault for fault in aside if not names_control_plane(run, fault)]:
+    if aside := [fault for fault in aside if not (fault.may_miss or names_control_plane(run, fault))]:
         yield f"{_listed(aside)} touched no pod of the application"
 
 
