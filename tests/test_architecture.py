@@ -250,6 +250,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._base.errors",
         "cluster._base.formats",
         "cluster._base.units",
+        "cluster._containers.simulated.manifest",
         "cluster._experiments.checkers",
         "cluster._experiments.history",
         "cluster._experiments.report",

@@ -43,7 +43,8 @@ class Manifest:
     `env` has name and value of the variables that its commands mention or a built-in server reads. `mounts` has the
     paths of the volumes that such a server would see. `writable` has the folders in which a script can make files.
     `must_end` marks an init container or a Job's. `input` is "", "open" or "once". `neighbours` are the containers that
-    run beside it. `own_image` says that the user has built or loaded an image of this name."""
+    run beside it. `own_image` says that the user has built or loaded an image of this name. `ports` are those that it
+    claims, and are known only beside neighbours."""
 
     image: str
     command: tuple[str, ...] = ()
@@ -58,6 +59,7 @@ class Manifest:
     handlers: tuple[Handler, ...] = ()
     neighbours: tuple[Manifest, ...] = ()
     own_image: bool = False
+    ports: tuple[int, ...] = ()
 
     @property
     def variables(self) -> dict[str, str]:
@@ -76,7 +78,15 @@ def manifest_of(spec: Object, container: Object, of_job: bool, env: Mapping[str,
     mine = _alone(spec, container, env, must_end)
     if is_init or not others:
         return mine
-    return replace(mine, neighbours=tuple(_alone(spec, each, None, must_end=False) for each in others))
+    beside = (replace(_alone(spec, each, None, must_end=False), ports=claimed_ports(each)) for each in others)
+    return replace(mine, neighbours=tuple(beside), ports=claimed_ports(container))
+
+
+def claimed_ports(container: Object) -> tuple[int, ...]:
+    """Returns the ports that a container declares, or without any those that its probes ask."""
+    declared = (each.get("containerPort") for each in container.get("ports") or ())
+    probed = (each.port for each in _handlers(container) if each.field.endswith("Probe") and not each.host)
+    return tuple(each for each in declared if type(each) is int) or tuple(filter(None, probed))
 
 
 @lru_cache(maxsize=1024)

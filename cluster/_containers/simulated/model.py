@@ -23,7 +23,7 @@ class Model:
 
     It ends with `exit_code` after `seconds`, or never if that is None. SIGTERM ends it with `stop_code`. The command
     line `argv` writes its log. `guess` says what is not known of its program and what is assumed. With `is_opaque`,
-    nothing is known of its ports, and every probe succeeds."""
+    nothing is known of its ports, and it answers on all but the `foreign_ports` of its neighbours."""
 
     seconds: float | None = None
     exit_code: int = 0
@@ -32,10 +32,18 @@ class Model:
     server: Server | None = None
     guess: str = ""
     is_opaque: bool = False
+    foreign_ports: frozenset[int] = frozenset()
+
+    def may_listen(self, port: int) -> bool:
+        if self.is_opaque:
+            return port not in self.foreign_ports
+        return self.server is not None and self.server.port == port
 
     def answers(self, probe: Handler) -> bool | None:
         """Returns whether it lets a network probe succeed, or None if that is not known."""
-        return None if self.is_opaque else self.server is not None and self.server.answers(probe)
+        if not self.may_listen(probe.port):
+            return False
+        return None if self.server is None else self.server.answers(probe)
 
 
 @lru_cache(maxsize=1024)
@@ -72,8 +80,16 @@ def _of_command(manifest: Manifest, argv: tuple[str, ...]) -> Model:
 def _assumed(manifest: Manifest, what: str, seconds: float = 0.0) -> Model:
     if manifest.must_end:
         return Model(seconds, guess=f"{what}, and assumes that the container ends with 0", is_opaque=True)
-    assumed = "the container runs until it is stopped and answers on every port"
-    return Model(guess=f"{what}, and assumes that {assumed}", is_opaque=True)
+    # A sidecar that answered in the place of the server would hide that the server has stopped.
+    taken = {port for each in manifest.neighbours for port in _served_ports(each)} - {*manifest.ports}
+    ports = "every port that no other container claims" if taken else "every port"
+    guess = f"{what}, and assumes that the container runs until it is stopped and answers on {ports}"
+    return Model(guess=guess, is_opaque=True, foreign_ports=frozenset(taken))
+
+
+def _served_ports(manifest: Manifest) -> tuple[int, ...]:
+    model = model_of(manifest)
+    return manifest.ports if model.is_opaque else (model.server.port,) if model.server else ()
 
 
 def surroundings(manifest: Manifest, env: Mapping[str, str] | None = None) -> Surroundings:

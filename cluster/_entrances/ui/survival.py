@@ -41,7 +41,7 @@ def read_answer(folder: Path) -> dict[str, Any]:
 
 def _cell(cell: dict[str, Any]) -> dict[str, str]:
     # A Service whose pods block a drain has lost no request, but must not be green.
-    is_blocking = cell["outcome"] == "unharmed" and cell["blocksDrain"]
+    is_blocking = cell["outcome"] == "unharmed" and cell["blocks"]
     return {"outcome": "degraded" if is_blocking else str(cell["outcome"]), "text": str(cell["text"])}
 
 

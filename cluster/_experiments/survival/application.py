@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import pairwise
 from typing import Any, NamedTuple
 
 from cluster._base.errors import UsageError
+from cluster._containers.simulated.manifest import claimed_ports
 from cluster._kubernetes.api import patch, views
 from cluster._kubernetes.api.defaults import default
 from cluster._kubernetes.api.kinds import KINDS
@@ -64,6 +66,12 @@ class Workload:
     def containers(self) -> Sequence[Object]:
         containers: Sequence[Object] = self.pod["containers"]
         return containers
+
+    @property
+    def lasting_containers(self) -> list[Object]:
+        """Its containers and its sidecars."""
+        init = self.pod.get("initContainers") or ()
+        return [*self.containers, *(each for each in init if each.get("restartPolicy") == "Always")]
 
     @property
     def claim_names(self) -> list[str]:
@@ -141,10 +149,11 @@ class Application:
 
     def serving_container(self, workload: Workload) -> tuple[int, int | str]:
         """Returns the index of the container that its first Service leads to, and the port there."""
-        ports = [port["targetPort"] for service in self.services_of(workload.ref) for port in service.ports]
+        given = (port for service in self.services_of(workload.ref) for port in service.ports)
+        ports = [port["targetPort"] for port in sorted(given, key=is_for_metrics)]
         for port in ports:
             for index, container in enumerate(workload.containers):
-                if any(port in (each.get("name"), each["containerPort"]) for each in container.get("ports") or ()):
+                if port in (*claimed_ports(container), *(each.get("name") for each in container.get("ports") or ())):
                     return index, port
         return 0, next(iter(ports), 0)
 
@@ -181,7 +190,7 @@ class Application:
 
 
 def _selector(workload: Workload, everything: Sequence[Workload]) -> str:
-    """Returns the workload's own selector, or a longer one if that also matches the pods of another workload."""
+    """Returns a selector for the workload's pods and no others. Those of Jobs often have the same labels."""
     ref = workload.ref
     if ref.kind == "Pod":
         return f"{ref.namespace}/.metadata.name={ref.name}"
@@ -192,7 +201,13 @@ def _selector(workload: Workload, everything: Sequence[Workload]) -> str:
     wider = (each for each in others if labels.items() <= each.labels.items())
     absent = {min(extra) for each in wider if (extra := each.labels.keys() - labels.keys())}
     terms = [*(f"{key}={value}" for key, value in labels.items()), *(f"{key}!=*" for key in sorted(absent))]
+    terms += ["job-name!=*"] * ("job-name" not in workload.labels)
     return f"{ref.namespace}/{'+'.join(terms)}"
+
+
+def is_for_metrics(port: Object) -> bool:
+    """Returns whether a Service's port is, by its name, not the one that users call."""
+    return any(word in port.get("name", "") for word in ("metrics", "prom", "admin"))
 
 
 def allows_eviction(budget: Object, replicas: int) -> int:
@@ -206,6 +221,14 @@ def allows_eviction(budget: Object, replicas: int) -> int:
 def patience(probe: Object) -> float:
     """Returns the seconds after which a probe has certainly given up on a container that hangs."""
     return float((probe["failureThreshold"] + 1) * max(probe["periodSeconds"], probe["timeoutSeconds"]))
+
+
+def pre_stop_sleep(container: Object) -> int:
+    """Returns the seconds for which a container's preStop hook states that it sleeps."""
+    hook = (container.get("lifecycle") or {}).get("preStop") or {}
+    words = " ".join((hook.get("exec") or {}).get("command") or ()).replace(";", " ").split()
+    slept = (after.removesuffix("s") for word, after in pairwise(words) if word.endswith("sleep"))
+    return max([int((hook.get("sleep") or {}).get("seconds", 0)), *map(int, filter(str.isdecimal, slept))])
 
 
 def closure(start: Iterable[Ref], edges: Mapping[Ref, Iterable[Ref]]) -> Iterator[Ref]:

@@ -17,6 +17,7 @@ from cluster._experiments.survival.trials import Trial, struck
 
 _SLACK = 0.5
 """Seconds by which the observer may see a change later than it happened."""
+_STAYING_BEHIND = ("address-resolved-once", "no-reconnect")
 
 
 class Cause(NamedTuple):
@@ -58,6 +59,14 @@ class _Case:
         new = (pod for pod in self.pods if self.seen.since < pod.born < self.seen.until - 5.0)
         waiting = [pod for pod in new if pod.ready_since > self.seen.until]
         return any(self.workload.has_claims or pod.bound > self.seen.until for pod in waiting)
+
+    @property
+    def has_exclusive_disk(self) -> bool:
+        return bool(self.setup.exclusive_claims(self.workload))
+
+    @property
+    def volume_flaw(self) -> str:
+        return "attached-volume" if self.has_exclusive_disk else "pinned-volume"
 
     @property
     def readiness(self) -> Mapping[str, object] | None:
@@ -106,7 +115,7 @@ def _deleted(case: _Case) -> list[str]:
 def _rolled_out(case: _Case) -> list[str]:
     if not case.is_emptied:
         return list(_handed_over(case))
-    if case.workload.ref.kind != "Deployment":
+    if case.workload.ref.kind != "Deployment" or case.has_exclusive_disk:  # neither can run a second pod beside it
         return _alone(case)
     return ["recreate" if case.workload.spec["strategy"]["type"] == "Recreate" else "max-unavailable"]
 
@@ -119,9 +128,9 @@ def _placed(case: _Case) -> list[str]:
     if workload.replicas > 1:
         if len(nodes) > 1:
             return ["one-zone"]
-        return ["pinned-volume" if workload.claim_names and case.is_stuck else "one-node"]
+        return [case.volume_flaw if workload.claim_names and case.is_stuck else "one-node"]
     pins = (
-        ("pinned-volume", workload.has_claims and case.is_stuck),
+        (case.volume_flaw, workload.has_claims and case.is_stuck),
         ("one-node", bool(workload.pod.get("nodeName")) or case.asks_for((HOSTNAME,))),
         ("one-zone", len(case.seen.nodes) > 1 and case.asks_for(ZONE_KEYS)),
     )
@@ -162,7 +171,11 @@ class Diagnosis:
         self._owners = {pod.name: pod.owner for pod in seen.pods}
         self.struck = struck(trial, seen)
         self.blockers = {ref: kinds for ref in self._kept() if (kinds := self._blocking(ref))}
-        """The workloads that kept a drain from ending, each with the causes of that."""
+        """The workloads that kept a drain or a rollout from ending, each with the causes of that."""
+        self.unfinished = [ref for ref in trial.workloads if trial.fault == "rollout" and self._has_old_pods(ref)]
+        """The workloads whose rollout has left old pods, so that their answers show nothing."""
+        stuck = (self._case(ref) for ref in self.unfinished)
+        self.blockers |= {each.workload.ref: ["attached-volume"] for each in stuck if each.has_exclusive_disk}
 
     def causes(self, service: Ref, harm: Harm) -> list[Cause]:
         """Returns the causes of a Service's harm, in its own workloads and in those that they call."""
@@ -172,6 +185,9 @@ class Diagnosis:
             return found
         for ref in self._setup.needs[service]:
             found += self._of_caller(ref)
+            # A caller that stays behind is harmed by that, and not by the short absence of what it calls.
+            if self._clients(ref) and any(each.other == ref and each.kind in _STAYING_BEHIND for each in found):
+                continue
             if ref in self.struck and self._trial.fault in _RULES and (failures := self._failures(ref, service)):
                 found += [Cause(kind, ref) for kind in _RULES[self._trial.fault](self._case(ref, failures))]
         otherwise = {"dns": "needs-dns", "control-plane": "needs-control-plane"}.get(self._trial.fault, "unexplained")
@@ -179,6 +195,9 @@ class Diagnosis:
 
     def _case(self, ref: Ref, failures: Sequence[Request] = ()) -> _Case:
         return _Case(self._setup, self._seen, self._application.workloads[ref], self._pods.get(ref, ()), failures)
+
+    def _has_old_pods(self, ref: Ref) -> bool:
+        return any(pod.deleted > self._seen.until + LAG for pod in self._case(ref).serving(self._seen.since))
 
     def _clients(self, ref: Ref) -> list[str]:
         return [each.name for each in self._application.services_of(ref) if each.ref in self._setup.questions]
@@ -203,7 +222,7 @@ class Diagnosis:
         )
         if len(budgets) > 1 or (budgets and allows_eviction(budgets[0], sum(each.replicas for each in covered)) < 1):
             return ["blocking-budget"]
-        return (_placed(case) or ["pinned-volume" if case.workload.has_claims else "one-node"]) * case.is_stuck
+        return (_placed(case) or [case.volume_flaw if case.workload.has_claims else "one-node"]) * case.is_stuck
 
     def _of_caller(self, ref: Ref) -> Iterator[Cause]:
         """Yields what a workload did wrong when something happened to one that it calls."""

@@ -8,7 +8,7 @@ from typing import Any, Literal
 
 from cluster._base.config import PROFILES
 from cluster._base.units import format_duration
-from cluster._experiments.survival.application import Workload, patience
+from cluster._experiments.survival.application import Workload, patience, pre_stop_sleep
 from cluster._experiments.survival.setup import LAG, STARTUP, Setup
 from cluster._kubernetes.api import views
 
@@ -189,16 +189,7 @@ def _upgrade(course: Course) -> list[Entry]:
 
 
 def _pre_stop(workloads: Iterable[Workload]) -> float:
-    """Returns the longest sleep that a preStop hook states."""
-    seconds = [0.0]
-    for container in (each for workload in workloads for each in workload.containers):
-        hook = (container.get("lifecycle") or {}).get("preStop") or {}
-        words = " ".join((hook.get("exec") or {}).get("command") or ()).replace(";", " ").split()
-        slept = (
-            after.removesuffix("s") for word, after in zip(words, words[1:], strict=False) if word.endswith("sleep")
-        )
-        seconds += [(hook.get("sleep") or {}).get("seconds", 0), *map(int, filter(str.isdecimal, slept))]
-    return max(seconds)
+    return max(pre_stop_sleep(each) for workload in workloads for each in workload.containers)
 
 
 def _lose(action: str, role: str) -> Callable[[Course], list[Entry]]:

@@ -22,6 +22,8 @@ _IN_A_ROW = 5
 def ways_to_ask(application: Application, options: Options) -> tuple[Ways, list[str]]:
     """Returns the ways to try for each Service, and a sentence for each Service that is not asked."""
     services, notes = questions.choose_services(application, options.skipped)
+    for service in services:
+        questions.require_a_server(application, service, options.world)
     stated = questions.from_urls(application, services, options.urls)
     ways = {each.ref: questions.candidates(application, each, options.world) for each in services}
     return ways | {ref: [question] for ref, question in stated.items()}, notes

@@ -21,7 +21,7 @@ it. A short run of failures by chance must not be stretched into an outage."""
 class Harm:
     """`failed` requests were `share` of those in the `seconds` from the first failure to the last. `silence` is the
     longest time without an answer. It has `recovered` if it answered steadily again in the time that Kubernetes was
-    given for that. `blocks_drain` says that its pods could not be evicted."""
+    given for that. `blocks` is "drain" or "rollout" if its pods kept that from ending."""
 
     outcome: Outcome = "unharmed"
     failed: int = 0
@@ -29,10 +29,10 @@ class Harm:
     seconds: float = 0.0
     silence: float = 0.0
     recovered: bool = True
-    blocks_drain: bool = False
+    blocks: str = ""
 
     def __bool__(self) -> bool:
-        return self.outcome != "unharmed" or self.blocks_drain
+        return self.outcome != "unharmed" or bool(self.blocks)
 
     @property
     def grade(self) -> int:
@@ -62,14 +62,19 @@ def stretches(seen: Observation, *, default_toleration: bool) -> list[Stretch]:
     return [Stretch(seen.since, seen.noticed, true.node_monitor_grace), *[evicted] * default_toleration]
 
 
-def measure(name: str, seen: Observation, waits: Sequence[Stretch], within: float, *, withheld: bool) -> Harm:
-    """Returns the harm to the clients `name`. With `withheld`, a prompt error during the fault ends a silence."""
+def measure(
+    name: str, seen: Observation, waits: Sequence[Stretch], within: float, *, withheld: bool, has_pods: bool = False
+) -> Harm:
+    """Returns the harm to the clients `name`. With `withheld`, a prompt error during the fault ends a silence.
+
+    With `has_pods`, each workload that they need has kept a pod. The few requests until a lost node is noticed may
+    then all fail by chance, which those of the true wait would not."""
     requests = since_the_fault(seen, name)
     failed = [each for each in requests if each.failure]
     recovered = name not in seen.given_up
     if not failed and recovered:
         return Harm()
-    silence = _longest_silence(requests, waits, seen.until if withheld else -math.inf)
+    silence = _longest_silence(requests, waits[has_pods:], seen.until if withheld else -math.inf)
     since, until = (failed[0].due, failed[-1].due) if failed else (seen.until, seen.until)
     during = sum(since <= each.due <= until for each in requests)
     until = next((each.due for each in requests if each.due > until), until)

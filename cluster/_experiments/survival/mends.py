@@ -2,19 +2,29 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from cluster._base.config import Timing
-from cluster._experiments.survival.application import CLAIM, Ref, Workload
+from cluster._experiments.survival.application import BUDGET, CLAIM, Ref, Workload, pre_stop_sleep
 from cluster._experiments.survival.diagnosis import Cause
 from cluster._experiments.survival.setup import LAG, Setup
-from cluster._experiments.survival.staging import HOSTNAME, ZONE, ZONE_KEYS, node_requirements, pod_terms
+from cluster._experiments.survival.staging import (
+    HOSTNAME,
+    PREFERRED,
+    REQUIRED,
+    ZONE,
+    ZONE_KEYS,
+    node_requirements,
+    pod_terms,
+)
 from cluster._kubernetes.api.meta import Object, deep_copy, name_of
 
 PRE_STOP = 5
 """Seconds for which a mended pod goes on serving after its deletion has begun."""
+_SHARED = {"storageClassName": "network", "accessModes": ["ReadWriteMany"]}
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +81,8 @@ class _Subject:
         if (autoscaler := self.workload.autoscaler) is None:
             return (self.pod_patch(self.spread(), replicas=2) if self.spread() else self.patch({"replicas": 2}),)
         most = max(2, self.application.manifests[autoscaler].object["spec"]["maxReplicas"])
-        return self.patch({"minReplicas": 2, "maxReplicas": most}, autoscaler), self.pod_patch(self.spread())
+        scaled = self.patch({"minReplicas": 2, "maxReplicas": most}, autoscaler)
+        return (scaled, self.pod_patch(self.spread())) if self.spread() else (scaled,)
 
     def probe(self) -> Object:
         """Returns a readiness probe that asks what the liveness probe asks, or else what the clients asked."""
@@ -111,9 +122,9 @@ def _together(it: _Subject, keys: tuple[str, ...], where: str) -> Account:
         if field == "nodeSelector":
             removal.setdefault("nodeSelector", {})[key] = None
         else:
-            removal.setdefault("affinity", {})["nodeAffinity"] = None
+            removal.setdefault("affinity", {})["nodeAffinity"] = _untied_nodes(pod["affinity"]["nodeAffinity"], keys)
     if any(term["topologyKey"] in keys for term in pod_terms(pod, "podAffinity")):
-        removal.setdefault("affinity", {})["podAffinity"] = None
+        removal.setdefault("affinity", {})["podAffinity"] = _untied_pods(pod["affinity"]["podAffinity"], keys)
         fields.append("affinity.podAffinity")
     patch = removal | it.spread() if it.ref.kind != "Pod" else removal
     why = f"its {fields[0].rpartition('.')[2]} ties them there" if fields else "nothing keeps them apart"
@@ -123,14 +134,48 @@ def _together(it: _Subject, keys: tuple[str, ...], where: str) -> Account:
     return Account(f"All pods of {it.title} run {where}, because {why}.", advice, it.ref, path, patches)
 
 
+def _untied_nodes(affinity: Object, keys: tuple[str, ...]) -> Object | None:
+    """Returns the patch of a node affinity that drops its demands for these labels, and keeps all others."""
+
+    def rest(term: Object) -> Object:
+        kept = [each for each in term.get("matchExpressions") or () if each["key"] not in keys]
+        return {name: each for name, each in (term | {"matchExpressions": kept}).items() if each}
+
+    terms = [rest(each) for each in (affinity.get(REQUIRED) or {}).get("nodeSelectorTerms") or ()]
+    preferred = [
+        each | {"preference": left} for each in affinity.get(PREFERRED) or () if (left := rest(each["preference"]))
+    ]
+    # A node has to meet only one of the terms, so one without demands admits all.
+    return _kept_of(affinity, {"nodeSelectorTerms": terms} if terms and all(terms) else None, preferred)
+
+
+def _untied_pods(affinity: Object, keys: tuple[str, ...]) -> Object | None:
+    required = [each for each in affinity.get(REQUIRED) or () if each["topologyKey"] not in keys]
+    preferred = [each for each in affinity.get(PREFERRED) or () if each["podAffinityTerm"]["topologyKey"] not in keys]
+    return _kept_of(affinity, required, preferred)
+
+
+def _kept_of(affinity: Object, required: object, preferred: object) -> Object | None:
+    kept = {REQUIRED: required or None, PREFERRED: preferred or None}
+    return {name: each for name, each in kept.items() if name in affinity} if required or preferred else None
+
+
+def _attached_volume(it: _Subject) -> Account:
+    claims = it.setup.exclusive_claims(it.workload)
+    sentence = f"Only one node at a time can attach the claim {claims[0].name}, so a new pod of {it.title} waits "
+    sentence += "for ever while the old one runs elsewhere, or is on a node that is lost."
+    advice = "Use storage that several nodes can mount, if two pods may share the data; the patch names Capstan's "
+    advice += "class for that. Otherwise use the strategy Recreate, and taint a lost node as out-of-service."
+    return Account(sentence, advice, claims[0], "spec.accessModes", tuple(it.patch(_SHARED, each) for each in claims))
+
+
 def _pinned_volume(it: _Subject) -> Account:
     sentence = f"A volume ties the pods of {it.title} to their node, so that they cannot start on another."
     advice = "Keep the data on storage that other nodes can reach. The patch names Capstan's class for that; take "
     advice += "your cluster's, and move the data, since an existing claim cannot be changed."
     claims = [Ref(CLAIM, it.ref.namespace, name) for name in it.workload.claim_names]
     if claims := [each for each in claims if each in it.application.manifests]:
-        modes = {"accessModes": ["ReadWriteMany"]} if it.workload.replicas > 1 else {}
-        patches = tuple(it.patch({"storageClassName": "network", **modes}, each) for each in claims)
+        patches = tuple(it.patch(_SHARED, each) for each in claims)
         return Account(sentence, advice, claims[0], "spec.storageClassName", patches)
     templates = deep_copy(it.application.manifests[it.ref].object["spec"].get("volumeClaimTemplates") or [])
     for template in templates:
@@ -156,13 +201,22 @@ def _no_graceful_shutdown(it: _Subject) -> Account:
     sentence = (
         f"The pods of {it.title} stop as soon as they are deleted, while requests still come for about {LAG:g} s."
     )
-    others = dict.fromkeys((it.container.get("lifecycle") or {}).get("preStop") or ())
-    hook = {"lifecycle": {"preStop": others | {"sleep": {"seconds": PRE_STOP}}}}
-    is_short = it.workload.pod["terminationGracePeriodSeconds"] < 2 * PRE_STOP
-    patch = it.container_patch(hook, **({"terminationGracePeriodSeconds": 30} if is_short else {}))
-    path = f"{it.workload.pod_path}.terminationGracePeriodSeconds" if is_short else it.path("lifecycle.preStop")
+    grace, slept = it.workload.pod["terminationGracePeriodSeconds"], pre_stop_sleep(it.container)
+    longer = {"terminationGracePeriodSeconds": max(30, 2 * slept)} if grace < 2 * PRE_STOP else {}
+    if longer and slept > LAG:
+        advice = "Give the pods a grace period that is longer than their preStop hook, which it cuts short."
+        path = f"{it.workload.pod_path}.terminationGracePeriodSeconds"
+        return Account(sentence, advice, it.ref, path, (it.pod_patch(longer),))
+    old = (it.container.get("lifecycle") or {}).get("preStop") or {}
     advice = f"Go on serving for {PRE_STOP} s with a preStop hook, and finish open requests after SIGTERM."
-    return Account(sentence, advice, it.ref, path, (patch,))
+    if command := (old.get("exec") or {}).get("command"):
+        hook: Object = {"exec": {"command": ["sh", "-c", f"sleep {PRE_STOP}; {shlex.join(command)}"]}}
+        advice += " The patch lets your hook sleep first, which needs sh in the image."
+    else:
+        hook = dict.fromkeys(old) | {"sleep": {"seconds": PRE_STOP}}
+        advice += " The patch replaces the hook that you have." * ("httpGet" in old)
+    patch = it.container_patch({"lifecycle": {"preStop": hook}}, **longer)
+    return Account(sentence, advice, it.ref, it.path("lifecycle.preStop"), (patch,))
 
 
 def _all_at_once(it: _Subject) -> Account:
@@ -197,6 +251,11 @@ def _no_disruption_budget(it: _Subject) -> Account:
         "spec": {"maxUnavailable": 1, "selector": it.workload.spec["selector"]},
     }
     sentence = f"No PodDisruptionBudget selects the pods of {it.title}, so drains evict them all at once."
+    advice += " The patch is a new object, to be added to your manifests."
+    used = [each for workload in it.application.workloads.values() for each in it.application.budgets(workload)]
+    for idle in (each for each in it.application.objects(BUDGET, it.ref.namespace) if each not in used):
+        sentence += f" The selector of the budget {name_of(idle)} matches no pods at all."
+        return Account(sentence, f"Correct that selector. {advice}", Ref.of(idle), "spec.selector", (budget,))
     return Account(sentence, advice, it.ref, "", (budget,))
 
 
@@ -245,13 +304,13 @@ def _inherent(sentence: str, advice: str = "") -> Callable[[_Subject], Account]:
 @dataclass(frozen=True, slots=True)
 class Kind:
     """One kind of cause. Without `is_flaw` it explains a harm that no manifest can prevent. Its patch is proved by
-    the first fault of `proved_by` that has shown it. With `counts_alone`, the patch has helped if the cause is gone,
-    even if the Service still fails for another reason."""
+    the first fault of `proved_by` that has shown it. With a `gain`, which words what ceases, the patch has helped
+    if the cause is gone, even if the Service still fails for another reason."""
 
     account: Callable[[_Subject], Account]
     proved_by: tuple[str, ...] = ()
     is_flaw: bool = True
-    counts_alone: bool = False
+    gain: str = ""
 
 
 CAUSES: Mapping[str, Kind] = {
@@ -260,14 +319,15 @@ CAUSES: Mapping[str, Kind] = {
     "one-node": Kind(lambda it: _together(it, (HOSTNAME,), "on one node"), ("power",)),
     "one-zone": Kind(lambda it: _together(it, ZONE_KEYS, "in one zone"), ("zone",)),
     "pinned-volume": Kind(_pinned_volume, ("drain",)),
+    "attached-volume": Kind(_attached_volume, ("rollout", "power")),
     "no-readiness-probe": Kind(_no_readiness_probe, ("rollout", "delete")),
     "shallow-probe": Kind(_shallow_probe),
     "no-graceful-shutdown": Kind(_no_graceful_shutdown, ("rollout", "delete")),
     "recreate": Kind(_all_at_once),
     "max-unavailable": Kind(_all_at_once),
     "no-disruption-budget": Kind(_no_disruption_budget),
-    "blocking-budget": Kind(_blocking_budget, counts_alone=True),
-    "liveness-asks-dependency": Kind(_liveness, ("away",), counts_alone=True),
+    "blocking-budget": Kind(_blocking_budget, gain="the budget let the pods go"),
+    "liveness-asks-dependency": Kind(_liveness, ("away",), gain="no pod was restarted any more"),
     "address-resolved-once": Kind(_resolved_once, ("rollout",)),
     "call-without-timeout": Kind(
         _in_program(

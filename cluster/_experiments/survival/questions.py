@@ -7,8 +7,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from cluster._base.errors import UsageError
+from cluster._containers.simulated.manifest import claimed_ports
 from cluster._experiments.scenario.application import seems_http, url_options
-from cluster._experiments.survival.application import Application, Ref, Service
+from cluster._experiments.survival.application import Application, Ref, Service, is_for_metrics
 from cluster._kubernetes.api.meta import Object, dict_or_empty, labels_of, list_or_empty
 
 _GREETINGS: Mapping[int, Mapping[str, Any]] = {
@@ -84,6 +85,23 @@ def _obstacle(application: Application, service: Service) -> str:
     raise UsageError(text, place=application.manifests[service.ref].place_of("spec.selector"), remedy=remedy)
 
 
+def require_a_server(application: Application, service: Service, world: str) -> None:
+    """Raises UsageError if no port of the Service leads to a container, as far as the manifests show.
+
+    A program may listen on a number that it does not declare. The simulator could only guess that it does."""
+    containers = [each for ref in service.workloads for each in application.workloads[ref].lasting_containers]
+    names = {port["name"] for each in containers for port in each.get("ports") or () if "name" in port}
+    claims = [claimed_ports(each) for each in containers]
+    numbers = {number for each in claims for number in each}
+    is_open = world != "sim" or not all(claims)
+    targets = [port["targetPort"] for port in service.ports]
+    if not any(each in names or each in numbers or (is_open and isinstance(each, int)) for each in targets):
+        declared = ", ".join(map(str, [*sorted(numbers), *sorted(names)])) or "none"
+        text = f"Service {service.name} leads to the port {targets[0]}, but its containers declare {declared}"
+        remedy = f"correct the targetPort, declare that port, or leave the Service out with --skip {service.name}"
+        raise UsageError(text, place=application.manifests[service.ref].place_of("spec.ports"), remedy=remedy)
+
+
 def _is_duplicate(service: Service, services: Sequence[Service]) -> bool:
     """Returns whether it is the headless companion of an ordinary Service, as StatefulSets have one."""
     return service.is_headless and any(
@@ -134,7 +152,7 @@ def candidates(application: Application, service: Service, world: str) -> list[Q
     routes = list(_routes(application, service))
     probed = {each["port"]: _probed_paths(application, service, each) for each in service.ports}
     routed = {port for port, _, _ in routes}
-    ports = sorted(service.ports, key=lambda p: (p["port"] not in routed, _is_metrics(p), not probed[p["port"]]))
+    ports = sorted(service.ports, key=lambda p: (p["port"] not in routed, is_for_metrics(p), not probed[p["port"]]))
     found: list[Question] = []
     for port in ports[:_MOST_PORTS]:
         number = port["port"]
@@ -155,10 +173,6 @@ def _http_questions(port: int, routes: Sequence[tuple[str, str]], probed: Sequen
     ]
     options += [{"path": path} for path in dict.fromkeys(("/", *probed[:_MOST_PATHS])) if {"path": path} not in options]
     return [Question("http", port, each) for each in (*options, {"path": "/", "status": ["200-499"]})]
-
-
-def _is_metrics(port: Object) -> bool:
-    return any(word in port.get("name", "") for word in ("metrics", "prom", "admin"))
 
 
 def _seems_http(port: Object) -> bool:

@@ -44,7 +44,7 @@ def to_data(survival: Survival) -> dict[str, Any]:
 
 def _harm(harm: Harm) -> dict[str, Any]:
     figures = {"share": round(harm.share, 3), "seconds": round(harm.seconds, 2), "silence": round(harm.silence, 2)}
-    facts = {"failed": harm.failed, "recovered": harm.recovered, "blocksDrain": harm.blocks_drain}
+    facts = {"failed": harm.failed, "recovered": harm.recovered, "blocks": harm.blocks}
     return {"outcome": harm.outcome, "text": wording.harm_text(harm), **figures, **facts}
 
 
@@ -55,7 +55,7 @@ def _cell(cell: Cell) -> dict[str, Any]:
 
 def _incident(incident: Incident) -> dict[str, Any]:
     names = {"service": incident.service, "fault": incident.fault, "moment": incident.moment}
-    return names | {"scenario": incident.scenario, **_harm(incident.harm)}
+    return names | {"scenario": incident.scenario, "behind": list(incident.behind), **_harm(incident.harm)}
 
 
 def _proof(proof: Proof) -> dict[str, Any]:

@@ -28,19 +28,21 @@ class Cell:
 
 @dataclass(frozen=True, slots=True)
 class Incident:
-    """One harm to one Service when `moment`. `scenario` is the name of the file that repeats it."""
+    """One harm to one Service when `moment`. `scenario` is the name of the file that repeats it. With `behind`,
+    it showed only when these patches had mended other causes."""
 
     service: str
     fault: str
     moment: str
     harm: Harm
     scenario: str
+    behind: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class Proof:
     """The fault was run again with the patch, and with the patches `beside` it. `helped` is None, and `problem` says
-    why, if that run showed nothing."""
+    why, if that run showed nothing. `gain` says what has ceased, where the harm's figures do not show that."""
 
     helped: bool | None
     before: Incident
@@ -48,6 +50,7 @@ class Proof:
     scenario: str = ""
     beside: tuple[str, ...] = ()
     problem: str = ""
+    gain: str = ""
 
 
 @dataclass(frozen=True, slots=True)

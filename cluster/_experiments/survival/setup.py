@@ -6,9 +6,10 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 
-from cluster._experiments.survival.application import Application, Ref, Workload, closure
+from cluster._experiments.survival.application import CLAIM, Application, Ref, Workload, closure
 from cluster._experiments.survival.questions import Question
 from cluster._experiments.survival.staging import Stage
+from cluster._kubernetes.api.core.volume_views import single_node
 
 STARTUP = 3.0
 """Seconds that a simulated program without a readiness probe is assumed to need until it listens."""
@@ -68,6 +69,13 @@ class Setup:
         """The workloads on which some asked Service depends. What happens to any other would not be seen."""
         needed = {ref for refs in self.needs.values() for ref in refs}
         return [each for ref, each in self.application.workloads.items() if ref in needed]
+
+    def exclusive_claims(self, workload: Workload) -> list[Ref]:
+        """Returns its claims of disks that can move to another node, but that only one node attaches at a time."""
+        claims = self.application.objects(CLAIM) if self.is_running else self.stage.objects
+        own = {Ref(CLAIM, workload.ref.namespace, name) for name in workload.claim_names}
+        movable = (each for each in claims if Ref.of(each) in own and each["spec"].get("storageClassName") == "network")
+        return [Ref.of(each) for each in movable if single_node(each)]
 
     def callers(self, called: Iterable[Ref]) -> list[Workload]:
         wanted = set(called)

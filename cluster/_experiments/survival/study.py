@@ -16,7 +16,7 @@ from cluster._experiments.survival.harm import Harm, measure, stretches
 from cluster._experiments.survival.mends import CAUSES, account_of
 from cluster._experiments.survival.observation import Observation
 from cluster._experiments.survival.result import Cell, Finding, Incident, Proof, Survival
-from cluster._experiments.survival.setup import LAG, STARTUP, Options, Setup
+from cluster._experiments.survival.setup import STARTUP, Options, Setup
 from cluster._experiments.survival.staging import Stage, stage_for
 from cluster._experiments.survival.trials import Trial, to_yaml
 
@@ -26,6 +26,8 @@ ASSUMED = (
     "probe says otherwise, ends at SIGTERM, and calls no other."
 )
 _MENDED = "-mended"
+_MADE_BY_PATCHES = ("blocking-budget", "attached-volume")
+_Incidents = dict[Cause, list[tuple[Ref, Incident]]]
 _LONG = ("power", "zone", "hang", "away")
 
 
@@ -172,13 +174,15 @@ class _Study:
         for ref in setup.questions:
             harm = _harm(setup, trial, seen, ref)
             if diagnosis.blockers.keys() & set(setup.application.services[ref].workloads):
-                harm = replace(harm, blocks_drain=True)
+                harm = replace(harm, blocks=trial.fault)
             if harm or ref in concerned:
                 harms[ref] = harm
         for ref in diagnosis.blockers.keys() - {each.ref for each in setup.workloads}:
             self._notes[f"The pods of {setup.application.title_of(ref)} kept a drain from ending."] = None
         causes = {ref: diagnosis.causes(ref, harm) for ref, harm in harms.items() if harm}
-        return _Outcome(trial, diagnosis.struck, harms, causes, "" if causes else _unfinished(setup, trial, seen))
+        left = (setup.application.title_of(ref) for ref in diagnosis.unfinished if not causes)
+        problem = next((f"the rollout of {title} did not finish" for title in left), "")
+        return _Outcome(trial, diagnosis.struck, harms, causes, problem)
 
     def _row(self, fault: str, outcomes: Sequence[_Outcome]) -> dict[str, Cell]:
         row = {}
@@ -186,15 +190,15 @@ class _Study:
             own = [each for each in outcomes if each.trial.fault == fault and ref in each.harms]
             harms = [each.harms[ref] for each in own if not each.problem]
             worst = max(harms, key=lambda each: each.weight, default=None)
-            if worst is not None and any(each.blocks_drain for each in harms):
-                worst = replace(worst, blocks_drain=True)
+            if worst is not None and any(each.blocks for each in harms):
+                worst = replace(worst, blocks=fault)
             row[self._name(ref)] = Cell(worst, next((each.problem for each in own if each.problem), ""))
         return row
 
     # ── findings ─────────────────────────────────────────────────────────────────────────────────────────────
 
     def _findings(self, outcomes: Sequence[_Outcome]) -> list[Finding]:
-        incidents: dict[Cause, list[tuple[Ref, Incident]]] = {}
+        incidents: _Incidents = {}
         for outcome in (each for each in outcomes if each.causes):
             trial, file = outcome.trial, self._keep(outcome.trial, {r: outcome.harms[r] for r in outcome.causes})
             for ref, causes in outcome.causes.items():
@@ -235,7 +239,8 @@ class _Study:
     def _patch_file(self, cause: Cause) -> str:
         twins = [ref for ref in self._application.workloads if ref[1:] == cause.workload[1:]]
         kind = f"{cause.workload.kind.lower()}-" * (len(twins) > 1)
-        return f"{kind}{self._application.name_of(cause.workload)}-{cause.kind}.patch.yaml"
+        is_patch = any(Ref.of(each) in self._application.manifests for each in self._patches(cause))
+        return f"{kind}{self._application.name_of(cause.workload)}-{cause.kind}{'.patch' * is_patch}.yaml"
 
     def _keep(self, trial: Trial, harms: Mapping[Ref, Harm]) -> str:
         """Keeps the trial as a scenario that is violated for as long as these harms occur. Returns its file's name."""
@@ -245,28 +250,65 @@ class _Study:
             workloads = [self._application.workloads[ref] for ref in trial.workloads]
             document = dict(trials.trial_of(again, trial.fault, workloads).document)
         checks: list[Any] = [_availability(self._name(ref), harm, options) for ref, harm in harms.items()]
-        if any(harm.blocks_drain for harm in harms.values()) or trial.name.endswith(_MENDED):
+        if any(harm.blocks for harm in harms.values()) or _MENDED in trial.name:
             checks += ["drains-end"] * (trial.fault == "drain")
         self._bench.keep(f"{trial.name}.yaml", to_yaml(document | {"checks": checks}))
         return f"{trial.name}.yaml"
 
     # ── proving the patches ──────────────────────────────────────────────────────────────────────────────────
 
-    def _prove(self, incidents: Mapping[Cause, Sequence[tuple[Ref, Incident]]]) -> dict[Cause, Proof]:
-        """Runs one fault again for each cause that has a patch, with the patches of all causes that it has shown."""
-        patches = {cause: found for cause in incidents if (found := account_of(self._setup, cause).patches)}
-        chosen = {cause: self._to_repeat(cause, incidents[cause]) for cause in patches}
-        aims, applied = {}, {}
+    def _prove(self, incidents: _Incidents) -> dict[Cause, Proof]:
+        """Runs one fault again for each cause that has a patch, with the patches of all causes that it has shown.
+
+        One cause can hide another. Where a patch does not help, the causes that its run shows are added to
+        `incidents`, and the fault is run once more with their patches too."""
+        chosen = {cause: self._to_repeat(cause, own) for cause, own in incidents.items() if self._patches(cause)}
+        applied = {
+            fault: [cause for cause in chosen if any(each.fault == fault for _, each in incidents[cause])]
+            for fault in dict.fromkeys(incident.fault for _, incident in chosen.values())
+        }
+        proofs: dict[Cause, Proof] = {}
+        for suffix in (_MENDED, f"{_MENDED}-2"):
+            outcomes = self._repeat(chosen, applied, suffix)
+            proofs |= {c: self._proof(c, *each, outcomes, applied[each[1].fault]) for c, each in chosen.items()}
+            failed = {cause: each for cause, each in chosen.items() if proofs[cause].helped is False}
+            chosen = {}
+            for cause, (service, before) in failed.items():
+                for hidden, incident in self._hidden(service, before, outcomes, applied[before.fault]).items():
+                    if hidden not in incidents:
+                        incidents[hidden] = [(service, incident)]
+                        chosen |= {hidden: (service, incident)} if self._patches(hidden) else {}
+                    chosen |= {cause: (service, before)} if self._patches(hidden) else {}
+                    applied[before.fault] += [hidden] * bool(self._patches(hidden))
+        return proofs
+
+    def _patches(self, cause: Cause) -> tuple[dict[str, Any], ...]:
+        return account_of(self._setup, cause).patches
+
+    def _repeat(
+        self, chosen: Mapping[Cause, tuple[Ref, Incident]], applied: Mapping[str, Sequence[Cause]], suffix: str
+    ) -> list[_Outcome]:
+        aims = {}
         for fault in dict.fromkeys(incident.fault for _, incident in chosen.values()):
-            applied[fault] = [c for c in patches if any(each.fault == fault for _, each in incidents[c])]
-            setup = self._mended(fault, (each for cause in applied[fault] for each in patches[cause]))
+            setup = self._mended(fault + suffix, (each for cause in applied[fault] for each in self._patches(cause)))
             refs = {cause.other or cause.workload for cause, (_, each) in chosen.items() if each.fault == fault}
             aims[fault] = setup, [each for each in setup.workloads if each.ref in refs]
-        outcomes = self._explore(aims, _MENDED)
-        return {
-            cause: self._proof(cause, service, before, outcomes, applied[before.fault])
-            for cause, (service, before) in chosen.items()
-        }
+        return self._explore(aims, suffix)
+
+    def _hidden(
+        self, service: Ref, before: Incident, outcomes: Sequence[_Outcome], applied: Sequence[Cause]
+    ) -> dict[Cause, Incident]:
+        """Returns the flaws that have still harmed a Service in the runs with the patches of the `applied` causes."""
+        behind = tuple(self._patch_file(each) for each in applied if each.workload in self._setup.needs[service])
+        found = {}
+        for outcome in (each for each in outcomes if each.trial.fault == before.fault):
+            for cause in outcome.causes.get(service, ()):
+                # A budget that blocks, or a volume that is attached, may be the work of a patch.
+                if CAUSES[cause.kind].is_flaw and cause not in applied and cause.kind not in _MADE_BY_PATCHES:
+                    file = f"{outcome.trial.name}.yaml"
+                    found[cause] = replace(before, harm=outcome.harms[service], scenario=file, behind=behind)
+                    self._keep(outcome.trial, {service: outcome.harms[service]})
+        return found
 
     def _to_repeat(self, cause: Cause, incidents: Sequence[tuple[Ref, Incident]]) -> tuple[Ref, Incident]:
         """Returns the incident that shows the cause most directly, and among those the worst."""
@@ -278,9 +320,9 @@ class _Study:
 
         return min(incidents, key=distance)
 
-    def _mended(self, fault: str, patches: Iterable[dict[str, Any]]) -> Setup:
+    def _mended(self, name: str, patches: Iterable[dict[str, Any]]) -> Setup:
         setup, application = self._setup, self._application.patched(patches)
-        stage = stage_for(application, f"{fault}{_MENDED}.{OBJECTS}", None if setup.is_running else setup.stage)
+        stage = stage_for(application, f"{name}.{OBJECTS}", None if setup.is_running else setup.stage)
         self._bench.keep(stage.file, to_yaml(*stage.objects))
         return replace(setup, application=application, stage=stage)
 
@@ -294,18 +336,21 @@ class _Study:
             return Proof(None, before, problem=problem)
         worst = max(seen, key=lambda each: each.harms[service].weight)
         is_gone = all(cause not in each.causes.get(service, ()) for each in seen)
-        helped = is_gone and _is_better(worst.harms[service], before.harm, CAUSES[cause.kind].counts_alone)
+        gain = CAUSES[cause.kind].gain
+        helped = is_gone and _is_better(worst.harms[service], before.harm, bool(gain))
         beside = (each for each in applied if each != cause and each.workload in self._setup.needs[service])
         # Its scenario guards what the patch has reached: that no request fails, or else that no Service is down.
         harms = {ref: Harm("down" if harm else "degraded") for ref, harm in worst.harms.items()}
         file = self._keep(worst.trial, harms)
-        return Proof(helped, before, worst.harms[service], file, tuple(map(self._patch_file, beside)))
+        return Proof(
+            helped, before, worst.harms[service], file, tuple(map(self._patch_file, beside)), gain=gain * helped
+        )
 
 
 def _is_better(new: Harm, old: Harm, counts_alone: bool) -> bool:
     """Within one grade, only half of the loss counts as better, because two runs never lose exactly the same."""
     grade, is_for_good, loss = old.weight
-    return new.weight <= (grade, is_for_good, loss / 2) or (counts_alone and new.grade <= grade)
+    return (new.recovered and new.weight <= (grade, is_for_good, loss / 2)) or (counts_alone and new.grade <= grade)
 
 
 def _order(incident: Incident) -> tuple[Any, ...]:
@@ -329,14 +374,9 @@ def _harm(setup: Setup, trial: Trial, seen: Observation, service: Ref) -> Harm:
     stated = any("tolerationSeconds" in each for pod in needed for each in pod.get("tolerations") or ())
     waits = stretches(seen, default_toleration=not stated) if FAULTS[trial.fault].is_slow else []
     name = setup.application.services[service].name
-    return measure(name, seen, waits, setup.options.within, withheld=FAULTS[trial.fault].withholds)
-
-
-def _unfinished(setup: Setup, trial: Trial, seen: Observation) -> str:
-    """Returns a sentence if a rollout has left old pods, so that its answers show nothing."""
-    old = (pod for pod in seen.pods if pod.owner in trial.workloads and pod.is_serving(seen.since))
-    left = next((pod for pod in old if trial.fault == "rollout" and pod.deleted > seen.until + LAG), None)
-    return f"the rollout of {setup.application.title_of(left.owner)} did not finish" if left else ""
+    left = {pod.owner for pod in seen.pods if pod.is_serving(seen.since) and pod.node not in seen.nodes}
+    withheld, has_pods = FAULTS[trial.fault].withholds, left.issuperset(setup.needs[service])
+    return measure(name, seen, waits, setup.options.within, withheld=withheld, has_pods=has_pods)
 
 
 def _availability(name: str, harm: Harm, options: Options) -> dict[str, Any]:

@@ -112,6 +112,8 @@ def _document(
         shape = {"masters": 1, "workers": stage.workers, "zones": list(stage.zones)}
         world = {"journal": "events", "dns": True, "pack": 0} if setup.is_real else {"startup": f"{STARTUP:g}s"}
         head["cluster"] = shape | {"profile": "fast" if fast else "kubernetes", "objects": [stage.file]} | world
+    elif stage.zones:
+        head["cluster"] = {"zones": list(stage.zones)}
     if not setup.is_real:
         head["standIns"] = ["*"]
     workloads = setup.application.workloads.values()

@@ -35,7 +35,7 @@ def harm_text(harm: Harm) -> str:
         text = f"down for {duration(harm.silence)}"
     else:
         text = f"degraded, {share} for {duration(harm.seconds)}" if harm.outcome == "degraded" else ""
-    return "; ".join(filter(None, [text, "blocks the drain" * harm.blocks_drain])) or "unharmed"
+    return "; ".join(filter(None, [text, harm.blocks and f"blocks the {harm.blocks}"])) or "unharmed"
 
 
 def cell_text(cell: Cell) -> str:
@@ -61,7 +61,7 @@ def headline(survival: Survival) -> str:
         return "under the one fault tried" if tried == 1 else f"under {how_many} of the {tried} faults tried"
 
     if survival.outcome == "unknown":
-        open_ = next((f"when {FAULTS[fault].title}: {cell.problem}" for _, fault, cell in cells if cell.problem), "")
+        open_ = next((f"{_when(fault)}: {cell.problem}" for _, fault, cell in cells if cell.problem), "")
         return f"Nothing is known of what happens {open_}." if open_ else "No fault could be tried."
     if survival.outcome == "unharmed":
         return f"No request failed {under('any')}."
@@ -69,12 +69,27 @@ def headline(survival: Survival) -> str:
     worst = [(name, fault) for name, fault, cell in cells if (cell.outcome == "down" if is_down else cell.harm)]
     names, faults = list(dict.fromkeys(name for name, _ in worst)), {fault for _, fault in worst}
     verb = "went down" if is_down else f"{'was' if len(names) == 1 else 'were'} harmed"
-    flaws = f"{counted(len(survival.flaws), 'cause')} can be mended" if survival.flaws else "No flaw was found"
+    flaws = _causes_text(survival.flaws)
     return f"{'No Service went down; ' * (not is_down)}{listed(names)} {verb} {under(len(faults))}. {flaws}."
 
 
+def _when(fault: str) -> str:
+    return "in a rollout" if fault == "rollout" else f"when {FAULTS[fault].title}"
+
+
+def _causes_text(flaws: list[Finding]) -> str:
+    if not flaws:
+        return "No flaw was found"
+    helped = sum(bool(each.proof and each.proof.helped) for each in flaws)
+    found = f"{counted(len(flaws), 'cause')} {'was' if len(flaws) == 1 else 'were'} found"
+    if helped == len(flaws):
+        return f"{found}, and {'its patch' if helped == 1 else 'their patches'} helped"
+    return f"{found}, and a patch helped for {helped} of them" if helped else found
+
+
 def incident_text(incident: Incident) -> str:
-    return f"When {incident.moment}, {incident.service}: {harm_text(incident.harm)}."
+    start = f"Even with {listed(incident.behind)}, when" if incident.behind else "When"
+    return f"{start} {incident.moment}, {incident.service}: {harm_text(incident.harm)}."
 
 
 def proof_text(proof: Proof) -> str:
@@ -82,8 +97,9 @@ def proof_text(proof: Proof) -> str:
         return f"Not proved, because its run showed nothing: {proof.problem}."
     before, beside = proof.before, f", together with {listed(proof.beside)}" if proof.beside else ""
     change = f'went from "{harm_text(before.harm)}" to "{harm_text(proof.after)}"'
+    gain = proof.gain and f"{proof.gain}, and "
     verdict = "helped" if proof.helped else "did NOT help"
-    return f"The patch {verdict}{beside}: when {before.moment}, {before.service} {change}."
+    return f"The patch {verdict}{beside}: when {before.moment}, {gain}{before.service} {change}."
 
 
 def _details(finding: Finding, path: Naming, command: Naming) -> Iterator[tuple[str, str]]:
@@ -125,7 +141,7 @@ def remarks(survival: Survival) -> Iterator[str]:
         yield f"Not tried, because {why}: {'; '.join(titles)}."
     for fault, row in survival.table.items():
         for problem in dict.fromkeys(filter(None, (cell.problem for cell in row.values()))):
-            yield f"A run showed nothing of what happens when {FAULTS[fault].title}: {problem}."
+            yield f"A run showed nothing of what happens {_when(fault)}: {problem}."
     yield from survival.notes
     yield from filter(None, [survival.assumed])
 

@@ -151,9 +151,9 @@ class SimulatedNetwork:
         if not self._container(uid, name):
             return True
         model = self._model(uid, name)
-        if model.is_opaque:
+        if model.is_opaque and model.may_listen(port):
             self._guess(uid, name, f"answers on port {port}")
-        return model.is_opaque or (model.server is not None and model.server.port == port)
+        return model.may_listen(port)
 
     def _model(self, uid: str, name: str) -> Model:
         if (uid, name) not in self._models:

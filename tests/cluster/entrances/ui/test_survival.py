@@ -17,7 +17,7 @@ def write_answer(folder, text="web"):
     incident = Incident(text, "kill", "a pod of web is killed", harm, "kill-web.yaml")
     patched = {"place": text, "patch": "a.patch.yaml", "proof": Proof(True, incident, Harm())}
     finding = Finding("one-replica", True, "It has one replica.", "Run two.", (incident,), **patched)
-    table = {"kill": {text: Cell(harm)}, "drain": {text: Cell(Harm(blocks_drain=True))}}
+    table = {"kill": {text: Cell(harm)}, "drain": {text: Cell(Harm(blocks="drain"))}}
     survival = Survival("proc", 10.0, False, {text: "GET /"}, table, (finding,), {"zone": "there is none"}, ())
     folder.mkdir(parents=True)
     (folder / "a.patch.yaml").write_text(text)

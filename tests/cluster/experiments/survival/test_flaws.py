@@ -2,6 +2,7 @@
 
 import pytest
 
+from cluster._experiments.survival import wording
 from tests.cluster.experiments.survival.applications import (
     FLAWS,
     OF_PROGRAMS,
@@ -62,9 +63,57 @@ def test_the_kept_scenario_repeats_the_harm_and_that_of_the_proof_holds(name, fa
     assert verdict_of(tmp_path / finding.proof.scenario).outcome == "holds"
 
 
+def proofs(survival):
+    return {each.cause: each.proof and each.proof.helped for each in survival.flaws}
+
+
 def test_a_patch_that_does_not_help_is_reported_so(tmp_path):
-    """Without a readiness probe, a second replica does not keep requests from a container that is starting."""
-    tied = deployment(replicas=1, kind="StatefulSet", serviceName="web")
-    survival = survive(application(tied, service()), tmp_path, "kill")
-    (finding,) = survival.flaws
-    assert (finding.cause, finding.proof.helped) == ("one-replica", False)
+    """A second replica does not take a pod that hangs out of the Service, and for that flaw there is no patch."""
+    database = deployment(
+        replicas=1, container={"image": "example/db", "readinessProbe": {"tcpSocket": {"port": 6379}}}
+    )
+    survival = survive(application(database, service("web", {"port": 6379})), tmp_path, "hang")
+    assert proofs(survival) == {"one-replica": False, "shallow-probe": None}
+    assert "patch helped" not in wording.headline(survival)
+
+
+CAREFUL = {
+    "image": "example/web",
+    "ports": [{"containerPort": 80}],
+    "readinessProbe": {"httpGet": {"path": "/", "port": 80}, "periodSeconds": 1},
+    "lifecycle": {"preStop": {"sleep": {"seconds": 3}}},
+}
+HASTY = {name: each for name, each in CAREFUL.items() if name != "lifecycle"}
+DATA = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
+
+
+def claim(**spec):
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}, **spec}
+    return {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}, "spec": spec}
+
+
+def test_a_cause_that_another_hides_is_found_and_both_patches_are_proved(tmp_path):
+    hasty = deployment(container=HASTY, strategy={"rollingUpdate": {"maxUnavailable": "100%"}})
+    survival = survive(application(hasty, service()), tmp_path, "rollout")
+    assert proofs(survival) == {"max-unavailable": True, "no-graceful-shutdown": True}
+    (hidden,) = (each.incidents[0] for each in survival.flaws if each.cause == "no-graceful-shutdown")
+    assert hidden.behind == ("web-max-unavailable.patch.yaml",)
+    assert verdict_of(tmp_path / hidden.scenario).outcome == "violated"
+
+
+def test_a_sidecar_does_not_answer_in_the_place_of_the_server(tmp_path):
+    web = deployment(container=HASTY)
+    exporter = {"name": "exporter", "image": "example/exporter", "lifecycle": CAREFUL["lifecycle"]}
+    web["spec"]["template"]["spec"]["containers"].insert(0, exporter)
+    (finding,) = survive(application(web, service()), tmp_path, "delete").flaws
+    assert (finding.cause, finding.proof.helped) == ("no-graceful-shutdown", True)
+    assert "containers[1]" in finding.field
+
+
+def test_a_disk_that_one_node_attaches_blocks_a_rolling_update(tmp_path):
+    mounting = CAREFUL | {"volumeMounts": [{"name": "data", "mountPath": "/data"}]}
+    web = deployment(replicas=1, container=mounting, pod={"volumes": [DATA]})
+    survival = survive(application(web, service(), claim(storageClassName="gp3")), tmp_path, "rollout")
+    assert survival.table["rollout"]["web"].harm.blocks == "rollout"
+    assert proofs(survival) == {"attached-volume": True}
+    assert verdict_of(tmp_path / survival.flaws[0].incidents[0].scenario).outcome == "violated"

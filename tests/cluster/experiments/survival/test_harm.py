@@ -23,10 +23,10 @@ def requests(failure_at, seconds=40):
     return [Request(due, due + (10 if kind == "timeout" else 0.001), kind) for due, kind in kinds]
 
 
-def harm(failure_at, *, withheld=False, **facts):
+def harm(failure_at, *, withheld=False, has_pods=False, **facts):
     seen = Observation(requests={"web": requests(failure_at)}, since=1.0, **facts)
     waits = stretches(seen, default_toleration=True)
-    return wording.harm_text(measure("web", seen, waits, 10.0, withheld=withheld))
+    return wording.harm_text(measure("web", seen, waits, 10.0, withheld=withheld, has_pods=has_pods))
 
 
 def between(first, last, kind="connection", every=1):
@@ -51,6 +51,8 @@ def test_shortened_waits_are_converted_to_those_of_kubernetes():
     lost = {"fast": True, "noticed": 3.0, "until": 30.0}
     assert harm(between(10, 185), **lost) == "down for 6 min"
     assert harm(between(10, 30), **lost) == "down for 40 s"
+    assert harm(between(10, 30), has_pods=True, **lost) == "degraded, 100% for 40 s"
+    assert harm(between(10, 185), has_pods=True, **lost) == "down for 5 min"
     assert harm(between(10, 30, every=2), **lost) == "degraded, 53% for 40 s"
     assert harm(between(100, 110), **lost) == "degraded, 100% for 1.0 s"
 
@@ -68,7 +70,7 @@ def test_prompt_errors_while_a_dependency_is_away_are_not_an_outage():
         ([Cell(Harm())], True, 0),
         ([Cell(Harm("degraded"))], False, 0),
         ([Cell(Harm("degraded"))], True, 1),
-        ([Cell(Harm(blocks_drain=True))], True, 1),
+        ([Cell(Harm(blocks="drain"))], True, 1),
         ([Cell(Harm()), Cell(problem="no")], False, 2),
         ([Cell(Harm("degraded"), "no")], False, 2),
         ([Cell(Harm("down")), Cell(problem="no")], False, 1),

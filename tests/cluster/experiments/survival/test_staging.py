@@ -1,12 +1,16 @@
 """An application is read, checked and fitted to a cluster before anything runs."""
 
+from contextlib import nullcontext
+
 import pytest
 
 from cluster._base.errors import UsageError
-from cluster._experiments.survival import questions
+from cluster._experiments.scenario import reader
+from cluster._experiments.survival import first_run, questions, trials
 from cluster._experiments.survival.application import Ref
 from cluster._experiments.survival.setup import Options, Setup
-from cluster._experiments.survival.staging import HOSTNAME, REQUIRED, ZONE, stage_for
+from cluster._experiments.survival.staging import HOSTNAME, REQUIRED, ZONE, Stage, stage_for
+from cluster._kubernetes.api.pod_selectors import parse_pods
 from tests.cluster.experiments.survival.applications import application, deployment, service
 
 WEB = Ref("Deployment", "default", "web")
@@ -41,8 +45,8 @@ def test_the_pods_of_a_canary_are_not_taken_for_those_of_its_workload():
     canary = deployment("canary", labels={"app": "web", "track": "canary"})
     app = application(deployment(), canary)
     assert [each.pods for each in app.workloads.values()] == [
-        "default/app=web+track!=*",
-        "default/app=web+track=canary",
+        "default/app=web+track!=*+job-name!=*",
+        "default/app=web+track=canary+job-name!=*",
     ]
 
 
@@ -135,3 +139,29 @@ def test_workloads_that_call_each_other_are_struck_in_different_runs_and_in_at_m
         ["w2", "w6"],
         ["w3", "w7"],
     ]
+
+
+def test_the_pods_of_a_job_are_not_taken_for_those_of_a_workload_with_the_same_labels():
+    (workload,) = application(deployment()).workloads.values()
+    assert parse_pods(workload.pods).selects("default", {"app": "web"})
+    assert not parse_pods(workload.pods).selects("default", {"app": "web", "job-name": "migrate"})
+
+
+@pytest.mark.parametrize(
+    ("target", "refused_in"), [("http", ()), (8080, ()), ("web", ("sim", "proc")), (8081, ("sim",))]
+)
+@pytest.mark.parametrize("world", ["sim", "proc"])
+def test_a_service_that_leads_to_no_container_is_refused_at_once(target, refused_in, world):
+    web = deployment(container={"ports": [{"name": "http", "containerPort": 8080}]})
+    app = application(web, service("web", {"port": 80, "targetPort": target}))
+    refusal = pytest.raises(UsageError, match="declare 8080, http") if world in refused_in else nullcontext()
+    with refusal:
+        assert first_run.ways_to_ask(app, Options(world))[0]
+
+
+def test_the_trial_of_a_zone_is_valid_for_a_running_cluster_that_has_zones():
+    app = application(deployment(), service())
+    asked = dict.fromkeys(app.services, questions.Question("http", 80, {"path": "/"}))
+    setup = Setup(app, Stage(4, ("a", "b")), Options("proc"), asked)
+    trial = trials.trial_of(setup, "zone", setup.workloads)
+    assert reader.read(trials.to_yaml(trial.document), trial.name).shape.zones == ("a", "b")
