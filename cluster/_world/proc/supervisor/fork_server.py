@@ -181,9 +181,10 @@ class ForkServer:
                 os.killpg(message["pid"], message["signal"])
         return True
 
-    def _poweroff(self, message: Message) -> int:
+    def _poweroff(self, message: Message) -> list[Message]:
         self._interceptor.poweroff(message["machine"])
-        return self._containers.kill(message["machine"], forget=message["forget"])
+        self._containers.kill(message["machine"], forget=message["forget"])
+        return []
 
     def _shutdown(self, message: Message) -> bool:
         return self._teardown(spare=self._context.supervisor)
