@@ -79,11 +79,20 @@ class StressContainer(ContainerRule):
 
 @dataclass(frozen=True)
 class ContainerClock(ContainerRule):
-    """The wall clock is off by `offset` seconds; with a `period`, only in the first half of each period."""
+    """The wall clock is off by `offset` seconds; with a `period`, only in the first half of each period.
+
+    From the true time `since`, it also runs at `rate` times true time."""
 
     TYPE: ClassVar[str] = "container-clock"
     offset: float = 0.0
     period: float = 0.0
+    rate: float = 1.0
+    since: float = 0.0
+
+    def offset_at(self, now: float) -> float:
+        """Returns the seconds by which the wall clock is off at this true time."""
+        is_on = not self.period or now / self.period % 1 < 0.5
+        return (self.offset if is_on else 0.0) + (self.rate - 1) * (now - self.since)
 
 
 @dataclass(frozen=True)

@@ -78,6 +78,8 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
         missing.append("`up --dns`")
     if shape.scheduler is not None and profiles_of(shape.scheduler) != profiles_of(spec.scheduler_config):
         missing.append("the profiles of its `scheduler` (`up --scheduler-config`)")
+    if shape.track_volumes and not spec.track_volumes and spec.runtime != "simulated":
+        missing.append("`up --track-volumes`")
     missing += _missing_members(scenario.shape, spec)
     if missing:
         text = f"this scenario needs {' and '.join(missing)}, which the cluster does not have"
