@@ -106,7 +106,7 @@ def test_a_clock_or_a_disk_that_a_program_does_not_see_is_out_of_reach(cluster, 
     cluster.wait("pods app=db ready = 1")
     [fault] = cluster.strike(f"{{{action.format(target)}}}", "30s")
     assert fault.proof == "out of reach"
-    assert ("runs no program" if target == "pod:db" else "name them with pod:") in fault.effect
+    assert ("runs no program" if target == "pod:db" else "use real processes") in fault.effect
 
 
 @pytest.mark.parametrize(

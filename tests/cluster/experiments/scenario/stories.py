@@ -53,7 +53,7 @@ def _targets(action: str, name: str) -> st.SearchStrategy[Any]:
         words: tuple[str, ...] = ("worker-1", "workers", "zone:a", "one of workers", "node-of:web-0")
     elif action in ON_MEMBERS:
         words = ("store-1", "members", "leader:store", "one of members")
-    elif action in ("stress", "idle", "dns", "http", "delete", "evict"):
+    elif action in ("stress", "idle", "dns", "http", "delete", "evict", "crashPoint"):
         words = ("pod:web-0", "one of pods:app=web", "pods-on:worker-1")
     elif action == "api":
         words = ("apiserver-0", "kind:apiserver", "apiserver-of:kubelet-1")
@@ -74,6 +74,8 @@ GROUPS = (
 def _value(action: str, name: str, spec: FieldSpec) -> st.SearchStrategy[Any]:
     if (action, name) == ("delete", "amount"):
         return st.sampled_from(["one", "2", "50%", "up to 40%"])
+    if (action, name) == ("crashPoint", "upTo"):
+        return st.sampled_from([0, 10**9])  # never less than `n`
     if (action, name) == ("api", "code"):
         return st.sampled_from([429, 500, 503, 504])
     if name == "object" and spec.type == "text":
