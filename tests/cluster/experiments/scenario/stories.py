@@ -130,7 +130,7 @@ def _args(draw: st.DrawFn, action: str) -> dict[str, Any]:
         args |= {"way": "error", "volume": "/data", "by": table["by"].default} if action == "disk" else {}
     elif "containers" in table:
         args |= {name: table[name].default for name in ("containers", "volume", "calls", "errno") if name in table}
-        args |= {"way": "full"} if args.get("way") == "error" else {}
+        args |= {"way": "full"} if args.get("way") in ("error", "sync-drop", "truncate", "wipe") else {}
     if action == "disk":
         args |= {"mode": "", "way": args["way"].replace("permissions", "full")}
     if action == "loseDisk":
