@@ -62,7 +62,6 @@ GROUND = (
     "cluster._world.faults",
     "cluster._world.journal",
     "cluster._world.journal_text",
-    "cluster._world.power",
     "cluster._world.ruleset",
     "cluster._world.interface",
 )
@@ -134,8 +133,6 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._kubernetes.api": ("cluster._base.errors",),
     "cluster._experiments.scenario": (
-        "cluster._world.container_rules",
-        "cluster._world.power",
         "cluster._base.formats",
         "cluster._base.cluster_names",
         "cluster._containers.simulated",
@@ -159,7 +156,6 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._world.proc",
     ),
     "cluster._experiments.history": (
-        "cluster._world.power",
         "cluster._base.cluster_names",
         "cluster._base.spool",
         "cluster._base.documents",
@@ -171,8 +167,6 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._world.journal",
     ),
     "cluster._experiments.checkers": (
-        "cluster._world.container_rules",
-        "cluster._world.power",
         "cluster._base.cluster_names",
         "cluster._base.spool",
         "cluster._base.quantiles",
@@ -466,7 +460,7 @@ SHELLS_BY_FOLDER = {
     "cluster/_experiments/execution": "container_logs federation injector membership pod_answers cluster_setup "
     "cluster_hosts conditions context final_state observer register runner timeline",
     "cluster/_experiments/execution/cap": "clients experiment pacelc",
-    "cluster/_experiments/execution/nemesis": "store clock containers disk evictions machine power process",
+    "cluster/_experiments/execution/nemesis": "store clock disk evictions machine process",
     "cluster/_experiments/execution/nemesis/ambush": "action elections logs members reads scene",
     "cluster/_experiments/execution/inspection": "inspector member recovery",
     "cluster/_experiments/execution/workloads": "mixed own past client services lock objects runner watch",

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from cluster._kubernetes.api import meta, quantity
+from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.core.volume_validation import sources
 from cluster._kubernetes.api.core.volume_views import PROVISIONED_BY, attachable_name, claims_of, reachable_from
 from nodes._kubelet.environment import (
@@ -91,7 +91,7 @@ def volume_of(pod: Object, volume: Mapping[str, Any], around: EnvironmentSources
             return Volume(name, claim=claim_folder(pod, use.claim))
     kind = next((word for word, value in volume.items() if word != "name" and value is not None), "emptyDir")
     if kind == "emptyDir":
-        return Volume(name, in_memory=(volume.get(kind) or {}).get("medium") == "Memory")
+        return Volume(name)
     if kind == "hostPath":
         return _on_host(Volume(name), volume[kind])
     if kind not in (*FILE_SOURCES, "projected"):
@@ -118,8 +118,6 @@ def on_disk(volume: Volume, persistent: Object, node: Object) -> Volume:
         raise MissingReference("NodeAffinity check failed: no matching NodeSelectorTerms")
     if spec.get("volumeMode") == "Block":
         raise MissingReference("block devices are not supported")
-    if PROVISIONED_BY in meta.annotations_of(persistent):  # a folder that the user has named is as large as its disk
-        volume = replace(volume, capacity=quantity.bytes_of(spec["capacity"]["storage"]))
     if attachable_name(persistent):
         return replace(volume, disk=spec["csi"]["volumeHandle"])
     if spec.get("hostPath"):

@@ -29,7 +29,6 @@ from cluster._world.proc.supervisor.container_protocol import (
     ExecRequest,
     FlushRequest,
     LimitRequest,
-    ResizeRequest,
     LocalhostRequest,
     SignalRequest,
     StartRequest,
@@ -224,9 +223,6 @@ class ForkedRuntime(ABC):
         if await self._table.pid_of(key):
             with suppress(RuntimeFailure):  # it has just ended
                 await self._client.send(LimitRequest(key.id, self._files.kept(key).memory(limits)))
-
-    async def resize_volume(self, pod: str, volume: Volume) -> None:
-        await self._client.send(ResizeRequest(self._files.folder_of(pod, volume), volume.capacity))
 
     async def signal(self, key: ContainerKey, name: Literal["TERM", "KILL"]) -> None:
         if not self._table.runs(key):

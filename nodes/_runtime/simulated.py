@@ -206,9 +206,6 @@ class SimulatedRuntime:
         if record := self._records.get(key):
             record.faults.limit = limits.get("memory", 0)
 
-    async def resize_volume(self, pod: str, volume: Volume) -> None:
-        """A simulated volume holds no data, and so is never full."""
-
     async def signal(self, key: ContainerKey, name: Literal["TERM", "KILL"]) -> None:
         record = self._records.get(key)
         if record is None or record.ended is not None:

@@ -28,7 +28,7 @@ ASSUMED = (
 _MENDED = "-mended"
 _MADE_BY_PATCHES = ("blocking-budget", "attached-volume")
 _Incidents = dict[Cause, list[tuple[Ref, Incident]]]
-_LONG = ("power", "zone", "hang", "away", "control-plane", "upgrade")
+_LONG = ("power", "zone", "hang", "away")
 
 
 class Bench(Protocol):
