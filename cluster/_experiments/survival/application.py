@@ -69,7 +69,7 @@ class Workload:
 
     @property
     def lasting_containers(self) -> list[Object]:
-        """Its containers and its sidecars."""
+        """The containers that run for as long as the pod does, which includes its sidecars."""
         init = self.pod.get("initContainers") or ()
         return [*self.containers, *(each for each in init if each.get("restartPolicy") == "Always")]
 
