@@ -43,7 +43,7 @@ async def scale_command(words: tuple[str, ...], replicas: int, current: int, nam
         client = await session.client()
         for target in await _named(client, words, SCALABLE):
             try:
-                await _scale(client, target, namespace, replicas, current)
+                await set_replicas(client, target, namespace, replicas, current)
                 print(f"{_reference(target)} scaled", flush=True)
             except StatusError as error:
                 print_error(error)
@@ -51,7 +51,7 @@ async def scale_command(words: tuple[str, ...], replicas: int, current: int, nam
     return status
 
 
-async def _scale(client: Client, target: ResourceTarget, namespace: str, replicas: int, current: int) -> None:
+async def set_replicas(client: Client, target: ResourceTarget, namespace: str, replicas: int, current: int) -> None:
     kind, version = target.kind.key, ""
     if current >= 0:
         now = await client.get_scale(kind, target.name, namespace)
@@ -59,7 +59,14 @@ async def _scale(client: Client, target: ResourceTarget, namespace: str, replica
         if now["spec"].get("replicas", 0) != current:
             text = f"expected replicas to be {current}, was {now['spec'].get('replicas', 0)}"
             raise UsageError(text, place=_reference(target), status=1)
-    await client.scale(kind, target.name, namespace, replicas, resource_version=version)
+    try:
+        await client.scale(kind, target.name, namespace, replicas, resource_version=version)
+    except StatusError as error:
+        # The write went to a leader that has been replaced since. Setting the same number twice does no harm, but a
+        # precondition would fail on the first write's own effect.
+        if version or error.reason != "Timeout" or not error.details.get("leader"):
+            raise
+        await client.scale(kind, target.name, namespace, replicas)
 
 
 async def _named(client: Client, words: tuple[str, ...], kinds: tuple[str, ...]) -> list[ResourceTarget]:
