@@ -14,7 +14,6 @@ from typing import Any
 from cluster._base.addresses import machine_ip, split_machine
 from cluster._base.cluster_names import HUB
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.admin.component_logs import ComponentLog
 from cluster._entrances.admin.context import LiveContext
 from cluster._entrances.admin.session import Session, hides_faults
 from cluster._entrances.gym import moves
@@ -31,7 +30,7 @@ from cluster._experiments.report.beliefs import HUB_KINDS
 from cluster._experiments.scenario.model import ClusterShape, MemberShape
 from cluster._experiments.scenario.semantics import POD_ADDONS
 from cluster._kubernetes.api.federation import names
-from cluster._world.journal_text import describe
+from cluster._world.proc.journal import journal_files, read_one
 from cluster._world.proc.journal_tail import JournalTail
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.world import STATES
@@ -183,18 +182,13 @@ class Connection:
                 self._picture.beliefs.record(event["data"]["machine"], "poweroff", {})
 
     async def _date_election(self, picture: Picture, layout: Layout) -> None:
-        """Looks up in its log when the leader that a new connection has found was elected."""
-
-        def elected_at(name: str, term: int) -> float:
-            words = describe("role", {"role": "leader", "term": term})
-            lines = ComponentLog(layout, name, journal=False).new_lines()
-            return max((time for time, text in lines if text.endswith(words)), default=0.0)
-
+        """Looks up in its journal when the leader that a new connection has found was elected."""
         await self._leader_found[picture].wait()
         for name, member in picture.members().items():
-            with suppress(UsageError, OSError):  # an etcd outside of the cluster has no log here
-                if member["role"] == "leader" and (time := await asyncio.to_thread(elected_at, name, member["term"])):
-                    picture.date_election(name, member["term"], time)
+            if member["role"] == "leader":
+                with suppress(OSError):
+                    if time := await asyncio.to_thread(elected_at, layout, name, member["term"]):
+                        picture.date_election(name, member["term"], time)
 
     def show_round(self) -> None:
         self._picture.put("round", moves.standing(self.session.folder))
@@ -289,6 +283,17 @@ class Connection:
         for name in own or context.members:
             picture.member(self.world.time(), name)
         await asyncio.gather(*map(ask, own or context.members))
+
+
+def elected_at(layout: Layout, member: str, term: int) -> float | None:
+    """Returns when a member became the leader of a term, or None if its journal does not have that record."""
+    first = layout.journal(member, 0)
+    boots = [file.boot for file in journal_files(first.parent) if file.host == first.stem]
+    # A leader does not outlive its process, so only the last boot is read.
+    for record in read_one(layout.journal(member, max(boots, default=0))):
+        if record[4] == "role" and (record[5]["role"], record[5]["term"]) == ("leader", term):
+            return float(record[0])
+    return None
 
 
 async def _run_all(*works: Callable[[], Coroutine[None, None, None]]) -> None:
