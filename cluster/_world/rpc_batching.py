@@ -97,7 +97,7 @@ class BatchingClient:
         for waiter in waiters:
             if not waiter.done():
                 text = f"no answer from {batch.dst} to {batch.kind} within {batch.timeout:g} s"
-                waiter.set_exception(StatusError("Timeout", text))
+                waiter.set_exception(StatusError("Timeout", text, {"asked": [batch.dst]}))
 
     def receive(self, corr: int, kind: str, body: Any) -> bool:
         """An answer; False if it belongs to no request of this client."""

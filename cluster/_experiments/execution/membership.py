@@ -7,7 +7,6 @@ configuration. To remove one: the store's configuration first. So the file alway
 from __future__ import annotations
 
 import asyncio
-import re
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -122,7 +121,7 @@ async def _rescue_apiservers(context: RunContext) -> None:
             try:
                 await client.get("Namespace", "default")
             except StatusError as error:  # one that a fault keeps from a present member is left as it is
-                asked = set(re.findall(r"store-\d+", error.message))
+                asked = set(error.details.get("asked", ()))
                 if error.reason == "Timeout" and asked.isdisjoint(context.members):
                     await context.boot_anew(placed)
 

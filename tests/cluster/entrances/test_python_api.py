@@ -177,6 +177,13 @@ def test_apiservers_that_missed_the_replacement_of_all_members_reach_the_store()
                 assert cluster.get("namespace", "default")
 
 
+def test_a_timeout_of_the_store_names_the_member_that_was_asked():
+    with capstan.Cluster.simulated(masters=1, workers=0, profile="kubernetes") as cluster, cluster.pause("store-0"):
+        with pytest.raises(capstan.StatusError) as caught:
+            cluster.get("namespace", "default")
+        assert (caught.value.reason, caught.value.details["asked"]) == ("Timeout", ["store-0"])
+
+
 def test_a_fault_ends_with_its_block_and_keeps_its_hits(cluster):
     with cluster.isolate("worker-0") as fault:
         cluster.wait("node worker-0 is NotReady", within=120)
