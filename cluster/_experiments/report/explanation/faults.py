@@ -65,6 +65,8 @@ def victims(
         for key in hit[:MAX_NAMED]:
             left = history.left_at(key, fault.since)
             kept = f"until {left:.1f} s" if left <= until else "all the while"
+            if (back := history.back_at(key, left)) < min(until, fault.until or math.inf):
+                kept += f", and again from {back:.1f} s"
             pod = pods.placed(known[key], objects)
             yield f"  It struck pod {pod}, {share} of Service {history.key}, which listed it as ready {kept}."
         if len(hit) > MAX_NAMED:

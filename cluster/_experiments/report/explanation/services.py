@@ -44,6 +44,10 @@ class ServiceHistory:
         """Returns when a pod that was a ready endpoint at that time ceased to be one; infinite if it never did."""
         return next((span.since for span in self.spans if span.since > after and pod not in span.pods), math.inf)
 
+    def back_at(self, pod: str, after: float) -> float:
+        """Returns when a pod that was no ready endpoint at that time became one again; infinite if it never did."""
+        return next((span.since for span in self.spans if span.since > after and pod in span.pods), math.inf)
+
     def departures(self, since: float, until: float) -> Iterator[tuple[float, str]]:
         """Yields each time at which a pod ceased to be a ready endpoint, with the pod."""
         for before, after in pairwise(self.spans):

@@ -431,3 +431,12 @@ def test_datagrams_are_not_called_connections():
     links = (LinkCount(f"pod/{api}", "udp:worker-1", 7, 0), LinkCount("pod/other/agent", "tcp:worker-1", 9, 0))
     text = said(replace(run, strikes=(replace(fault, links=links),)))
     assert re.findall("It hit .*", text) == [f"It hit 7 datagrams to worker-1, from pod/{api}."]
+
+
+def test_a_pod_that_is_ready_again_while_its_fault_lasts_is_said_to_be():
+    (fault,) = shop().strikes
+    back = with_endpoints_again()
+    run = asked("db", "refused", fault.since, back + 1)
+    assert "and again from" not in said(replace(run, strikes=(replace(fault, until=without_endpoints()),)))
+    longer = replace(run, strikes=(replace(fault, until=back + 1),))
+    assert re.search(r"which listed it as ready until [\d.]+ s, and again from [\d.]+ s\.", said(longer))
