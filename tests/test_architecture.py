@@ -62,6 +62,7 @@ GROUND = (
     "cluster._world.faults",
     "cluster._world.journal",
     "cluster._world.journal_text",
+    "cluster._world.power",
     "cluster._world.ruleset",
     "cluster._world.interface",
 )
@@ -133,6 +134,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._kubernetes.api": ("cluster._base.errors",),
     "cluster._experiments.scenario": (
+        "cluster._world.container_rules",
+        "cluster._world.power",
         "cluster._base.formats",
         "cluster._base.cluster_names",
         "cluster._containers.simulated",
@@ -156,6 +159,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._world.proc",
     ),
     "cluster._experiments.history": (
+        "cluster._world.power",
         "cluster._base.cluster_names",
         "cluster._base.spool",
         "cluster._base.documents",
@@ -167,6 +171,8 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._world.journal",
     ),
     "cluster._experiments.checkers": (
+        "cluster._world.container_rules",
+        "cluster._world.power",
         "cluster._base.cluster_names",
         "cluster._base.spool",
         "cluster._base.quantiles",
@@ -460,7 +466,7 @@ SHELLS_BY_FOLDER = {
     "cluster/_experiments/execution": "container_logs federation injector membership pod_answers cluster_setup "
     "cluster_hosts conditions context final_state observer register runner timeline",
     "cluster/_experiments/execution/cap": "clients experiment pacelc",
-    "cluster/_experiments/execution/nemesis": "store clock disk evictions machine process",
+    "cluster/_experiments/execution/nemesis": "store clock containers disk evictions machine power process",
     "cluster/_experiments/execution/nemesis/ambush": "action elections logs members reads scene",
     "cluster/_experiments/execution/inspection": "inspector member recovery",
     "cluster/_experiments/execution/workloads": "mixed own past client services lock objects runner watch",

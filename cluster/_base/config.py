@@ -351,6 +351,8 @@ class ClusterSpec:
     """The schedulers' KubeSchedulerConfiguration as plain data. It is empty for the default profile."""
     federation: FederationMembers | None = None
     """The members of a federation whose hub this cluster is. A member's spec is that of any other cluster."""
+    track_volumes: bool = False
+    """Whether the volumes of containers know what was synced, so that a power cut can lose the rest."""
 
     def __post_init__(self) -> None:
         checks = (

@@ -312,7 +312,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
 
 def member_spec(hub: ClusterSpec, member: Member, subnet: int) -> ClusterSpec:
     """Returns the spec of a new member. It takes from its hub what a federation's clusters have in common."""
-    names = ("profile", "runtime", "bus_curve", "strict_images", "dns", "dns_upstream", "pull")
+    names = ("profile", "runtime", "bus_curve", "strict_images", "dns", "dns_upstream", "pull", "track_volumes")
     shared, timing = {name: getattr(hub, name) for name in names}, hub.timing.federated(member.masters)
     return ClusterSpec(member.masters, member.workers, subnet=subnet, timing=timing, **shared)
 

@@ -21,6 +21,7 @@ MOVED: dict[str, tuple[str, str]] = {
     "cluster.controllers": ("", ""),
     "cluster.controllers.controller": ("cluster._kubernetes.controllers.view", ""),
     "cluster.experiments.cluster_setup": ("cluster._experiments.execution.cluster_hosts", ""),
+    "cluster.experiments.nemesis.machine": ("cluster._experiments.execution.nemesis.power", ""),
     "cluster.experiments.workloads.http": ("cluster._experiments.execution.workloads.services", ""),
     "cluster.experiments.workloads.http_real": ("cluster._experiments.execution.workloads.http_request", ""),
     "cluster.history.jepsen": ("", "from_edn=@unused_checks"),

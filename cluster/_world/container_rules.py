@@ -36,14 +36,14 @@ def why_out_of_reach(effect: str) -> str:
 
 @dataclass(frozen=True)
 class ContainerRule(Rule):
-    """Acts on the containers of the pods `src` whose names match `kinds`; without `kinds`, on all of them."""
+    """Acts on the containers whose names match `kinds`, or without `kinds` on all, of the pods or machines `src`."""
 
     def matches_link(self, link: Link) -> bool:
         return False
 
-    def concerns(self, pod: str, container: str) -> bool:
+    def concerns(self, pod: str, container: str, machine: str = "") -> bool:
         """Returns whether the rule is for this container. `pod` is "namespace/name"."""
-        return POD + pod in self.src and self.matches_kind(container)
+        return (POD + pod in self.src or machine in self.src) and self.matches_kind(container)
 
 
 @dataclass(frozen=True)
@@ -79,11 +79,20 @@ class StressContainer(ContainerRule):
 
 @dataclass(frozen=True)
 class ContainerClock(ContainerRule):
-    """The wall clock is off by `offset` seconds; with a `period`, only in the first half of each period."""
+    """The wall clock is off by `offset` seconds; with a `period`, only in the first half of each period.
+
+    From the true time `since`, it also runs at `rate` times true time."""
 
     TYPE: ClassVar[str] = "container-clock"
     offset: float = 0.0
     period: float = 0.0
+    rate: float = 1.0
+    since: float = 0.0
+
+    def offset_at(self, now: float) -> float:
+        """Returns the seconds by which the wall clock is off at this true time."""
+        is_on = not self.period or now / self.period % 1 < 0.5
+        return (self.offset if is_on else 0.0) + (self.rate - 1) * (now - self.since)
 
 
 @dataclass(frozen=True)
@@ -102,9 +111,12 @@ class VolumeFault(ContainerRule):
     probability: float = 1.0
     spared: str = ""
     way: str = ""
-    """What the entry called it; only for people to read."""
+    """What the entry called it. `DAMAGES` and `SYNC_WAYS` act by this word alone. On a tracked volume, "full" with
+    its usual calls and error, and for all files, takes the free space away instead."""
     mode: int | None = None
     """The permissions that `stat` reports instead of the true ones."""
+    seed: int = 0
+    """Decides which bytes a damage meets."""
 
     def covers(self, mount: str, inside: str) -> bool:
         """Returns whether the rule is for the file at the path `inside` of the volume whose mountPath is `mount`."""
@@ -117,6 +129,25 @@ class VolumeFault(ContainerRule):
         )
 
 
+SYNC_WAYS = ("lie", "sync-drop")
+"""Only a tracked volume has these ways. With "lie" a sync succeeds and makes nothing durable. With "sync-drop" the
+first sync of a file with unsynced data fails, and that data is dropped, as Linux does."""
+DAMAGES = ("flip", "truncate", "tear", "wipe")
+"""These ways change the files once, when the rule is installed, whether the volume is tracked or not, and whether its
+containers run or not. They flip one bit of each file, cut its end off, zero a part of its last page, or remove it."""
+
+
+@dataclass(frozen=True)
+class CrashPoint(VolumeFault):
+    """Counts the `calls` ("write", "sync", "rename") on the files that it covers, in tracked volumes. The `n`-th is
+    carried out and answered. From then on every change of that disk waits, until its power is cut or the rule ends.
+    With n = 0 it only counts."""
+
+    TYPE: ClassVar[str] = "container-crash-point"
+    error: int = 0
+    n: int = 0
+
+
 def _with_contents(pattern: str) -> str:
     """Returns a pattern for what this one names and all that is below it, in paths that end with a slash."""
     pattern = posixpath.normpath(pattern)
@@ -125,7 +156,7 @@ def _with_contents(pattern: str) -> str:
 
 CONTAINER_RULES: Mapping[str, type[ContainerRule]] = {
     kind.TYPE: kind
-    for kind in (KillContainer, PauseContainer, IdleContainer, StressContainer, ContainerClock, VolumeFault)
+    for kind in (KillContainer, PauseContainer, IdleContainer, StressContainer, ContainerClock, VolumeFault, CrashPoint)
 }
 
 

@@ -14,6 +14,7 @@ from cluster._world.faults import Rule
 from cluster._world.host import Address, Component, Host
 from cluster._world.journal import Record
 from cluster._world.member_host import as_member
+from cluster._world.power import CrashProgress, PowerCut, VolumeLoss
 from cluster._world.ruleset import Count
 
 
@@ -76,8 +77,13 @@ class World(Protocol):
         """The monotonic clock and all timers of the machine's hosts run `rate` times as fast from now on (`skew`
         changes the wall clock only). UsageError in a world that cannot do this."""
 
-    async def poweroff(self, machine: str) -> None:
-        """Crash all hosts of the machine at once. What they kept under `cluster._world.host.VOLATILE` is lost."""
+    async def poweroff(self, machine: str, cut: PowerCut | None = None) -> Sequence[VolumeLoss]:
+        """Crash all hosts of the machine at once. What they kept under `cluster._world.host.VOLATILE` is lost.
+
+        Returns what `cut` has done to each volume that a real container has mounted there since the last power cut."""
+
+    async def crash_points(self) -> Mapping[str, CrashProgress]:
+        """How far each `CrashPoint` has counted, by its id, healed rules included."""
 
     async def poweron(self, machine: str) -> None:
         """Boot all hosts of the machine that are down, with their disks."""

@@ -12,6 +12,7 @@ from cluster._world.host import Address, Host
 from cluster._world.interface import HostStatus, Spec, World
 from cluster._world.journal import DELIVER, DROP, SEND, Record
 from cluster._world.member_host import as_member
+from cluster._world.power import CrashProgress, PowerCut, VolumeLoss
 from cluster._world.ruleset import Count
 
 
@@ -48,8 +49,12 @@ class MemberWorld:
     async def drift(self, machine: str, rate: float) -> None:
         await self.whole.drift(self._outward(machine), rate)
 
-    async def poweroff(self, machine: str) -> None:
-        await self.whole.poweroff(self._outward(machine))
+    async def poweroff(self, machine: str, cut: PowerCut | None = None) -> Sequence[VolumeLoss]:
+        return await self.whole.poweroff(self._outward(machine), cut)
+
+    async def crash_points(self) -> Mapping[str, CrashProgress]:
+        found = await self.whole.crash_points()
+        return {id: replace(each, machine=each.machine and self._inward(each.machine)) for id, each in found.items()}
 
     async def poweron(self, machine: str) -> None:
         await self.whole.poweron(self._outward(machine))

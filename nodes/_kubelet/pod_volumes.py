@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import Protocol
 
 from cluster._base.errors import StatusError
@@ -177,12 +178,17 @@ class PodVolumes:
 
     async def _finish_resizes(self) -> None:
         context = self._context
-        for volume in self._persistent.values():
-            with suppress(StatusError):  # again with the next refresh
-                if PROVISIONED_BY in meta.annotations_of(volume) and await context.volume_sources.finish_resize(volume):
+        provisioned = {key: v for key, v in self._persistent.items() if PROVISIONED_BY in meta.annotations_of(v)}
+        for key, volume in provisioned.items():
+            with suppress(StatusError, RuntimeFailure):  # again with the next refresh
+                if await context.volume_sources.finish_resize(volume, partial(self._grow, key)):
                     name, node = meta.name_of(volume), context.config.node
                     text = f'MountVolume.NodeExpandVolume succeeded for volume "{name}" {node}'
                     context.emit(self._worker.pod, "Normal", "FileSystemResizeSuccessful", text)
+
+    async def _grow(self, name: str, capacity: int) -> None:
+        self.mounted[name] = replace(self.mounted[name], capacity=capacity)
+        await self._context.runtime.resize_volume(self._worker.uid, self.mounted[name])
 
     async def _enforce_limit(self, name: str, limit: str) -> None:
         context, worker = self._context, self._worker

@@ -32,7 +32,8 @@ class ContainerKey:
 class Volume:
     """The contents of a volume. `files`: relative path to content, with the permissions of `modes` or else `mode`;
     None: a folder. That is the pod's own, unless it is a `disk` that travels (its handle), a `host_path` of the machine
-    (with Kubernetes' `host_type`), or only the node's folder for a `claim`."""
+    (with Kubernetes' `host_type`), or only the node's folder for a `claim`. A `capacity` limits its bytes. One that
+    is `in_memory` is on no disk."""
 
     name: str
     files: Mapping[str, bytes] | None = None
@@ -42,6 +43,8 @@ class Volume:
     disk: str = ""
     host_path: str = ""
     host_type: str = ""
+    capacity: int = 0
+    in_memory: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -287,6 +290,9 @@ class Runtime(Protocol):
 
     async def update(self, key: ContainerKey, limits: Mapping[str, int]) -> None:
         """Change `ContainerSpec.limits` of a running container. No error if it does not run."""
+
+    async def resize_volume(self, pod: str, volume: Volume) -> None:
+        """Gives a volume that is mounted its new `capacity`. `pod` is a uid."""
 
     async def signal(self, key: ContainerKey, name: Literal["TERM", "KILL"]) -> None:
         """No error if it does not run."""

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
 from cluster._base.errors import StatusError
-from cluster._kubernetes.api import meta
+from cluster._kubernetes.api import meta, quantity
 from cluster._kubernetes.api.core.volume_views import RESIZE_PENDING, ClaimUse
 from cluster._kubernetes.client.client import Client
 from cluster._world.host import Clock
@@ -77,13 +78,15 @@ class VolumeSources:
             why = f"PV {claim['spec']['volumeName']} is not bound to it"
         raise MissingReference(f"error processing PVC {meta.namespace_of(pod)}/{use.claim}: {why}")
 
-    async def finish_resize(self, volume: Object) -> bool:
-        """The node's part of an expansion: the claim of a mounted volume gets the new size. False if none is due."""
+    async def finish_resize(self, volume: Object, grow: Callable[[int], Awaitable[None]]) -> bool:
+        """The node's part of an expansion: the claim of a mounted volume gets the new size, once `grow` has given the
+        volume so many bytes. False if none is due."""
         ref = volume["spec"]["claimRef"]
         claim = await self._client.get(CLAIM, ref["name"], ref["namespace"], resource_version="0")
         if meta.condition(claim, RESIZE_PENDING) is None or meta.uid_of(claim) != ref["uid"]:
             return False
         enlarged = await self._client.get(VOLUME, meta.name_of(volume))
+        await grow(quantity.bytes_of(enlarged["spec"]["capacity"]["storage"]))
         others = [c for c in claim["status"]["conditions"] if c["type"] not in (RESIZE_PENDING, "Resizing")]
         patch = {
             "metadata": {"resourceVersion": claim["metadata"]["resourceVersion"]},

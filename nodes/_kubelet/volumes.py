@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from cluster._kubernetes.api import meta
+from cluster._kubernetes.api import meta, quantity
 from cluster._kubernetes.api.core.volume_validation import sources
 from cluster._kubernetes.api.core.volume_views import PROVISIONED_BY, attachable_name, claims_of, reachable_from
 from nodes._kubelet.environment import (
@@ -91,7 +91,7 @@ def volume_of(pod: Object, volume: Mapping[str, Any], around: EnvironmentSources
             return Volume(name, claim=claim_folder(pod, use.claim))
     kind = next((word for word, value in volume.items() if word != "name" and value is not None), "emptyDir")
     if kind == "emptyDir":
-        return Volume(name)
+        return Volume(name, in_memory=_is_in_memory(volume))
     if kind == "hostPath":
         return _on_host(Volume(name), volume[kind])
     if kind not in (*FILE_SOURCES, "projected"):
@@ -111,6 +111,10 @@ def volume_of(pod: Object, volume: Mapping[str, Any], around: EnvironmentSources
     return Volume(name, files, mode=0o644 if mode is None else int(mode), modes=modes)
 
 
+def _is_in_memory(volume: Mapping[str, Any]) -> bool:
+    return bool((volume.get("emptyDir") or {}).get("medium") == "Memory")
+
+
 def on_disk(volume: Volume, persistent: Object, node: Object) -> Volume:
     """The volume of a claim, at the place that its PersistentVolume names."""
     spec = persistent["spec"]
@@ -118,6 +122,8 @@ def on_disk(volume: Volume, persistent: Object, node: Object) -> Volume:
         raise MissingReference("NodeAffinity check failed: no matching NodeSelectorTerms")
     if spec.get("volumeMode") == "Block":
         raise MissingReference("block devices are not supported")
+    if PROVISIONED_BY in meta.annotations_of(persistent):  # a folder that the user has named is as large as its disk
+        volume = replace(volume, capacity=quantity.bytes_of(spec["capacity"]["storage"]))
     if attachable_name(persistent):
         return replace(volume, disk=spec["csi"]["volumeHandle"])
     if spec.get("hostPath"):

@@ -9,18 +9,23 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from cluster._world.proc.remove_tree import remove_tree
+from cluster._world.proc.volumes.mounted import MountedVolume
 from cluster._world.wire import WireError, pack, unpack
 from nodes._kubelet.runtime import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume
 from nodes._runtime.kept import Kept
-from nodes._runtime.volume_folders import CLAIMS, VOLUMES, VolumeFolders, path_inside, replace_link
+from nodes._runtime.volume_folders import CLAIMS, UNSYNCED, VOLUMES, VolumeFolders, path_inside, replace_link
 
 __all__ = ["CLAIMS", "VOLUMES", "ContainerFiles", "path_inside"]
 
 SPEC = "spec"
+
+
+def target_of(mount: Mount) -> str:
+    return os.path.normpath(f"/{mount.path.lstrip('/')}")
 
 
 class ContainerFiles:
@@ -96,6 +101,21 @@ class ContainerFiles:
                 self._volumes.set_up(spec.key.pod, volume)
         for mount in sorted(spec.mounts, key=lambda mount: len(path_inside(Path(), mount.path).parts)):
             yield mount, self._source(spec.key, volumes.get(mount.volume) or Volume(mount.volume), mount)
+
+    def folder_of(self, pod: str, volume: Volume) -> str:
+        return os.path.realpath(self._volumes.place(pod, volume))
+
+    def on_disks(self, spec: ContainerSpec, sources: Iterable[tuple[Mount, Path]]) -> tuple[MountedVolume, ...]:
+        """Describes those of a container's mounts that faults of disks reach."""
+        volumes, found = {volume.name: volume for volume in spec.volumes}, []
+        for mount, source in sources:
+            volume = volumes.get(mount.volume) or Volume(mount.volume)
+            if volume.files is None and not volume.in_memory:
+                place, scratch = self.folder_of(spec.key.pod, volume), self.root.parent / UNSYNCED
+                disk = place if volume.disk else os.path.realpath(self.root)
+                paths = os.path.realpath(source), place, disk, os.path.realpath(scratch)
+                found.append(MountedVolume(target_of(mount), *paths, volume.capacity, bool(volume.disk)))
+        return tuple(found)
 
     def _source(self, key: ContainerKey, volume: Volume, mount: Mount) -> Path:
         place = self._volumes.place(key.pod, volume)

@@ -28,7 +28,9 @@ from cluster._world.proc.sandbox.launch import Keeper, open_terminal
 from cluster._world.proc.sandbox.spec import CAPABILITIES, Bind, Sandbox
 from cluster._world.proc.supervisor.container_protocol import SignalRequest, StartRequest
 from cluster._world.proc.supervisor.strays import MARK
-from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec, Isolation, RuntimeFailure
+from cluster._world.proc.volumes.mounted import MountedVolume
+from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec, Isolation, Mount, RuntimeFailure
+from nodes._runtime.container_files import target_of
 from nodes._runtime.exit_messages import MESSAGE, termination_message
 from nodes._runtime.forked import RESOLVER, ForkedRuntime, Plan, console_words
 from nodes._runtime.image_pull import unpack
@@ -51,7 +53,7 @@ class ContainerRuntime(ForkedRuntime):
 
     async def _plan(self, spec: ContainerSpec, built: StoredImage | None) -> Plan:
         chosen, env = self._program(spec, built)
-        sandbox = await self._sandbox(spec, built)
+        sandbox, volumes = await self._sandbox(spec, built)
         cwd = os.path.join("/", spec.working_dir or (built.config.working_dir if built else ""))
         if "\0" in cwd:
             raise RuntimeFailure(CONFIG_ERROR, f"workingDir {cwd!r} contains a zero byte")
@@ -84,10 +86,13 @@ class ContainerRuntime(ForkedRuntime):
             keeper=keeper if kept.typed else None,
             terminal=spec.tty,
             mounts={mount.path: mount.path for mount in spec.mounts},
+            volumes=volumes,
         )
         return Plan(chosen, request, kept)
 
-    async def _sandbox(self, spec: ContainerSpec, built: StoredImage | None) -> Sandbox:
+    async def _sandbox(
+        self, spec: ContainerSpec, built: StoredImage | None
+    ) -> tuple[Sandbox, tuple[MountedVolume, ...]]:
         """Makes the container's layer, its volumes and the files that are mounted into it, and describes them."""
         folder, isolation = self._files.of(spec.key), spec.isolation
         real = built is not None and bool(built.layers)
@@ -107,7 +112,8 @@ class ContainerRuntime(ForkedRuntime):
             sandbox = replace(sandbox, hidden=stands_for.owns if stands_for else (), shown=self._needed_by_tools())
         try:
             await asyncio.to_thread(_make_layer, folder, None if real else built)
-            return replace(sandbox, binds=(*self._own_files(spec, sandbox.hostname), *self._volumes(spec)))
+            own, sources = self._own_files(spec, sandbox.hostname), list(self._files.sources(spec))
+            return replace(sandbox, binds=(*own, *_binds(spec, sources))), self._files.on_disks(spec, sources)
         except OSError as error:
             raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
 
@@ -161,19 +167,6 @@ class ContainerRuntime(ForkedRuntime):
         (shared := self._files.root / spec.key.pod / ".shm").mkdir(exist_ok=True)
         return [*binds, Bind(str(shared), "/dev/shm")]
 
-    def _volumes(self, spec: ContainerSpec) -> list[Bind]:
-        """Returns the container's mounts. As in Kubernetes, the files of ConfigMaps, Secrets and the like are always
-        read-only."""
-        projected = {volume.name for volume in spec.volumes if volume.files is not None}
-        return [
-            Bind(
-                str(source),
-                os.path.normpath(f"/{mount.path.lstrip('/')}"),
-                mount.read_only or mount.volume in projected,
-            )
-            for mount, source in self._files.sources(spec)
-        ]
-
     async def _pids_of(self, spec: ContainerSpec) -> str:
         """Returns the id of the container whose PID namespace this one joins, if any."""
         pod = spec.key.pod
@@ -213,6 +206,12 @@ class ContainerRuntime(ForkedRuntime):
 
     def _exit_message(self, container: Container) -> str:
         return termination_message(self._files, container)
+
+
+def _binds(spec: ContainerSpec, sources: list[tuple[Mount, Path]]) -> list[Bind]:
+    """As in Kubernetes, the files of ConfigMaps, Secrets and the like are always read-only."""
+    projected = {volume.name for volume in spec.volumes if volume.files is not None}
+    return [Bind(str(path), target_of(each), each.read_only or each.volume in projected) for each, path in sources]
 
 
 def _make_layer(folder: Path, built: StoredImage | None) -> None:

@@ -30,6 +30,7 @@ from cluster._world.proc.supervisor.container_protocol import (
     FlushRequest,
     LimitRequest,
     LocalhostRequest,
+    ResizeRequest,
     SignalRequest,
     StartRequest,
 )
@@ -45,6 +46,7 @@ from nodes._kubelet.runtime import (
     OnExit,
     ProbeResult,
     RuntimeFailure,
+    Volume,
 )
 from nodes._runtime import accounting
 from nodes._runtime.absent_image import why_not_found
@@ -223,6 +225,9 @@ class ForkedRuntime(ABC):
         if await self._table.pid_of(key):
             with suppress(RuntimeFailure):  # it has just ended
                 await self._client.send(LimitRequest(key.id, self._files.kept(key).memory(limits)))
+
+    async def resize_volume(self, pod: str, volume: Volume) -> None:
+        await self._client.send(ResizeRequest(self._files.folder_of(pod, volume), volume.capacity))
 
     async def signal(self, key: ContainerKey, name: Literal["TERM", "KILL"]) -> None:
         if not self._table.runs(key):

@@ -61,6 +61,7 @@ class ProcessRuntime(ForkedRuntime):
             memory=kept.memory(spec.limits),
             room=kept.room,
             mounts={mount.path: str(path_inside(home, mount.path)) for mount in spec.mounts},
+            volumes=self._files.on_disks(spec, self._files.sources(spec)),
         )
         return Plan(chosen, request, kept)
 

@@ -32,6 +32,7 @@ from nodes._kubelet.runtime import (
     ResourceUsage,
     RuntimeFailure,
     Session,
+    Volume,
     lost,
 )
 from nodes._runtime.image_pull import ImageSource
@@ -205,6 +206,9 @@ class SimulatedRuntime:
         """Takes the new memory limit, which matters to a simulated container only under stress."""
         if record := self._records.get(key):
             record.faults.limit = limits.get("memory", 0)
+
+    async def resize_volume(self, pod: str, volume: Volume) -> None:
+        """A simulated volume holds no data, and so is never full."""
 
     async def signal(self, key: ContainerKey, name: Literal["TERM", "KILL"]) -> None:
         record = self._records.get(key)

@@ -3,6 +3,7 @@
     ROOT/<pod uid>/.volumes/<name>    emptyDir, and the files of ConfigMaps, Secrets and the like
     ROOT/.host/                       the machine's "/" for hostPath volumes and local disks
     ROOT/../.disks/<handle>           disks that travel; all machines reach them
+    ROOT/../.unsynced/                what would undo unsynced changes, while the cluster is up and tracks its volumes
 
 Files change all at once, as in Kubernetes: each is a link into `..data`, which is a link to the current version.
 """
@@ -21,6 +22,7 @@ from cluster._world.wire import pack
 from nodes._kubelet.runtime import RuntimeFailure, Volume
 
 VOLUMES, HOST, DISKS = ".volumes", ".host", ".disks"
+UNSYNCED = ".unsynced"
 CLAIMS = ".claims"
 """Earlier releases kept a folder for each claim's name here. It becomes the claim's disk."""
 CURRENT = "..data"

@@ -235,6 +235,7 @@ def proc_config(spec: ClusterSpec) -> ProcConfig:
         places=places,
         subnet=spec.subnet,
         curve=spec.bus_curve,
+        tracked_volumes=spec.track_volumes,
         pack=spec.pack,
         batch=bool(spec.pack) and spec.profile == "kubernetes",
     )

@@ -97,6 +97,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         dns=flags.get("dns", False),
         dns_upstream=flags.get("dns_upstream", ""),
         strict_images=flags.get("strict_images", False),
+        track_volumes=flags.get("track_volumes", False),
         pull=flags.get("pull", False),
         bus_curve=flags.get("bus_curve", True),
         stores=flags.get("stores", {}),
@@ -148,6 +149,7 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
 @click.option(
     "--runtime", default="container", help="container, process or simulated.  [default: container, where possible]"
 )
+@click.option("--track-volumes/--no-track-volumes", help="Let a power cut lose what pods have not synced.")
 @click.option("--strict-images/--no-strict-images", help="Fail to pull what `image ls` does not show.")
 @click.option("--pull/--no-pull", help="Let kubelets download the images that were neither loaded nor built.")
 @click.option("--dns/--no-dns", help="Install kube-dns, and let pods ask it.  [default: on for real pods]")

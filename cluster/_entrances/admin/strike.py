@@ -59,6 +59,7 @@ async def strike(standing: RunContext, scenario: Scenario, seed: int) -> RunLog:
     """Returns the log of what was done, with the evidence. Faults are undone however it ends."""
     world, steps = standing.world, list(semantics.walk_steps(scenario.timeline))
     waits = sum(s.within for s in steps if s.action == "await" or s.when is not None)
+    waits += sum(map(semantics.crash_point_waits, steps))
     began = world.time()
     context = copy(standing)  # with the same connections, but a log and an end of its own
     is_shared, entry = context.environment.name == "proc", scenario.timeline[0]
@@ -82,6 +83,9 @@ async def strike(standing: RunContext, scenario: Scenario, seed: int) -> RunLog:
             context.connected_store,
         )
     # A running cluster's journal is long, or switched off: the states of processes before the action stand in for it.
-    counted = {n: r if r.rules else replace(r, evidence="done") for n, r in timeline.results.items()}
+    counted = {
+        n: r if set(r.rules) - set(r.container_rules) else replace(r, evidence="done")
+        for n, r in timeline.results.items()
+    }
     context.log.faults = confirm_faults(context.log.faults, counted, await world.fault_counts(), ())
     return context.log

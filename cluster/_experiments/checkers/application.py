@@ -23,6 +23,7 @@ from cluster._experiments.history.members import cluster_of_client
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Contact, InjectedFault, Run, TimelineEvent
 from cluster._kubernetes.api import meta
+from cluster._world.container_rules import container_label
 from cluster._world.faults import POD
 from cluster._world.ruleset import is_traffic
 
@@ -192,7 +193,7 @@ def touch_of(run: Run, application: Application, fault: InjectedFault) -> Touch:
     if fault.error or fault.proof == "nothing to hit":
         return ""
     under = pods_under(run, application.members, fault)
-    if _meets_pods(application, fault) or _ends_any(fault, under):
+    if _meets_pods(application, fault) or _ends_any(fault, under) or _hits_containers(fault, under):
         return "pods"
     return "nodes" if under or not application.sites.isdisjoint(machines_of(run, fault)) else ""
 
@@ -202,7 +203,17 @@ def _ends_any(fault: InjectedFault, under: Sequence[SeenPod]) -> bool:
     if fault.evictions:
         evicted = {each.pod for each in fault.evictions if each.evicted}
         return any(meta.key_of(pod.object) in evicted for pod in under)
-    return bool(under) and fault.action in _END_PODS
+    return bool(under) and (fault.action in _END_PODS or fault.losses is not None)
+
+
+def _hits_containers(fault: InjectedFault, under: Sequence[SeenPod]) -> bool:
+    """Returns whether a fault of machines has hit a container of one of these pods."""
+    hit = {link.src for link in fault.links if link.hit} if fault.on_containers else set()
+    return bool(hit) and any(
+        container_label(in_world(pod.cluster, meta.key_of(pod.object)), container["name"]) in hit
+        for pod in under
+        for container in pod.object["spec"]["containers"]
+    )
 
 
 def machines_of(run: Run, fault: InjectedFault) -> set[str]:

@@ -13,7 +13,7 @@ import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from cluster._base.cluster_names import split
+from cluster._base.cluster_names import in_world, split
 from cluster._experiments.checkers.application import (
     Application,
     changes_reaching_pods,
@@ -28,15 +28,17 @@ from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.fault_windows import Window, fault_end, machine_of
 from cluster._experiments.checkers.inventory import SeenPod
 from cluster._experiments.checkers.subjects import Subjects
+from cluster._experiments.checkers.volume_losses import why_spared
 from cluster._experiments.history.record import CLIENT_OFF
 from cluster._experiments.history.run import AT_ONCE, InjectedFault, Run
+from cluster._kubernetes.api.meta import key_of
 from cluster._world.faults import POD
 
 NO_FAULT, NO_HIT, NO_POD = "there was no fault", "no fault hit anything", "no pod was touched"
 _OF_CONTROL_PLANE = ("api", "cloud", "alarm", "ambush")
 """These actions need no target to mean the control plane."""
 _OF_CLOCKS = ("clockJump", "clockDrift", "clockStrobe")
-_OUTLASTING = ("delete", "restart", "evict", "drain", "leave")
+_OUTLASTING = ("delete", "restart", "evict", "drain", "leave", "crashPoint")
 """What these actions do to pods goes on when the action is over."""
 _WRITABLE = ("persistentVolumeClaim", "ephemeral", "hostPath", "emptyDir")
 _MOST_NAMED = 3
@@ -98,7 +100,9 @@ def names_control_plane(run: Run, fault: InjectedFault) -> bool:
 def weaknesses(run: Run, application: Application) -> Iterator[Weakness]:
     for fault in _hitting(run):
         under = pods_under(run, application.members, fault)
-        if fault.action == "poweroff" and any(map(_has_volume, under)):
+        if fault.on_containers:
+            yield from _spared_volumes(fault, under)
+        elif fault.action == "poweroff" and any(map(_has_volume, under)):
             yield Weakness(fault, "lost nothing in volumes, where a power cut loses what was not synced", of_data=True)
         elif under and fault.action in _OF_CLOCKS:
             yield Weakness(fault, "did not change the clocks of containers", "name them with pod: or pods:")
@@ -108,6 +112,15 @@ def weaknesses(run: Run, application: Application) -> Iterator[Weakness]:
         if fault.healed_at_once and fault.planned > AT_ONCE and touch_of(run, application, fault):
             remedy = "give it `blocking: true`, or leave out the `heal`"
             yield Weakness(fault, f"was healed at once, and not after {fault.planned:g} s", remedy)
+
+
+def _spared_volumes(fault: InjectedFault, under: Sequence[SeenPod]) -> Iterator[Weakness]:
+    pods = {in_world(pod.cluster, key_of(pod.object)) for pod in under if _has_volume(pod)}
+    spared = [each for each in fault.losses or () if each.spared and each.pod in pods]
+    if spared and fault.args.get("unsynced") != "kept":
+        why, remedy = why_spared(spared[0])
+        lacking = f"did not lose what was not synced in {spared[0].mount} of {spared[0].pod}, because {why}"
+        yield Weakness(fault, lacking, remedy, of_data=True)
 
 
 def _harms_disks(fault: InjectedFault) -> bool:

@@ -118,6 +118,7 @@ _ACTION_EFFECTS = {
     "kill": "was down",
     "pause": "was paused",
     "poweroff": "was powered off",
+    "crashPoint": "was powered off",
     "crashLoop": "crashed repeatedly",
     "restart": "was restarting",
     "delay": "had a delayed network",

@@ -74,8 +74,7 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
         missing.append(f"engine {shape.engine}")
     missing += [f"`up --replace {name}={by}`" for name, by in shape.replace.items() if spec.replace.get(name) != by]
     missing += [f"`up --{name}`" for name in shape.addons if name not in spec.addons]
-    if shape.dns and not spec.dns and spec.runtime != "simulated" and "dns" not in shape.addons:
-        missing.append("`up --dns`")
+    missing += _missing_for_pods(shape, spec)
     if shape.scheduler is not None and profiles_of(shape.scheduler) != profiles_of(spec.scheduler_config):
         missing.append("the profiles of its `scheduler` (`up --scheduler-config`)")
     missing += _missing_members(scenario.shape, spec)
@@ -86,6 +85,15 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
     if shape != scenario.shape:  # its targets were validated for another one
         for place, text in misfits(replace(scenario, shape=shape)):
             raise UsageError(text, place=place, remedy="run it in a cluster that has this, or in a new one")
+
+
+def _missing_for_pods(shape: ClusterShape, spec: ClusterSpec) -> list[str]:
+    """Returns the options for real pods that a running cluster lacks."""
+    lacks = {
+        "`up --dns`": shape.dns and not spec.dns and "dns" not in shape.addons,
+        "`up --track-volumes`": shape.track_volumes and not spec.track_volumes,
+    }
+    return [option for option, is_lacking in lacks.items() if is_lacking and spec.runtime != "simulated"]
 
 
 def _missing_members(shape: ClusterShape, spec: ClusterSpec) -> list[str]:

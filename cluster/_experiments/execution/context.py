@@ -110,9 +110,21 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
             store_options=shape.options if shape.engine == "etcd" else {},
             scheduler_config=shape.scheduler or {},
             federation=federation_of(shape),
+            track_volumes=environment.name == "proc" and _tracks_volumes(scenario),
         )
     except UsageError as error:
         raise UsageError(error.args[0], place=scenario.place, remedy=error.remedy) from None
+
+
+def _tracks_volumes(scenario: Scenario) -> bool:
+    from cluster._experiments.scenario.semantics import walk_steps  # it loads YAML, which few commands need
+
+    if scenario.shape.track_volumes is not None:
+        return scenario.shape.track_volumes
+    return any(
+        step.action in ("poweroff", "loseUnsynced", "crashPoint", "disk") or step.args.get("disk") == "synced"
+        for step in walk_steps(scenario.timeline)
+    )
 
 
 @dataclass(slots=True)

@@ -16,6 +16,7 @@ from typing import Any
 from cluster._base.cluster_names import split
 from cluster._experiments.checkers.fault_windows import merge_windows
 from cluster._experiments.checkers.numbers import counted
+from cluster._experiments.checkers.volume_losses import describe_losses
 from cluster._experiments.execution.context import OBSERVER
 from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.execution.run_log import with_broken_disks
@@ -104,7 +105,8 @@ def confirm_faults(
             continue
         match result.evidence:
             case "rules":
-                links = rule_links(result, evidence)
+                own = tuple(rule for rule in result.rules if rule not in result.container_rules)
+                links = rule_links(replace(result, rules=own), evidence)
                 effect = _describe_counts(fault, links)
             case "ends":
                 ended = _hosts_with_event(fault, host_events, ENDS)
@@ -129,9 +131,20 @@ def confirm_faults(
             case "done":
                 links = list(map(link_of, result.hits)) or list(fault.links)
                 effect = describe_changes(links)
-        found.append(replace(fault, links=tuple(links), proof=proof_of(links), effect=effect))
+        found.append(_with_containers(replace(fault, links=tuple(links), effect=effect), result, evidence))
     unreached = {rule: r[5]["why"] for r in host_events if r[4] == "unreached" for rule in r[5]["rules"]}
     return [_with_unreached(fault, unreached) for fault in found]
+
+
+def _with_containers(
+    fault: InjectedFault, result: ActionResult, evidence: Mapping[str, Sequence[Count]]
+) -> InjectedFault:
+    """Adds what a fault of machines did to their containers and volumes, and judges all of its evidence."""
+    more = rule_links(ActionResult("", rules=result.container_rules), evidence)
+    links, losses = (*fault.links, *more), None if result.losses is None else tuple(result.losses)
+    effect = "; ".join(filter(None, (fault.effect, describe_changes(more), describe_losses(losses or ()))))
+    reached = bool(result.container_rules) or losses is not None
+    return replace(fault, links=links, proof=proof_of(links), effect=effect, losses=losses, on_containers=reached)
 
 
 def _with_unreached(fault: InjectedFault, unreached: Mapping[str, str]) -> InjectedFault:

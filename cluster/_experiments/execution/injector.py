@@ -23,6 +23,7 @@ from cluster._experiments.execution.evidence import link_of, rule_links
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.nemesis.containers import ON_PODS
 from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
+from cluster._experiments.execution.nemesis.workers import with_containers
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.targets import TargetResolver
 from cluster._experiments.history.run import LinkCount
@@ -96,7 +97,8 @@ def _in_world(own: ActionResult, cluster: str, hosts: Container[str]) -> ActionR
 async def _act(action: ActionContext) -> ActionResult:
     name, targets = action.step.action, action.step.args.get("targets") or ()
     try:
-        acting = (ON_PODS[name] if name in ON_PODS and names_pods(targets) else ACTION_FUNCTIONS[name])(action)
+        on_pods = name in ON_PODS and names_pods(targets)
+        acting = ON_PODS[name](action) if on_pods else with_containers(action, ACTION_FUNCTIONS[name])
         outlives_us = action.context.environment.name == "proc" and ACTIONS[name].group not in ("objects", "control")
         result = await (_finish_if_cancelled(action, acting) if outlives_us else acting)
     except BaseException:
@@ -106,9 +108,8 @@ async def _act(action: ActionContext) -> ActionResult:
         raise
     result.installed = action.installed
     result.hits += action.out_of_reach
-    if ACTIONS[name].group in ("clock", "disk") and names_machines_by_pods(targets):
-        remedy = "name them with pod: or pods:" if name in ON_PODS else f"{name} cannot reach them"
-        why = f"its containers have a {ACTIONS[name].group} of their own; {remedy}"
+    if ACTIONS[name].group in ("clock", "disk") and names_machines_by_pods(targets) and not action.has_real_containers:
+        why = f"its simulated containers have no {ACTIONS[name].group}; use real processes"
         result.hits.append((", ".join(target.text for target in targets), out_of_reach_effect(why), 0, 1))
     return result
 

@@ -16,6 +16,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.cluster_hosts import initial_placements
 from cluster._experiments.execution.context import OBSERVER, RunContext
 from cluster._kubernetes.topology import masters, members, store_machines, store_spec, worker_hosts
+from cluster._world.power import PowerCut
 
 if TYPE_CHECKING:
     from store.client.admin import AdminClient
@@ -141,7 +142,7 @@ async def remove_worker(context: RunContext, machine: str) -> None:
     client = await context.client()
     hosts = [name for name, status in (await context.world.host_statuses()).items() if status.machine == machine]
     context.switch([machine], on=False)
-    await context.world.poweroff(machine)
+    await context.world.poweroff(machine, PowerCut("kept"))
     for host in hosts:
         await context.world.remove(host)
     context.remove_worker(machine)

@@ -56,6 +56,7 @@ from cluster._experiments.history.run import (
 )
 from cluster._experiments.report.verdict import from_data, to_data
 from cluster._world.journal import JOURNAL_SPOOLING, Reader, frame
+from cluster._world.power import VolumeLoss
 
 FORMAT = 1
 CHUNK = 1 << 20
@@ -255,8 +256,11 @@ def _strike(data: dict[str, Any]) -> InjectedFault:
     rest = {name: tuple(data[name]) for name in ("targets", "rules")}
     rest["evictions"] = tuple(Eviction(**row | {"budgets": tuple(row["budgets"])}) for row in data.get("evictions", ()))
     rest["objects"] = tuple(map(tuple, data.get("objects", ())))
+    losses = None if data.get("losses") is None else tuple(map(VolumeLoss.from_data, data["losses"]))
     groups = tuple(tuple(group) for group in data["groups"])
-    return InjectedFault(**{**data, **rest, "groups": groups, "links": tuple(map(_link, data["links"]))})
+    return InjectedFault(
+        **{**data, **rest, "losses": losses, "groups": groups, "links": tuple(map(_link, data["links"]))}
+    )
 
 
 def _link(data: dict[str, Any]) -> LinkCount:

@@ -26,6 +26,7 @@ from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import EVENT_SPOOLING, ContainerLog, Marks, MemberRecord, Meta, Role, Run
 from cluster._experiments.scenario import inspection
 from cluster._experiments.scenario.model import Condition, Scenario, Step
+from cluster._experiments.scenario.semantics import crash_point_waits
 from cluster._kubernetes.topology import upstream_programs
 from cluster._world.host import Address
 from cluster._world.interface import World
@@ -356,6 +357,7 @@ def _estimated_duration(scenario: Scenario) -> float:
         for step in steps:
             wait = step.within if step.when is not None or step.action == "await" else 0.0
             seconds += wait + step.after + (step.at or 0.0) + step.lasting + float(step.args.get("for") or 0.0)
+            seconds += crash_point_waits(step)
             seconds += total(step.steps) + step.every * step.repeat + (step.within if step.until else 0.0)
         return seconds
 

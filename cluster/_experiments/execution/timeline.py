@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Literal
 
 from cluster._base.errors import StatusError, UsageError
@@ -172,7 +172,18 @@ class Timeline:
                 if step.same_targets:
                     act.drawn.update(self._drawn.get(f"{parent}/{number - 1}", {}))
                 self._drawn[f"{parent}/{number}"] = act.drawn
-                await self._run_action(step, act, path)
+                await (self._sweep if step.args.get("upTo") else self._run_action)(step, act, path)
+
+    async def _sweep(self, step: Step, first: ActionContext, path: str) -> None:
+        """Carries out one crash point after the other, each as a fault of its own, until one is not reached."""
+        for n in range(step.args["n"], step.args["upTo"] + 1):
+            point = replace(step, args={**step.args, "n": n, "upTo": 0})
+            act = replace(first, step=point)
+            act.drawn.update(first.drawn)
+            await self._run_action(point, act, path)
+            first.drawn.update(act.drawn)
+            if next(reversed(self.results.values())).losses is None:
+                return
 
     async def _run_parallel(self, steps: Sequence[Step], path: str) -> None:
         # A drawn fault is known by its time, so that it keeps its random targets when another one is taken away.
@@ -231,7 +242,7 @@ class Timeline:
             InjectedFault(
                 id="",  # the log numbers them
                 action=step.action,
-                name=step.name or result.name,
+                name=_fault_name(step, result),
                 place=step.place,
                 since=max(since, act.since),
                 until=None if lasts and not error else self._log.now(),
@@ -314,6 +325,11 @@ class Timeline:
         for last_try in (False, True):
             for fault in reversed(list(self._active_faults)):
                 await self._undo(fault, last_try)
+
+
+def _fault_name(step: Step, result: ActionResult) -> str:
+    """A crash point is of use only with its call, so the entry's name does not replace that."""
+    return f"{step.name}: {result.name}" if step.name and step.action == "crashPoint" else step.name or result.name
 
 
 def _is_brief(fault: ActiveFault, undone_at: float, logged: InjectedFault) -> bool:

@@ -14,6 +14,7 @@ from typing import Any, Literal
 from cluster._base.spool import Spooling
 from cluster._experiments.history.record import Operation
 from cluster._world.journal import Record
+from cluster._world.power import VolumeLoss
 
 Proof = Literal["confirmed", "not confirmed", "nothing to hit", "out of reach"]
 """Whether a fault took effect. "confirmed": it hit messages, requests or processes; "not confirmed": it let them all
@@ -142,6 +143,11 @@ class InjectedFault:
     """It was undone the moment it was in force."""
     planned: float = 0.0
     """The seconds of its entry's `for`."""
+    losses: tuple[VolumeLoss, ...] | None = None
+    """What each volume lost when the fault ended the real containers of machines. It is None if it ended none, and in
+    the runs of earlier releases."""
+    on_containers: bool = False
+    """It is a fault of machines, and has been applied to their containers too."""
 
 
 Role = Literal["steady", "steady again", "await", "trigger", "change", ""]

@@ -25,7 +25,7 @@ FAMILIES: Mapping[str, tuple[str, ...]] = {
         "http",
     ),
     "process": ("kill", "pause", "resume", "restart", "crashLoop", "killAfter", "stress", "idle", "ambush"),
-    "machine": ("poweroff", "poweron", "join", "leave", "cordon", "drain", "evict"),
+    "machine": ("poweroff", "poweron", "crashPoint", "join", "leave", "cordon", "drain", "evict"),
     "clock": ("clockJump", "clockDrift", "clockStrobe"),
     "disk": ("disk", "loseUnsynced", "loseDisk", "alarm"),
     "membership": ("grow", "shrink", "replaceMember", "moveLeader"),

@@ -12,6 +12,8 @@ from typing import Any, Literal
 
 from cluster._base.units import MAX_SECONDS
 from cluster._experiments.scenario.model import WORLDS, WorldName
+from cluster._world.container_rules import DAMAGES, SYNC_WAYS
+from cluster._world.power import ORDERS, UNSYNCED
 
 FieldType = Literal[
     "target",
@@ -101,9 +103,18 @@ _CLOCK_DIFFERENCE = FieldSpec("duration", "difference; may be negative", require
 PARTITION_SHAPES = ("isolate", "halves", "majorities-ring", "bridge", "minority-with-leader", "minority", "random")
 DISTRIBUTIONS = ("constant", "uniform", "normal", "exponential")
 DISK_FAULTS = ("full", "write-error", "sync-error", "slow", "lie", "flip", "tear")
-VOLUME_FAULTS = ("full", "write-error", "sync-error", "slow", "error", "permissions")
+VOLUME_FAULTS = ("full", "write-error", "sync-error", "slow", "error", "permissions", *SYNC_WAYS, *DAMAGES)
 """The ways in which the volume of a pod can fail."""
 VOLUME_CALLS = ("open", "read", "write", "sync", "stat", "list", "mkdir", "remove", "rename")
+CRASH_CALLS = ("write", "sync", "rename")
+CRASH_POINT_TIMEOUT = 30.0
+"""Seconds for which a crash point waits for its call, and then for its pod, unless its entry has `within`."""
+_POWER_CUT = {
+    "unsynced": FieldSpec(
+        "word", "what becomes of the writes to volumes that were not synced", "lost", choices=UNSYNCED
+    ),
+    "order": FieldSpec("word", "when a new name is safe: after a sync of its folder, or any", "posix", choices=ORDERS),
+}
 FIRST = "(first)"
 """Stands for the name of each pod's first container."""
 _CONTAINERS = FieldSpec("words", f"of pods: only the containers with these names, or `{FIRST}`", ())
@@ -127,7 +138,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
                 "groups", "groups that cannot reach each other; all other machines reach both", (), short=True
             ),
             "shape": FieldSpec("word", "shape, instead of groups", "", choices=PARTITION_SHAPES),
-            "of": FieldSpec("targets", "hosts that the shape divides; default: the store's members", ()),
+            "of": FieldSpec("targets", "hosts or pods that the shape divides; default: the store's members", ()),
             "oneWay": FieldSpec("flag", "cut only from the first group to the others", False),
             "kinds": LINK_FIELDS["kinds"],
         },
@@ -318,9 +329,13 @@ ACTIONS: Mapping[str, ActionSpec] = {
         },
     ),
     "crashLoop": ActionSpec(
-        "Kill a host again after each boot.",
+        "Kill a host again after each boot, or the containers of pods again and again.",
         "process",
-        {"targets": _targets_field("hosts"), "up": FieldSpec("duration", "lifetime of each boot", 1.0, least=0.001)},
+        {
+            "targets": _targets_field("hosts or pods"),
+            "up": FieldSpec("duration", "lifetime of each boot", 1.0, least=0.001),
+            "containers": _CONTAINERS,
+        },
         reversible=True,
     ),
     "killAfter": ActionSpec(
@@ -357,12 +372,33 @@ ACTIONS: Mapping[str, ActionSpec] = {
     ),
     # ── machines ──
     "poweroff": ActionSpec(
-        "Cut the power of machines: all their hosts and containers end at once.",
+        "Cut the power of machines: all their hosts and containers end at once, and volumes lose what was not synced.",
         "machine",
-        {"targets": _targets_field("machines")},
+        {"targets": _targets_field("machines, or pods for their nodes"), **_POWER_CUT},
         reversible=True,
     ),
-    "poweron": ActionSpec("Boot the hosts of machines.", "machine", {"targets": _targets_field("machines")}),
+    "crashPoint": ActionSpec(
+        "Cut the power of a pod's node right after the n-th call on its volumes, power it on again, and wait until the "
+        "pod is Ready. Each of the two waits ends after `within`, by default 30s.",
+        "machine",
+        {
+            "targets": _targets_field("pods"),
+            "n": FieldSpec("integer", "number of the call, from 1", 1, most=10**9),
+            "upTo": FieldSpec("integer", "repeat it for each number from `n` up to this one", 0, least=0, most=10**9),
+            "calls": FieldSpec("words", "calls that count; default: all three", (), choices=CRASH_CALLS),
+            "volume": FieldSpec("text", "only the volume with this mountPath or name", ""),
+            "files": FieldSpec("words", "only these files or folders, from the top of the volume: wal/*", ()),
+            "containers": _CONTAINERS,
+            **_POWER_CUT,
+            "restart": FieldSpec("duration", "time until the power returns", 0.0),
+        },
+        worlds=("proc",),
+        world_reason="simulated pods write no files",
+        gives_up=True,
+    ),
+    "poweron": ActionSpec(
+        "Boot the hosts of machines.", "machine", {"targets": _targets_field("machines, or pods for their nodes")}
+    ),
     "join": ActionSpec(
         "Add workers.", "machine", {"workers": FieldSpec("integer", "number", 1, short=True, most=2000)}
     ),
@@ -386,7 +422,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
     ),
     # ── clocks ──
     "clockJump": ActionSpec(
-        "Set the wall clock of machines or of pods wrong. Containers do not follow their machine's clock.",
+        "Set the wall clock of machines or of pods wrong.",
         "clock",
         {
             "targets": _targets_field("machines or pods"),
@@ -396,10 +432,11 @@ ACTIONS: Mapping[str, ActionSpec] = {
         reversible=True,
     ),
     "clockDrift": ActionSpec(
-        "Let all clocks of machines run faster or slower.",
+        "Let all clocks of machines run faster or slower. In containers only the wall clock does.",
         "clock",
         {
-            "targets": _targets_field("machines"),
+            "targets": _targets_field("machines or pods"),
+            "containers": _CONTAINERS,
             "rate": FieldSpec("number", "speed; 1.0 is true time", required=True, most=100),
         },
         reversible=True,
@@ -417,12 +454,12 @@ ACTIONS: Mapping[str, ActionSpec] = {
     ),
     # ── disks ──
     "disk": ActionSpec(
-        "Let the disks of hosts, or the volumes of pods, fail or misbehave. `lie`, `flip` and `tear` are for hosts. "
-        "`error`, which fails every call, and `permissions` are for pods.",
+        "Let the disks of hosts, or the volumes of pods, fail or misbehave. `error`, `permissions`, "
+        "`sync-drop`, `truncate` and `wipe` are for pods only.",
         "disk",
         {
             "targets": _targets_field("hosts, machines with all their hosts, or pods"),
-            "way": FieldSpec("word", "kind of failure", required=True, choices=(*DISK_FAULTS, "error", "permissions")),
+            "way": FieldSpec("word", "kind of failure", required=True, choices=VOLUME_FAULTS),
             "probability": FieldSpec("share", "probability for each sync of a host, or each call of a pod", 1.0),
             "by": FieldSpec("duration", "slow: delay of each of them", 0.05),
             "files": FieldSpec("words", "only these files or folders, from the top of the disk or volume: wal/*", ()),
@@ -437,7 +474,10 @@ ACTIONS: Mapping[str, ActionSpec] = {
     "loseUnsynced": ActionSpec(
         "Let disks acknowledge syncs without doing them, then cut the power: what was not synced is lost.",
         "disk",
-        {"targets": _targets_field("hosts"), "restart": FieldSpec("duration", "time until it boots again", 1.0)},
+        {
+            "targets": _targets_field("hosts, machines or pods"),
+            "restart": FieldSpec("duration", "time until it boots again", 1.0),
+        },
         reversible=True,
     ),
     # ── membership of the store ──

@@ -45,7 +45,7 @@ def member_shape(shape: ClusterShape, name: str) -> ClusterShape:
     own = (shape.members or {}).get(name, MemberShape())
     hosts = tuple(seen_from(name, host) for host in shape.hosts if host.startswith(f"{name}."))
     alone = ClusterShape(masters=own.member.masters, workers=own.member.workers, objects=own.objects, hosts=hosts)
-    return replace(alone, profile=shape.profile, addons=shape.addons, dns=shape.dns)
+    return replace(alone, profile=shape.profile, addons=shape.addons, dns=shape.dns, track_volumes=shape.track_volumes)
 
 
 def all_objects(shape: ClusterShape) -> tuple[Mapping[str, Any], ...]:

@@ -162,6 +162,8 @@ class ClusterShape:
     failover: bool = False
     startup: float = 0.0
     """Seconds until a simulated container without a readiness or startup probe listens for the clients' requests."""
+    track_volumes: bool | None = None
+    """Whether volumes know what was synced. With None they do if a fault of the timeline needs it."""
 
 
 @dataclass(frozen=True, slots=True)

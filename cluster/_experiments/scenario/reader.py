@@ -31,6 +31,7 @@ from cluster._experiments.scenario.sections import (
     CHECK,
     CLUSTER,
     FORMAT,
+    SHAPE_NAMES,
     STEADY,
     STORE_OPTIONS,
     TOP,
@@ -135,6 +136,7 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
         )
         return ClusterShape()
     found = fields.parse_mapping(CLUSTER, part, reading)
+    found = {SHAPE_NAMES.get(name, name): value for name, value in found.items()}
     given = part.fields()
     for name, low, high in (("masters", 1, 9), ("workers", 0, 2000), ("pack", 0, 1000)):
         if name in found and not low <= found[name] <= high:

@@ -63,6 +63,7 @@ CLUSTER: Mapping[str, FieldSpec] = {
     ),
     "addons": FieldSpec("words", "as the options of `up`; dns and ingress need real processes", (), choices=ADDONS),
     "dns": FieldSpec("flag", "kube-dns on real processes; default: on if a pod could look up a name"),
+    "trackVolumes": FieldSpec("flag", "as `up --track-volumes`; default: on if a fault of the timeline needs it"),
     "scheduler": FieldSpec("scheduler", "a KubeSchedulerConfiguration, or the path of one; as `up --scheduler-config`"),
     "pack": FieldSpec("integer", "as `up --pack`: 0 to 1000; 0 keeps real containers beyond 200 workers"),
     "members": FieldSpec("members", "clusters of a federation whose hub this one is: names, or fields by name"),
@@ -71,6 +72,8 @@ CLUSTER: Mapping[str, FieldSpec] = {
         "duration", "in the simulator, time until a container without a readiness or startup probe listens", 0.0
     ),
 }
+SHAPE_NAMES = {"trackVolumes": "track_volumes"}
+"""Keys of the section that `ClusterShape` names otherwise."""
 
 MEMBER: Mapping[str, FieldSpec] = {
     "masters": FieldSpec("integer", "masters, each with a member of its store", Member().masters, least=1, most=9),

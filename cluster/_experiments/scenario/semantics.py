@@ -21,7 +21,7 @@ from cluster._experiments.scenario import (
     target_semantics,
     tcp_options,
 )
-from cluster._experiments.scenario.actions import ACTIONS, LONGEST, RAFT_GROUPS
+from cluster._experiments.scenario.actions import ACTIONS, CRASH_POINT_TIMEOUT, LONGEST, RAFT_GROUPS
 from cluster._experiments.scenario.condition_subjects import CLUSTER_ONLY
 from cluster._experiments.scenario.model import Condition, Scenario, Step, Target, Workload, WorldName
 from cluster._experiments.scenario.parse_context import ParseContext
@@ -109,6 +109,14 @@ def walk_steps(steps: Iterable[Step]) -> Iterator[Step]:
     for step in steps:
         yield step
         yield from walk_steps(step.steps)
+
+
+def crash_point_waits(step: Step) -> float:
+    """Returns the seconds that the crash points of an entry may take at the most."""
+    if step.action != "crashPoint":
+        return 0.0
+    points = max(1, step.args["upTo"] - step.args["n"] + 1) * max(1, step.repeat)
+    return float(points * (2 * (step.time_limit or CRASH_POINT_TIMEOUT) + step.args["restart"]))
 
 
 def minimum_duration(steps: Sequence[Step], start: float = 0.0) -> float:

@@ -15,7 +15,7 @@ from typing import Any
 
 from cluster._base.cluster_names import HUB, MEMBERS, in_world, split
 from cluster._base.errors import UsageError
-from cluster._experiments.scenario.actions import ACTIONS, VOLUME_FAULTS
+from cluster._experiments.scenario.actions import ACTIONS, DISK_FAULTS
 from cluster._experiments.scenario.federation import member_shape
 from cluster._experiments.scenario.model import ClusterShape, Condition, Step, Target, TargetTerm
 from cluster._experiments.scenario.target import (
@@ -25,6 +25,7 @@ from cluster._experiments.scenario.target import (
     ROLES,
     describe,
     is_pod,
+    names_pods,
     or_pod,
     parse_amount,
 )
@@ -42,7 +43,8 @@ MIN_SHAPE_SIZES = {
 }
 """Ways to divide a set: the fewest that they divide."""
 ON_WORKERS = ("leave", "cordon", "drain")
-ONLY_ON_PODS = ("dns", "http", "evict")
+ONLY_ON_PODS = ("dns", "http", "evict", "crashPoint")
+_FOR_NODES_OF_PODS = ("poweroff", "poweron", "loseUnsynced")
 ON_MEMBERS = {"shrink": "targets", "replaceMember": "targets", "moveLeader": "to", "loseDisk": "targets"}
 LEADERLESS = ("eventual",)
 _NUMBERED = re.compile(rf"({'|'.join(COMPONENTS)}|master|worker)-(\d+)", re.ASCII)
@@ -346,6 +348,7 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     if step.action == "partition":
         yield from _partition(step, extent)
     yield from _containers(step)
+    yield from _crash_point(step)
     if step.action in ONLY_ON_PODS:
         if not all(is_pod(term) for target in step.args.get("targets") or () for term in target.included):
             yield "this action is for pods", "targets such as pod:web-0 or pods:app=web"
@@ -445,24 +448,23 @@ def _containers(step: Step) -> Iterator[Problem]:
     """Checks that what is for pods is said of pods, and what is for hosts of hosts."""
     args = step.args
     pods = [is_pod(term) for target in args.get("targets") or () for term in target.included]
-    if not pods or ACTIONS[step.action].group == "network" or step.action in ("delete", "evict"):
+    if not pods or ACTIONS[step.action].group == "network" or step.action in ("delete", *ONLY_ON_PODS):
         return
     if not any(pods):
         given = [name for name in ("containers", "volume", "calls", "errno", "mode") if args.get(name)]
         given += (
-            [f"way: {args['way']}"] if step.action == "disk" and args.get("way") in ("error", "permissions") else []
+            [f"way: {args['way']}"] if step.action == "disk" and args.get("way") not in (*DISK_FAULTS, None) else []
         )
         for what in ["this action"] if ACTIONS[step.action].group == "container" else given:
             yield f"{what} is for pods", "targets such as pod:web-0 or pods:app=web"
-    elif "containers" not in ACTIONS[step.action].fields:
-        possible = ", ".join(name for name, action in ACTIONS.items() if "containers" in action.fields)
-        yield "this action is not for pods", f"name a machine (node-of:POD), or use a network fault, {possible}"
+    elif "containers" not in ACTIONS[step.action].fields and step.action not in _FOR_NODES_OF_PODS:
+        yield "this action is not for pods", _instead_of_pods(step.action)
     elif not all(pods):
         yield "pods and hosts in one entry", "two entries"
     elif args.get("disk") == "synced":
-        yield "the volumes of a pod keep their unsynced writes", "leave out `disk`"
+        yield "a killed container loses no writes", "use `poweroff` on the pod, which cuts the power of its node"
     elif args.get("disk") == "wipe":
-        yield "the volumes of a pod are not wiped", "`delete` its PersistentVolumeClaim"
+        yield "a killed container keeps its volumes", "leave out `disk`, and add an entry `disk` with way: wipe"
     elif step.action == "stress":
         cpu, memory = args.get("cpu") or 0, args.get("memory") or 0
         if not cpu and not memory:
@@ -473,8 +475,6 @@ def _containers(step: Step) -> Iterator[Problem]:
             yield f"{memory:g} bytes of memory are too few to matter", "at least 1MB, such as memory: 256Mi"
     elif step.action == "disk":
         yield from ignored_fields(step)
-        if args.get("way") not in (*VOLUME_FAULTS, None):
-            yield f"the volume of a pod cannot {args['way']}", f"one of {', '.join(VOLUME_FAULTS)}"
         if args.get("way") == "slow" and args.get("errno"):
             yield "a slow call does not fail", "leave out errno, or write way: error"
         if args.get("way") == "permissions" and not re.fullmatch(r"0?[0-7]{1,4}", args.get("mode", "")):
@@ -483,11 +483,24 @@ def _containers(step: Step) -> Iterator[Problem]:
             yield f"{args['volume']!r} is no mountPath", "such as /data, or the name of a volume"
 
 
+def _instead_of_pods(action: str) -> str:
+    if action in ON_WORKERS:
+        return "name the pod's node, as in node-of:web-0"
+    if action == "killAfter":
+        return "pods send no messages on the bus; use `crashPoint`, which counts the calls on their volumes"
+    return f"name a host, such as {'apiserver' if action == 'api' else 'store'}-0"
+
+
+def _crash_point(step: Step) -> Iterator[Problem]:
+    if 0 < step.args.get("upTo", 0) < step.args.get("n", 1):
+        yield "`upTo` is less than `n`", "such as n: 1 and upTo: 40"
+
+
 _FIELDS_OF_WAYS: dict[str, dict[str, tuple[str, ...]]] = {
     "disk": {
         "by": ("slow",),
         "mode": ("permissions",),
-        **dict.fromkeys(("calls", "errno"), tuple(way for way in VOLUME_FAULTS if way != "permissions")),
+        **dict.fromkeys(("calls", "errno"), ("full", "write-error", "sync-error", "slow", "error")),
     },
     "cloud": {"by": ("slow",)},
     "api": {
@@ -540,6 +553,8 @@ def _partition(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
                 f"oneWay does not fit {shape}, which defines the direction of each link",
                 "leave it out, or another shape",
             )
+        if shape == "minority-with-leader" and names_pods(of):
+            yield f"{shape} is about the store's leader, and not about pods", "shape: minority"
         if shape == "minority-with-leader" and extent.shape.engine in LEADERLESS:
             yield f"{shape}: engine {extent.shape.engine} has no leader", "engine: raft, or shape: minority"
     seen: dict[str, int] = {}

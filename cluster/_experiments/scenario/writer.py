@@ -31,6 +31,7 @@ from cluster._experiments.scenario.sections import (
     FORMAT,
     MEMBER,
     NEMESIS,
+    SHAPE_NAMES,
     STEADY,
     STEP,
     TOP,
@@ -68,7 +69,7 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
         result["worlds"] = list(scenario.worlds)
     if scenario.seed:
         result["seed"] = scenario.seed
-    shape = {name: getattr(scenario.shape, name) for name in CLUSTER}
+    shape = {name: getattr(scenario.shape, SHAPE_NAMES.get(name, name)) for name in CLUSTER}
     stated = {name: value for name, value in shape.items() if name in (scenario.shape.stated or ())}
     if scenario.shape.members and scenario.shape.masters != HUB_MASTERS:
         stated["masters"] = scenario.shape.masters
@@ -106,7 +107,9 @@ def _add_nemesis(result: dict[str, Any], scenario: Scenario, nemesis: Nemesis) -
                 result["settle"] = format_duration(scenario.settle)
             case ["steadyState", ("within" | "after") as name] if "steadyState" in result:
                 result["steadyState"][name] = format_duration(getattr(scenario.steady, name))
-            case ["cluster", name] if name in CLUSTER and (value := getattr(scenario.shape, name)) is not None:
+            case ["cluster", name] if (
+                name in CLUSTER and (value := getattr(scenario.shape, SHAPE_NAMES.get(name, name))) is not None
+            ):
                 result.setdefault("cluster", {}).setdefault(name, _bare(value))
             case ["cluster", "members", member, name] if name in MEMBER:
                 result["cluster"]["members"][member].setdefault(name, _bare(MEMBER[name].default))

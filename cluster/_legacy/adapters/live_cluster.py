@@ -58,9 +58,9 @@ class PermanentAction(ActionContext):
     rules: dict[str, Rule] = field(default_factory=dict)
     seconds: float = 0.0
 
-    async def install_rules(self, rules: Sequence[Rule]) -> tuple[str, ...]:
+    async def install_rules(self, rules: Sequence[Rule], *, longer: float = 0.0) -> tuple[str, ...]:
         begin = time.monotonic()
-        ids = await self.context.world.faults(rules, duration=self.step.lasting)
+        ids = await self.context.world.faults(rules, duration=self.step.lasting and self.step.lasting + longer)
         self.seconds += time.monotonic() - begin
         self.rules.update(zip(ids, rules, strict=True))
         return tuple(ids)

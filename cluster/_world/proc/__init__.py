@@ -3,6 +3,7 @@
     fork server          imports everything once and forks; has no event loop; reaps every process and reports its exit
     ├─ supervisor        starts and ends hosts, distributes faults; listens on run/control.sock
     ├─ host processes    one component each (child.py), with a control socket that no fault affects
+    ├─ volume servers    one for each disk whose volumes are tracked (volumes/); each ends with its last container
     └─ containers        what kubelets run; they survive their kubelet, but not their machine's power-off
 
 If the fork server or the supervisor ends, by whatever signal, all other processes end too: the kernel kills them by

@@ -55,7 +55,7 @@ def main() -> None:
     to_server.close()
     os.close(ready)
     set_process_name("fork-server")
-    context = fork_server.ForkServerContext(layout, lock, pid, to_supervisor, child.main)
+    context = fork_server.ForkServerContext(layout, lock, pid, to_supervisor, child.main, config.tracked_volumes)
     fork_server.ForkServer(context, listener).run()
 
 

@@ -12,6 +12,7 @@ from contextlib import suppress
 
 _PIDFD_OPEN, _CLOSE_RANGE = 434, 436
 """The numbers of two system calls, the same on all architectures. glibc has had functions for both only since 2.36."""
+_RENAMEAT2, _CWD = 276 if os.uname().machine == "aarch64" else 316, -100
 _MFD_CLOEXEC = 1
 _CLOCK_MONOTONIC = 1
 
@@ -42,6 +43,18 @@ def close_all_but(kept: Collection[int]) -> None:
         for fd in {*map(int, os.listdir("/proc/self/fd"))} - {0, 1, 2, *kept}:
             with suppress(OSError):  # the one that listed the folder is closed already
                 os.close(fd)
+
+
+def rename(source: bytes, target: bytes, flags: int) -> None:
+    """Renames as renameat2(2) does."""
+    if flags:
+        syscall(_RENAMEAT2, _CWD, source, _CWD, target, flags)
+    else:
+        os.rename(source, target)
+
+
+def fallocate(fd: int, mode: int, offset: int, length: int) -> None:
+    _checked(libc.fallocate(fd, mode, ctypes.c_int64(offset), ctypes.c_int64(length)))
 
 
 def memfd_create(name: str) -> int:

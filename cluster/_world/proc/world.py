@@ -6,7 +6,7 @@ import asyncio
 import socket
 import time
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any, Literal
 
@@ -18,6 +18,7 @@ from cluster._world.host import Address, Host
 from cluster._world.interface import HostStatus, Spec
 from cluster._world.journal import Record, latest_peer
 from cluster._world.member_world import MemberWorld
+from cluster._world.power import CrashProgress, PowerCut, VolumeLoss
 from cluster._world.proc.host import HostHandle, build_host
 from cluster._world.proc.journal import GATHER, read_all, read_one
 from cluster._world.proc.layout import Layout
@@ -124,9 +125,13 @@ class ProcWorld:
     async def resume(self, name: Address) -> None:
         await self.call("resume", name=name)
 
-    async def poweroff(self, machine: str) -> None:
+    async def poweroff(self, machine: str, cut: PowerCut | None = None) -> Sequence[VolumeLoss]:
         """Crash all hosts of a machine, and end its containers."""
-        await self.call("poweroff", machine=machine)
+        losses = await self.call("poweroff", machine=machine, cut=asdict(cut or PowerCut()))
+        return [VolumeLoss.from_data(each) for each in losses or ()]
+
+    async def crash_points(self) -> Mapping[str, CrashProgress]:
+        return {id: CrashProgress(**each) for id, each in (await self.call("crash-points")).items()}
 
     async def poweron(self, machine: str) -> None:
         await self.call("poweron", machine=machine)

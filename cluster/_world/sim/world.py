@@ -24,6 +24,7 @@ from cluster._world.faults import Rule
 from cluster._world.host import VOLATILE, Address, Component, Host
 from cluster._world.interface import HostStatus, Spec, resolve
 from cluster._world.journal import JOURNAL_SPOOLING, SEND, Record, latest_peer
+from cluster._world.power import CrashProgress, PowerCut, VolumeLoss
 from cluster._world.ruleset import Count
 from cluster._world.sim.disk import DiskState
 from cluster._world.sim.host import Boot, Machine, SimHost, SimNetwork, make_host
@@ -209,13 +210,18 @@ class SimWorld:
             if host.machine.name == machine and host.boot is not None and not host.is_client:
                 set_rate(self.loop, host.boot, rate)
 
-    async def poweroff(self, machine: str) -> None:
+    async def poweroff(self, machine: str, cut: PowerCut | None = None) -> Sequence[VolumeLoss]:
+        """Simulated containers store no data, so no volume loses any."""
         for name in self._on(machine):
             host = self._host(name)
             if host.boot is not None:
                 self.network.note(host, host.boot, "poweroff", {"machine": machine})
             await self.crash(name)
             host.disk_state.lose(VOLATILE)
+        return ()
+
+    async def crash_points(self) -> Mapping[str, CrashProgress]:
+        return {}
 
     async def poweron(self, machine: str) -> None:
         for name in self._on(machine):

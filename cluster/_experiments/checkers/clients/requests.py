@@ -133,7 +133,7 @@ def longest_silence(run: Run, requests: Iterable[Request], windows: Sequence[Win
     longest = Silence()
     for group, found in groups.items():
         site = found[0].operation.site
-        stops = [s.since for s in run.strikes if s.action in ("poweroff", "leave") and site in s.targets]
+        stops = [s.since for s in run.strikes if s.action in ("poweroff", "crashPoint", "leave") and site in s.targets]
         stops = sorted([*stops, *(r.operation.end for r in found if r.outcome == "ok"), end])
         for request in found:
             at = min(bisect.bisect_right(stops, request.due), len(stops) - 1)

@@ -129,7 +129,7 @@ def check_policies(run: Run, options: Options) -> Finding:
     def caught_up(proxy: str, policy: str, now: float) -> None:
         since = behind.pop((proxy, policy), now)
         absent = any(
-            f.action in ("poweroff", "join", "leave")
+            f.action in ("poweroff", "crashPoint", "join", "leave")
             for f in faults_affecting(run, proxy, 0.0, now)
             if f.action == "leave" or fault_end(f, run) >= since
         )

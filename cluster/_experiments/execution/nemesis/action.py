@@ -19,6 +19,7 @@ from cluster._experiments.scenario.model import Condition, Step, Target
 from cluster._kubernetes.api.meta import deleting, key_of
 from cluster._kubernetes.topology import upstream_programs
 from cluster._world.faults import POD, Rule
+from cluster._world.power import VolumeLoss
 
 Found = TypeVar("Found")
 Undo = Callable[[], Awaitable[None]]
@@ -44,6 +45,10 @@ class ActionResult:
     evictions: tuple[Eviction, ...] = ()
     objects: tuple[tuple[str, str], ...] = ()
     """The kind and the name, with its namespace, of each object that it has changed."""
+    losses: list[VolumeLoss] | None = None
+    """What the volumes lost, if it ends the real containers of machines. An action may fill it until it is undone."""
+    container_rules: tuple[str, ...] = ()
+    """The rules by which a fault of machines reaches their containers."""
     installed: dict[str, Rule] = field(default_factory=dict, init=False, repr=False, compare=False)
 
 
@@ -65,6 +70,10 @@ class ActionContext:
 
     out_of_reach: dict[Hit, None] = field(default_factory=dict, init=False)
     """The notes on hosts that the action names and cannot reach, which become part of its result."""
+
+    @property
+    def has_real_containers(self) -> bool:
+        return self.context.environment.name == "proc" and self.context.spec.runtime != "simulated"
 
     async def reach(self) -> Reach:
         statuses = await self.context.world.host_statuses()
@@ -123,16 +132,16 @@ class ActionContext:
         has_commands = environment.name == "proc" and environment.spec is not None
         return (*await self.machines(), *([COMMANDS] if has_commands else []))
 
-    async def install_rules(self, rules: Sequence[Rule]) -> tuple[str, ...]:
-        """Install rules and return their ids. They expire after the entry's `for`, or at the run's deadline, even if
-        this process has ended."""
+    async def install_rules(self, rules: Sequence[Rule], *, longer: float = 0.0) -> tuple[str, ...]:
+        """Install rules and return their ids. They expire `longer` seconds after the entry's `for`, or at the run's
+        deadline, even if this process has ended."""
         if upstream_programs(self.context.spec):
             reach = await self.reach()
             narrowed = [reach.narrow(rule) for rule in rules]
             rules = [rule for rule, _ in narrowed]
             self.out_of_reach.update(dict.fromkeys(hit for _, missed in narrowed for hit in missed))
         left = max(1.0, self.context.deadline - self.context.world.time())
-        duration = min(self.step.lasting, left) if self.step.lasting else left
+        duration = min(self.step.lasting + longer, left) if self.step.lasting else left
         ids = await self.context.world.faults(rules, duration=duration if duration < math.inf else 0.0)
         self.installed.update(zip(ids, rules, strict=True))
         return tuple(ids)

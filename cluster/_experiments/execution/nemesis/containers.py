@@ -5,6 +5,7 @@ Each installs one rule for each pod (cluster/_world/container_rules.py), so that
 
 from __future__ import annotations
 
+import asyncio
 import errno
 import posixpath
 import re
@@ -23,6 +24,7 @@ from cluster._experiments.execution.nemesis.action import (
 from cluster._experiments.scenario.actions import FIRST, VOLUME_CALLS
 from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
 from cluster._world.container_rules import (
+    DAMAGES,
     ContainerClock,
     ContainerRule,
     IdleContainer,
@@ -42,6 +44,9 @@ _WAYS: Mapping[str, tuple[tuple[str, ...], int]] = {
     "error": (VOLUME_CALLS, errno.EIO),
     "slow": (("read", "write", "sync"), 0),
     "permissions": (("stat",), 0),
+    "lie": (("sync",), 0),
+    "sync-drop": (("sync",), errno.EIO),
+    **dict.fromkeys(DAMAGES, ((), 0)),
 }
 """By way of the action `disk`: the calls that it acts on, and their error."""
 
@@ -201,24 +206,71 @@ async def stress(act: ActionContext) -> ActionResult:
     return await _install(act, chosen, rule, "stress", f" with {describe_stress(cpu, memory)}")
 
 
+async def crash_loop(act: ActionContext) -> ActionResult:
+    """Kills whatever runs at each interval. The kubelet starts it again, with its usual back-off."""
+    chosen, kill_once = await _choose(act), KillContainer(keep_down=False)
+    result = await _install(act, chosen, kill_once, "crash loop of")
+
+    async def loop() -> None:
+        latest = result.rules
+        while True:
+            await asyncio.sleep(act.arg("up"))
+            await act.undo_rules(latest)()
+            latest = (await _install(act, chosen, kill_once, "")).rules
+            result.rules += latest
+
+    task = asyncio.get_running_loop().create_task(loop())
+
+    async def undo() -> None:
+        task.cancel()
+        await asyncio.gather(task, return_exceptions=True)
+        await act.undo_rules(result.rules[-len(chosen) :])()
+
+    result.undo = undo
+    return result
+
+
+def clock_rule(act: ActionContext) -> ContainerClock:
+    """Returns the rule of a `clockJump`, a `clockStrobe` or a `clockDrift`, without its targets."""
+    if act.step.action == "clockDrift":
+        return ContainerClock(rate=float(act.arg("rate")), since=act.context.world.time())
+    period = float(act.arg("period")) if act.step.action == "clockStrobe" else 0.0
+    return ContainerClock(offset=float(act.arg("by")), period=period)
+
+
 async def jump(act: ActionContext) -> ActionResult:
-    chosen, by = await _choose(act), float(act.arg("by"))
-    return await _install(act, chosen, ContainerClock(offset=by), "clock of", f" off by {by:+g} s")
+    return await _install(act, await _choose(act), clock_rule(act), "clock of", f" off by {act.arg('by'):+g} s")
 
 
 async def strobe(act: ActionContext) -> ActionResult:
-    chosen, by = await _choose(act), float(act.arg("by"))
-    rule = ContainerClock(offset=by, period=float(act.arg("period")))
-    return await _install(act, chosen, rule, "clocks of", f" strobe by {by:+g} s")
+    return await _install(act, await _choose(act), clock_rule(act), "clocks of", f" strobe by {act.arg('by'):+g} s")
 
 
-async def disk(act: ActionContext) -> ActionResult:
-    chosen, way = await _choose(act), act.arg("way")
+async def drift(act: ActionContext) -> ActionResult:
+    how = f" at {act.arg('rate'):g} times true time"
+    return await _install(act, await _choose(act), clock_rule(act), "wall clock of", how)
+
+
+def _volume(act: ActionContext, chosen: Chosen) -> str:
+    """Returns the mountPath that the entry names, or "". Raises UsageError if it can meet no file."""
     volume = _mount_path(act, chosen, act.arg("volume"))
     _check_files(act, _check_volume(act, chosen, volume))
+    return volume
+
+
+async def on_volumes(act: ActionContext, rule: VolumeFault) -> tuple[tuple[str, ...], VolumeFault]:
+    """Returns the pods of the entry, and the rule narrowed to the entry's containers, volume and files."""
+    chosen = await _choose(act)
+    names = tuple(dict.fromkeys(name for each in chosen.values() for name in each))
+    volume, files = _volume(act, chosen), tuple(act.arg("files"))
+    return tuple(chosen), replace(rule, kinds=names, volume=volume, files=files, spared=SERVICE_ACCOUNT)
+
+
+def volume_rule(act: ActionContext) -> VolumeFault:
+    """Returns the rule of a `disk`, without its targets."""
+    way = act.arg("way")
     calls, error = _WAYS[way]
-    rule = VolumeFault(
-        volume=volume,
+    return VolumeFault(
         files=tuple(act.arg("files")),
         calls=tuple(act.arg("calls")) or calls,
         error=act.arg("errno") or error,
@@ -227,7 +279,14 @@ async def disk(act: ActionContext) -> ActionResult:
         spared=SERVICE_ACCOUNT,
         way=way,
         mode=int(act.arg("mode"), 8) if way == "permissions" else None,
+        seed=act.rng.getrandbits(32),
     )
+
+
+async def disk(act: ActionContext) -> ActionResult:
+    chosen, way = await _choose(act), act.arg("way")
+    volume = _volume(act, chosen)
+    rule = replace(volume_rule(act), volume=volume)
     how = f"slow by {format_duration(rule.seconds)}" if way == "slow" else f"{way} {act.arg('mode')}".rstrip()
     return await _install(act, chosen, rule, f"{volume or 'volumes'} of", f": {how}")
 
@@ -239,7 +298,9 @@ ON_PODS: Mapping[str, ActionFunction] = {
     "resume": resume,
     "stress": stress,
     "idle": idle,
+    "crashLoop": crash_loop,
     "clockJump": jump,
+    "clockDrift": drift,
     "clockStrobe": strobe,
     "disk": disk,
 }

@@ -4,13 +4,22 @@ unsynced data. Each is a rule that the host's disk applies (cluster/_world/disk_
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
+from cluster._experiments.execution.nemesis.power import cut_power
 from cluster._experiments.execution.nemesis.process import restart_stopped
+from cluster._experiments.execution.nemesis.workers import named_workers
+from cluster._experiments.scenario.target import names_pods
+from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
+from cluster._world.container_rules import VolumeFault
 from cluster._world.faults import DiskFault
+from cluster._world.power import PowerCut, VolumeLoss
 
 LIE_DURATION = 1.0
 """Seconds that a disk reports false syncs before the power fails, unless the entry has `for`."""
+_LIE_MARGIN = 10.0
+"""Seconds by which the lie of a volume may outlast `for`. One true sync before the power fails would save it all."""
 
 
 async def disk(act: ActionContext) -> ActionResult:
@@ -35,22 +44,37 @@ async def disk(act: ActionContext) -> ActionResult:
 
 async def lose_unsynced(act: ActionContext) -> ActionResult:
     """For a while the disk reports syncs that did not happen. Then the power fails, and the unsynced data is lost."""
-    targets, restart_delay = await act.targets("hosts"), float(act.arg("restart"))
-    rules = await act.install_rules([DiskFault(src=targets, way="lie")])
-    lost = asyncio.Event()
+    on_pods, restart_delay = names_pods(act.arg("targets")), float(act.arg("restart"))
+    targets = () if on_pods else await act.targets("hosts")
+    liars = await act.targets("ends") if on_pods else await named_workers(act)
+    machines = tuple(dict.fromkeys(map(act.resolver.machine, liars)))
+    rules = await act.install_rules([DiskFault(src=targets, way="lie")]) if targets else ()
+    lie = VolumeFault(calls=("sync",), error=0, way="lie", spared=SERVICE_ACCOUNT)
+    lies = await act.install_rules([replace(lie, src=liars)], longer=_LIE_MARGIN) if liars else ()
+    lost, losses, cuts = asyncio.Event(), list[VolumeLoss](), list[ActionResult]()
 
     async def fail_power() -> None:
         for host in targets:
             await act.context.world.crash(host, lose_unsynced=True)
-        await act.undo_rules(rules)()
+        if machines and not cuts:
+            cuts.append(await cut_power(act, machines, PowerCut()))
+            losses.extend(cuts[0].losses or ())
+        await act.undo_rules((*rules, *lies))()
         lost.set()
+
+    async def boot() -> None:
+        for cut in cuts:
+            if cut.undo is not None:
+                await cut.undo()
+                cut.undo = None
+        await restart_stopped(act.context, targets)
 
     async def lie_and_restart() -> None:
         if act.step.lasting <= 0:
             await asyncio.sleep(LIE_DURATION)
             await fail_power()
             await asyncio.sleep(restart_delay)
-            await restart_stopped(act.context, targets)
+            await boot()
 
     task = asyncio.get_running_loop().create_task(lie_and_restart())
 
@@ -60,8 +84,10 @@ async def lose_unsynced(act: ActionContext) -> ActionResult:
         if not lost.is_set():
             await fail_power()
             await asyncio.sleep(restart_delay)
-        await restart_stopped(act.context, targets)
+        await boot()
 
-    return ActionResult(
-        f"disks of {act.listed(targets)} lose unsynced data", targets, (), act.plain_args(), rules, undo=undo
-    )
+    name = f"disks of {act.listed(targets or liars)} lose unsynced data"
+    result = ActionResult(name, targets or (*liars, *machines), (), act.plain_args(), (*rules, *lies), undo=undo)
+    if liars and act.has_real_containers:
+        result.losses, result.container_rules = losses, () if on_pods else lies
+    return result

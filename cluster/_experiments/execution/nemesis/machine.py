@@ -1,4 +1,4 @@
-"""Actions on machines: power off and on, add and remove workers, cordon and drain."""
+"""Actions on machines: add and remove workers, cordon and drain."""
 
 from __future__ import annotations
 
@@ -8,61 +8,12 @@ from cluster._base.errors import StatusError
 from cluster._experiments.execution import membership
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, Undo, change, join_names
 from cluster._experiments.execution.nemesis.evictions import Evictor
-from cluster._experiments.execution.nemesis.process import restart_stopped
 from cluster._experiments.history.run import Eviction
 from cluster._kubernetes.api.meta import controller_of, uid_of
 
 EVICTION_TIMEOUT = 30.0
 """Seconds after which a drain gives up on pods that are still there, unless its entry has `within`."""
 POLL_INTERVAL = 0.1
-
-
-async def poweroff(act: ActionContext) -> ActionResult:
-    machines, world, holds = await act.targets("machines"), act.context.world, act.context.holds
-    machine_of = {h: s.machine for h, s in (await world.host_statuses()).items() if s.machine in machines}
-    hosts = tuple(machine_of)
-    hits = await act.hosts_in(hosts, ("running", "paused"), "ended")
-    holds.forget(name for host, _, was_up, _ in hits if was_up for name in (host, machine_of[host]))
-    hold = holds.take((*machines, *hosts))
-    act.since = act.context.log.now()  # or a request that left while the targets were looked up would count as in it
-    act.context.switch(machines, on=False)
-    for machine in machines:
-        await world.poweroff(machine)
-
-    async def undo() -> None:
-        holds.release(hold)
-        existing = await act.machines()
-        free = [machine for machine in machines if machine in existing and machine not in holds]
-        for machine in free:
-            here = [host for host in hosts if machine_of[host] == machine]
-            if any(host in holds for host in here):
-                await restart_stopped(act.context, here)
-            else:
-                await world.poweron(machine)
-        act.context.switch(free, on=True)
-
-    return ActionResult(
-        f"power off {act.listed(machines)}",
-        (*machines, *hosts),
-        (),
-        act.plain_args(),
-        hits=hits,
-        evidence="ends",
-        undo=undo,
-    )
-
-
-async def poweron(act: ActionContext) -> ActionResult:
-    machines, world = await act.targets("machines"), act.context.world
-    down = tuple(h for h, s in (await world.host_statuses()).items() if s.machine in machines and s.state == "down")
-    act.context.holds.forget((*machines, *down))
-    for machine in machines:
-        await world.poweron(machine)
-    act.context.switch(machines, on=True)
-    hits = [(host, "booted", 1, 0) for host in down] or [(machine, "was on already", 0, 0) for machine in machines]
-    return ActionResult(
-        f"power on {act.listed(machines)}", (*machines, *down), (), act.plain_args(), hits=hits, evidence="done"
-    )
 
 
 async def join(act: ActionContext) -> ActionResult:

@@ -18,6 +18,8 @@ from cluster._experiments.execution.nemesis.action import (
     abridged,
     join_names,
 )
+from cluster._experiments.execution.targets import TargetKind
+from cluster._experiments.scenario.target import names_pods
 from cluster._world.faults import (
     Bandwidth,
     Corrupt,
@@ -79,9 +81,10 @@ def _describe_sides(shape: str, groups: Sequence[Sequence[str]]) -> str:
 
 async def _shaped(act: ActionContext, shape: str) -> partitions.PartitionPlan:
     given = act.arg("of")
-    of = await act.targets("machines", "of") if given else await act.resolver.machines_of(act.context.members)
+    want: TargetKind = "ends" if names_pods(given) else "machines"
+    of = await act.targets(want, "of") if given else await act.resolver.machines_of(act.context.members)
     if len(of) < 2:
-        raise act.usage_error(f"{join_names(of)} alone cannot be divided", "name at least two machines")
+        raise act.usage_error(f"{join_names(of)} alone cannot be divided", "name at least two machines or pods")
     if shape == "minority-with-leader":
         leader = next(iter(act.mark_resolved(await act.resolver.leader("store"))), "")
         if not leader:

@@ -18,7 +18,7 @@ UNSHARE, _SETNS, _MOUNT, _UMOUNT, _PIVOT_ROOT, _CAPSET = (
 )
 _OPEN_TREE, _MOVE_MOUNT, _FSOPEN, _FSCONFIG, _FSMOUNT, _MOUNT_SETATTR = 428, 429, 430, 431, 432, 442
 _CWD, _EMPTY_PATH, _RECURSIVE = -100, 0x1000, 0x8000
-_MS_REC, _MS_PRIVATE, _MNT_DETACH = 0x4000, 0x40000, 2
+_MS_REC, _MS_PRIVATE, _MNT_FORCE, _MNT_DETACH = 0x4000, 0x40000, 1, 2
 _PR_SET_PDEATHSIG, _PR_CAPBSET_DROP = 1, 24
 
 
@@ -45,6 +45,11 @@ def make_mounts_private() -> None:
 
 def mount(kind: str, target: str, options: str = "") -> None:
     syscall(_MOUNT, kind.encode(), os.fsencode(target), kind.encode(), 0, options.encode())
+
+
+def unmount(target: str, *, force: bool = False) -> None:
+    """Detaches a mount, which lives on while it is used. With `force`, all calls on a FUSE file system fail."""
+    syscall(_UMOUNT, os.fsencode(target), _MNT_DETACH | _MNT_FORCE * force)
 
 
 def new_mount(kind: str, **options: str) -> int:
@@ -84,7 +89,7 @@ def change_root(folder: str) -> None:
     """Makes a mount the root of this mount namespace, and drops all that lies outside of it."""
     os.chdir(folder)
     syscall(_PIVOT_ROOT, b".", b".")
-    syscall(_UMOUNT, b".", _MNT_DETACH)
+    unmount(".")
     os.chdir("/")
 
 

@@ -34,6 +34,8 @@ from cluster._world.proc.sandbox.spec import Sandbox
 from cluster._world.proc.supervisor.os_process import command_signals, default_signals, die_with, set_process_name
 from cluster._world.proc.syscalls import close_all_but, pidfd_open, syscall
 
+SYNC, SYNCFS = (81, 267) if kernel.ARM else (162, 306)
+"""The kernel passes neither call on to a FUSE file system, so a container with one waits in them for the caller."""
 _PIDFD_GETFD = 438
 _TIOCSPTLCK, _TIOCGPTPEER = 0x40045431, 0x5441
 _CREDENTIALS = struct.Struct("iII")
@@ -196,7 +198,7 @@ class _Child:
                 fcntl.ioctl(0, termios.TIOCSCTTY, 0)
             with kernel.doing(f"enter the working directory {program.cwd}"):
                 os.chdir(program.cwd)
-            self._intercept(capabilities, required=place is not None)
+            self._intercept(capabilities, place)
             for number, limits in program.rlimits.items():
                 resource.setrlimit(number, limits)
             if function is None:
@@ -252,11 +254,12 @@ class _Child:
         """Returns the keeper's end and the program's."""
         return open_terminal("ptmx", terminals) if self._program.terminal else os.pipe()[::-1]
 
-    def _intercept(self, capabilities: Collection[str], *, required: bool) -> None:
-        listener, text = None, seccomp.unavailable()
+    def _intercept(self, capabilities: Collection[str], place: Place | None) -> None:
+        listener, text, required = None, seccomp.unavailable(), place is not None
+        is_served = place is not None and any(bind.served for bind in place.sandbox.binds)
         if self._program.intercept and not text:
             try:
-                listener = seccomp.install(identity.CALLS if required else ())
+                listener = seccomp.install((*identity.CALLS * required, *(SYNC, SYNCFS) * is_served))
             except OSError as error:
                 text = seccomp.explain_refusal(error.errno or errno.EINVAL)
         if listener is None and required and self._program.intercept:

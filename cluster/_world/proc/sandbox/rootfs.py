@@ -10,6 +10,7 @@ from contextlib import suppress
 
 from cluster._world.proc.sandbox import kernel
 from cluster._world.proc.sandbox.machine_root import build_machine_root, mount_overlay
+from cluster._world.proc.sandbox.served import fetch_tree
 from cluster._world.proc.sandbox.spec import Bind, Sandbox
 
 DEVICES = ("null", "zero", "full", "random", "urandom", "tty")
@@ -75,6 +76,8 @@ def _stack(sandbox: Sandbox) -> list[str]:
 
 def _take(bind: Bind, *, read_only: bool = False) -> tuple[int, str]:
     with kernel.doing(f"mount {bind.source} at {bind.target}"):
+        if bind.served is not None:
+            return fetch_tree(bind.served), bind.target
         return kernel.clone_tree(bind.source, read_only=read_only), bind.target
 
 

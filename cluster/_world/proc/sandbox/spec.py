@@ -14,12 +14,23 @@ CAPABILITIES = {
 
 
 @dataclass(frozen=True, slots=True)
+class Served:
+    """The file server that listens in `folder` has a volume's `source`, and gives it to this container."""
+
+    folder: str
+    source: bytes
+    pod: str
+    container: str
+
+
+@dataclass(frozen=True, slots=True)
 class Bind:
-    """A file or folder of the machine that appears at `target` in the container."""
+    """A file or folder of the machine that appears at `target` in the container. The fork server sets `served`."""
 
     source: str
     target: str
     read_only: bool = False
+    served: Served | None = None
 
 
 @dataclass(frozen=True, slots=True)

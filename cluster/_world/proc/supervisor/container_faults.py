@@ -12,17 +12,20 @@ import selectors
 import signal
 import socket
 import sys
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from typing import Protocol
 
 from cluster._world.container_rules import (
+    DAMAGES,
     KEPT_DOWN,
+    SYNC_WAYS,
     ContainerClock,
     ContainerRule,
+    CrashPoint,
     KillContainer,
     PauseContainer,
     StressContainer,
@@ -34,6 +37,7 @@ from cluster._world.container_rules import (
 from cluster._world.faults import to_data
 from cluster._world.proc.supervisor.control_protocol import Message, SelectorConnection, encode_frame
 from cluster._world.proc.tracing.tracer import start_tracer
+from cluster._world.proc.volumes.servers import VolumeServers
 
 _STRESS = str(Path(__file__).with_name("stress.py"))
 
@@ -44,6 +48,11 @@ class Container(Protocol):
     id: str
     pod: str
     name: str
+    machine: str
+
+    @property
+    def tracked(self) -> list[str]:
+        """The mountPaths of its volumes that a file server has."""
 
     @property
     def contained(self) -> bool: ...
@@ -88,14 +97,39 @@ class _Struck:
 
     @property
     def traced_rules(self) -> list[ContainerRule]:
-        return [rule for rule in self.rules.values() if isinstance(rule, ContainerClock | VolumeFault)]
+        clocks = [rule for rule in self.rules.values() if isinstance(rule, ContainerClock)]
+        faults = (rule for rule in self.rules.values() if isinstance(rule, VolumeFault))
+        return [*clocks, *(part for rule in faults for part in _left_to_tracer(rule, self.container))]
+
+
+def _left_to_tracer(rule: VolumeFault, container: Container) -> Iterator[VolumeFault]:
+    """Yields the parts of a rule that no file server carries out: those on volumes that are not tracked, and `stat`,
+    which the kernel answers by itself."""
+    if isinstance(rule, CrashPoint) or rule.way in (*SYNC_WAYS, *DAMAGES):
+        return
+    if not container.tracked:
+        yield rule
+        return
+    stats = "stat" in rule.calls and (len(rule.calls) == 1 or os.uname().machine == "x86_64")
+    for mount in (each for each in container.mounts if replace(rule, files=()).covers(each, "")):
+        if os.path.normpath(f"/{mount.lstrip('/')}") not in container.tracked:
+            yield replace(rule, volume=mount)
+        elif stats:
+            yield replace(rule, volume=mount, calls=("stat",))
 
 
 class ContainerFaults:
     """Keeps the rules in force, applies them to containers and counts their hits. `running` returns the containers that
-    run now."""
+    run now, and `kill` ends those with these ids."""
 
-    def __init__(self, selector: selectors.BaseSelector, running: Callable[[], Iterable[Container]]) -> None:
+    def __init__(
+        self,
+        selector: selectors.BaseSelector,
+        running: Callable[[], Iterable[Container]],
+        kill: Callable[[Collection[str]], None] = lambda ids: None,
+        tracks_volumes: bool = False,
+    ) -> None:
+        self.volumes = VolumeServers(selector, self._count, kill, tracks=tracks_volumes)
         self._selector, self._running = selector, running
         self._rules: dict[str, ContainerRule] = {}
         self._version = 0
@@ -116,6 +150,7 @@ class ContainerFaults:
             new = [rule for rule in self._rules.values() if rule.id not in before]
             for container in list(self._running()):
                 self._apply(container, new)
+            self.volumes.update(self._version, self._rules.values(), new)
         counts: dict[str, list[tuple[str, str, int, int]]] = {}
         for (rule, label, effect), (hit, passed) in self._counts.items():
             counts.setdefault(rule, []).append((label, effect, hit, passed))
@@ -123,14 +158,14 @@ class ContainerFaults:
         stresses = (each for struck in self._struck.values() for some in struck.stress.values() for each in some)
         # Only CPU stress is waited for, because filling memory may rightly take long.
         waiting = waiting or any(each.kind == "CPU" and each.report >= 0 for each in stresses)
-        return {"settled": not waiting, "counts": counts}
+        return {"settled": not waiting and self.volumes.is_settled, "counts": counts}
 
     # ── the life of a container ──────────────────────────────────────────────────────────────────────────────
 
-    def refuses_start(self, pod: str, name: str) -> str:
+    def refuses_start(self, pod: str, name: str, machine: str = "") -> str:
         """Returns the error for the kubelet if a fault keeps this container down, and else ""."""
         for rule in self._rules.values():
-            if isinstance(rule, KillContainer) and rule.keep_down and rule.concerns(pod, name):
+            if isinstance(rule, KillContainer) and rule.keep_down and rule.concerns(pod, name, machine):
                 self._count(rule.id, container_label(pod, name), "kept from starting")
                 return f"{KEPT_DOWN}: the fault {rule.id} keeps it down"
         return ""
@@ -141,10 +176,12 @@ class ContainerFaults:
             raise OSError(errno.EBUSY, "cannot exec in a paused container", container.name)
 
     def started(self, container: Container) -> None:
-        """Applies what outlasts a restart: clock and volume faults, and a keeping down that began during the start."""
+        """Applies what outlasts a restart: clock and volume faults, the pause of its machine, and a keeping down that
+        began during the start."""
         kills = [rule for rule in self._rules.values() if isinstance(rule, KillContainer) and rule.keep_down]
         traced = [rule for rule in self._rules.values() if isinstance(rule, ContainerClock | VolumeFault)]
-        self._apply(container, [*kills, *traced])
+        pauses = [r for r in self._rules.values() if isinstance(r, PauseContainer) and container.machine in r.src]
+        self._apply(container, [*kills, *traced, *pauses])
 
     def hands_over(self, container: Container, pid: int, gate: int) -> bool:
         """Returns whether a tracer takes a new process of the container, and will let it begin by a byte on `gate`."""
@@ -179,7 +216,7 @@ class ContainerFaults:
     # ── one container ────────────────────────────────────────────────────────────────────────────────────────
 
     def _apply(self, container: Container, new: Iterable[ContainerRule]) -> None:
-        new = [rule for rule in new if rule.concerns(container.pod, container.name)]
+        new = [rule for rule in new if rule.concerns(container.pod, container.name, container.machine)]
         if not new and container.id not in self._struck:
             return
         struck = self._struck.setdefault(container.id, _Struck(container))

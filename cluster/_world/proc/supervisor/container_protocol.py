@@ -8,6 +8,7 @@ a map of its `op` and its fields. An answer repeats the `req` of its request, if
     ExecRequest       -> {id, pid}, and later the event {event: "command-exited", code}
     ClientRequest     -> the same
     SignalRequest, LimitRequest, ForgetRequest, FlushRequest  -> {id}
+    ResizeRequest     -> {}
     ListRequest       -> {containers: [ListedContainer, ...]}
     LocalhostRequest  -> {address: [ip, port]}
     event                {event: "exited", id, machine} with the fields of `Exit`
@@ -28,6 +29,7 @@ from cluster._world.proc.network.interceptor import Origin
 from cluster._world.proc.sandbox.launch import Keeper
 from cluster._world.proc.sandbox.spec import Sandbox
 from cluster._world.proc.supervisor.control_protocol import Message
+from cluster._world.proc.volumes.mounted import MountedVolume
 
 _LIMIT_NAMES = {getattr(resource, name): name for name in dir(resource) if name.startswith("RLIMIT_")}
 _LIMIT_NAMES[resource.RLIMIT_NOFILE] = "RLIMIT_NOFILE"  # its old alias RLIMIT_OFILE has the same number
@@ -86,6 +88,8 @@ class StartRequest(Request):
     """For each mountPath, the path by which its processes reach it."""
     transient: bool = False
     """Whether the fork server forgets the container as soon as it has ended."""
+    volumes: tuple[MountedVolume, ...] = ()
+    """Its volumes that are folders on a disk, unlike those of ConfigMaps and the like."""
 
     @property
     def names(self) -> tuple[str, str]:
@@ -115,6 +119,7 @@ class StartRequest(Request):
             terminal=bool(message.get("terminal")),
             transient=bool(message.get("transient")),
             mounts=dict(message.get("mounts") or {}),
+            volumes=tuple(MountedVolume(**each) for each in message.get("volumes") or ()),
         )
 
 
@@ -177,6 +182,19 @@ class LimitRequest(Request):
     @classmethod
     def parse(cls, message: Mapping[str, Any]) -> LimitRequest:
         return cls(str(message["id"]), int(message["memory"]))
+
+
+@dataclass(frozen=True, slots=True)
+class ResizeRequest(Request):
+    """Sets the bytes that the volume in this folder may hold."""
+
+    OP: ClassVar[str] = "resize"
+    volume: str
+    capacity: int
+
+    @classmethod
+    def parse(cls, message: Mapping[str, Any]) -> ResizeRequest:
+        return cls(str(message["volume"]), int(message["capacity"]))
 
 
 @dataclass(frozen=True, slots=True)

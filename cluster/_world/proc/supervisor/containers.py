@@ -17,12 +17,14 @@ import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from cluster._world.proc.network.interceptor import Interceptor, Origin
+from cluster._world.proc.network.seccomp import SystemCall
 from cluster._world.proc.sandbox.identity import Identities
-from cluster._world.proc.sandbox.launch import Launch, Place, Program, describe
+from cluster._world.proc.sandbox.launch import SYNC, SYNCFS, Launch, Place, Program, describe
 from cluster._world.proc.sandbox.spec import Sandbox
 from cluster._world.proc.supervisor.container_faults import ContainerFaults
 from cluster._world.proc.supervisor.container_logs import ContainerLog
@@ -38,6 +40,7 @@ from cluster._world.proc.supervisor.container_protocol import (
     ListedContainer,
     ListRequest,
     LocalhostRequest,
+    ResizeRequest,
     SignalRequest,
     StartRequest,
 )
@@ -80,6 +83,10 @@ class ContainerProcess:
     @property
     def sandbox(self) -> Sandbox | None:
         return self.request.sandbox if self.request else None
+
+    @property
+    def tracked(self) -> list[str]:
+        return [bind.target for bind in self.sandbox.binds if bind.served] if self.sandbox else []
 
     def processes(self) -> list[int]:
         """Returns the pids of all its processes. Without a PID namespace, those whose parents have ended are
@@ -144,6 +151,7 @@ class Containers:
         changed: Callable[[Message], None],
         timestamps: LogTimestamps,
         interceptor: Interceptor | None = None,
+        tracks_volumes: bool = False,
     ) -> None:
         self._in_child = in_child
         self._timestamps = timestamps
@@ -158,7 +166,8 @@ class Containers:
         self._launches: set[Launch] = set()
         self._peers: list[SelectorConnection] = []
         self._logs: dict[int, ContainerLog] = {}
-        self.faults = ContainerFaults(timestamps.selector, self._by_pid.values)
+        self.faults = ContainerFaults(timestamps.selector, self._by_pid.values, self._kill_all, tracks_volumes)
+        self.volumes = self.faults.volumes
         self._memory = MemoryWatch(self._counted, self._stress)
 
     def close(self) -> None:
@@ -167,6 +176,7 @@ class Containers:
             log.close()
         for launch in self._launches:
             launch.close()
+        self.volumes.close()
 
     def owns(self, pid: int) -> bool:
         return pid in self._by_pid
@@ -180,6 +190,7 @@ class Containers:
             ClientRequest.OP: self._client,
             SignalRequest.OP: self._signal,
             LimitRequest.OP: self._limit,
+            ResizeRequest.OP: self._resize,
             ListRequest.OP: self._list,
             ForgetRequest.OP: self._forget,
             FlushRequest.OP: self._flush,
@@ -216,8 +227,26 @@ class Containers:
             return None
         if start.id in self._by_id:
             raise OSError(errno.EEXIST, "there is a container with this id", start.id)
-        if refusal := self.faults.refuses_start(*start.names):
+        if refusal := self.faults.refuses_start(*start.names, start.machine):
             return {"id": start.id, "error": refusal}
+        try:
+            self._launch(peer, message, self._with_volumes(start))
+        except OSError:
+            self.volumes.detach(start.id, start.volumes)
+            raise
+        return None
+
+    def _with_volumes(self, start: StartRequest) -> StartRequest:
+        """Returns the request with the servers from which the container gets its tracked volumes."""
+        pod, name = start.names
+        volumes = tuple(replace(each, pod=pod, container=name, machine=start.machine) for each in start.volumes)
+        served = self.volumes.attach(start.id, volumes, has_namespaces=start.sandbox is not None)
+        if start.sandbox is None or not served:
+            return start
+        binds = tuple(replace(each, served=served.get(each.target)) for each in start.sandbox.binds)
+        return replace(start, volumes=volumes, sandbox=replace(start.sandbox, binds=binds))
+
+    def _launch(self, peer: SelectorConnection, message: Message, start: StartRequest) -> None:
         place = self._place(start)
         launch = Launch(
             self._timestamps.selector,
@@ -244,7 +273,6 @@ class Containers:
         finally:
             os.close(log.output)
         self._launches.add(launch)
-        return None
 
     def _place(self, start: StartRequest) -> Place | None:
         if start.sandbox is None:
@@ -258,9 +286,22 @@ class Containers:
     def _intercepts(self, origin: Origin | None) -> bool:
         return self._interceptor is not None and origin is not None
 
-    def _intercept(self, origin: Origin | None, listener: int | None, unreached: str) -> None:
+    def _intercept(
+        self, origin: Origin | None, listener: int | None, unreached: str, start: StartRequest | None
+    ) -> None:
         if self._interceptor is not None and origin is not None:
-            self._interceptor.add(replace(origin, unreached=unreached), listener, self._identities.answer)
+            self._interceptor.add(replace(origin, unreached=unreached), listener, partial(self._answer_call, start))
+
+    def _answer_call(self, start: StartRequest | None, call: SystemCall) -> None:
+        if call.number not in (SYNC, SYNCFS) or start is None:
+            return self._identities.answer(call)
+        listener = os.dup(call.listener)  # its own is closed if the container ends first
+
+        def synced(error: int) -> None:
+            replace(call, listener=listener).answer(-error if error and call.number == SYNCFS else None)
+            os.close(listener)
+
+        return self.volumes.sync(start.volumes[0], synced)
 
     def _register(self, start: StartRequest, init: int, listener: int | None, unreached: str) -> bool:
         """Takes note of a container whose program is about to begin. Returns True if a tracer opens its gate."""
@@ -270,7 +311,7 @@ class Containers:
         container = ContainerProcess(start.id, start.machine, pid, time.time(), None, mark, init, *start.names)
         container.mounts, container.request = start.mounts, start
         starting.container = self._by_pid[pid] = container
-        self._intercept(start.origin, listener, unreached)
+        self._intercept(start.origin, listener, unreached, start)
         self.faults.started(container)
         return self.faults.hands_over(container, init, starting.launch.gate)
 
@@ -280,6 +321,7 @@ class Containers:
         container = starting.container
         if error or container is None:
             starting.log.finish()
+            self.volumes.detach(start.id, start.volumes)
             if container is not None:
                 del self._by_pid[container.pid]
                 self.faults.ended(container)
@@ -329,7 +371,7 @@ class Containers:
 
         def ready(pid: int, listener: int | None, unreached: str) -> bool:
             self._commands[pid] = _Command(container, peer, launch, mark)
-            self._intercept(origin, listener, unreached)
+            self._intercept(origin, listener, unreached, container.request if container else None)
             started.update(pid=pid)
             if container is None:
                 return False
@@ -362,6 +404,16 @@ class Containers:
         asked = LimitRequest.parse(message)
         self._set_limit(self._running(asked.id), asked.memory)
         return {"id": asked.id}
+
+    def _resize(self, peer: SelectorConnection, message: Message) -> Message:
+        asked = ResizeRequest.parse(message)
+        self.volumes.resize(asked.volume, asked.capacity)
+        return {}
+
+    def _kill_all(self, ids: Collection[str]) -> None:
+        for container in [each for each in self._by_pid.values() if each.id in ids]:
+            for pid in (container.pid, *container.commands):
+                kill_group(pid)
 
     def _set_limit(self, container: ContainerProcess, memory: int) -> None:
         container.memory_limit = memory
@@ -440,9 +492,7 @@ class Containers:
         for starting in [s for s in self._starting.values() if machine in (None, s.request.machine)]:
             starting.launch.abort("ESRCH: its machine has gone off")
         running = [c for c in self._by_pid.values() if machine is None or c.machine == machine]
-        for container in running:
-            for pid in (container.pid, *container.commands):
-                kill_group(pid)
+        self._kill_all({each.id for each in running})
         for container in [c for c in self._by_id.values() if machine is None or c.machine == machine]:
             container.before_boot = True
             if forget:
@@ -461,6 +511,7 @@ class Containers:
             return
         self._set_limit(container, 0)
         self.faults.ended(container, out_of_memory=container.oom)
+        self.volumes.detach(container.id, container.request.volumes if container.request else ())
         for command in container.commands:
             kill_group(command)
         if container.mark:

@@ -5,7 +5,8 @@ Operations, each {op, req, ...} -> ok:
     configure {name, target, config} -> {}, for its next boot        daemon {name, target, config} -> {}
     start {name, machine, target, config} -> {pid, boot}     crash | restart | remove | pause | resume {name} -> {}
     (restart {wipe}: with an empty disk)                     ended {name} -> {}, once it does not run
-    poweroff | poweron {machine} -> {}                       skew {machine, offset, rate} -> {}
+    poweroff {machine, cut} -> [VolumeLoss]                  crash-points {} -> {rule: CrashProgress}
+    poweron {machine} -> {}                                  skew {machine, offset, rate} -> {}
     drift {machine, rate} -> {}                              evidence {} -> {rule: [[src, dst, hit, passed], ...]}
     fault {rules: [data], for: seconds} -> {ids, silent}     heal {id: str | None} -> {healed, silent}
     rules {} -> [data], those in force
@@ -109,7 +110,8 @@ class ControlServer:
             "remove": lambda c, m: s.remove(m["name"]),
             "pause": lambda c, m: s.pause(m["name"]),
             "resume": lambda c, m: s.resume(m["name"]),
-            "poweroff": lambda c, m: s.poweroff(m["machine"]),
+            "poweroff": lambda c, m: s.poweroff(m["machine"], m.get("cut")),
+            "crash-points": lambda c, m: s.crash_points(),
             "poweron": lambda c, m: s.poweron(m["machine"]),
             "skew": lambda c, m: s.faults.skew(m["machine"], float(m["offset"]), float(m["rate"])),
             "fault": lambda c, m: s.faults.fault(m["rules"], float(m.get("for") or 0.0)),

@@ -6,7 +6,8 @@ The supervisor's requests come over a socketpair (control_protocol.py):
 
     {op: spawn, req, name, log}  with one end of the child's control socket as SCM_RIGHTS  -> {req, ok: {pid}}
     {op: signal, req, pid, signal, group} -> {req, ok: true}, or ok: false when it has ended
-    {op: poweroff, req, machine, forget}  -> {req, ok: number of containers killed}
+    {op: poweroff, req, machine, forget, cut}  -> {req, ok: [VolumeLoss]}; without a PowerCut nothing is lost
+    {op: crash-points, req}               -> {req, ok: {rule: CrashProgress}}
     {op: container-faults, req, version, rules}  -> {req, ok: {settled, counts}}     see container_faults.py
     {op: shutdown, req}                   -> {req, ok: true} after all have been killed and reaped
     event: {event: exited, pid, code, signal, at, cpu, maxrss}    a child has ended; cpu in seconds, maxrss in bytes
@@ -24,9 +25,10 @@ import time
 import traceback
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import Any, NoReturn
 
+from cluster._world.power import PowerCut
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.network.interceptor import Interceptor, Origin
 from cluster._world.proc.supervisor.containers import Containers, kill_group
@@ -49,6 +51,7 @@ class ForkServerContext:
     """The fork server's end of the socketpair with the supervisor."""
     child_main: Callable[[socket.socket, str], None]
     """Body of a host process. Returning means exit status 0."""
+    tracks_volumes: bool = False
 
 
 class ForkServer:
@@ -62,7 +65,9 @@ class ForkServer:
         self._listener = listener
         self._timestamps = LogTimestamps(self._selector)
         self._interceptor = Interceptor(self._selector, context.layout.network)
-        self._containers = Containers(self._in_child, self._report, self._timestamps, self._interceptor)
+        self._containers = Containers(
+            self._in_child, self._report, self._timestamps, self._interceptor, context.tracks_volumes
+        )
         self._supervisor = SelectorConnection(self._selector, context.link, self._handle, self._on_supervisor_end)
 
     def run(self) -> NoReturn:
@@ -115,10 +120,12 @@ class ForkServer:
     # ── requests of the supervisor ───────────────────────────────────────────────────────────────────────────
 
     def _handle(self, peer: SelectorConnection, message: Message) -> None:
+        if message["op"] == "poweroff":
+            return self._poweroff(message)
         verbs: dict[str, Callable[[Message], Any]] = {
             "spawn": self._spawn,
             "signal": self._signal,
-            "poweroff": self._poweroff,
+            "crash-points": lambda _: {id: asdict(each) for id, each in self._containers.volumes.progress.items()},
             "container-faults": self._containers.faults.update,
             "shutdown": self._shutdown,
         }
@@ -126,7 +133,7 @@ class ForkServer:
             answer: Message = {"ok": verbs[message["op"]](message)}
         except OSError as error:  # such as too many processes: the supervisor reports it
             answer = {"error": error_body(error)}
-        peer.send({"req": message["req"], **answer})
+        return peer.send({"req": message["req"], **answer})
 
     def _spawn(self, message: Message) -> Message:
         fd = self._supervisor.fds.popleft()
@@ -181,9 +188,15 @@ class ForkServer:
                 os.killpg(message["pid"], message["signal"])
         return True
 
-    def _poweroff(self, message: Message) -> int:
+    def _poweroff(self, message: Message) -> None:
+        """Answers when the volumes have lost what they lose."""
         self._interceptor.poweroff(message["machine"])
-        return self._containers.kill(message["machine"], forget=message["forget"])
+        self._containers.kill(message["machine"], forget=message["forget"])
+        self._containers.volumes.cut_power(
+            message["machine"],
+            PowerCut(**message["cut"]) if "cut" in message else PowerCut("kept"),
+            lambda losses: self._supervisor.send({"req": message["req"], "ok": list(map(asdict, losses))}),
+        )
 
     def _shutdown(self, message: Message) -> bool:
         return self._teardown(spare=self._context.supervisor)
@@ -203,6 +216,7 @@ class ForkServer:
             pid, status, usage = ended
             container = self._containers.owns(pid)
             self._containers.faults.reaped(pid)
+            self._containers.volumes.pids.discard(pid)
             number = os.WTERMSIG(status) if os.WIFSIGNALED(status) else 0
             code = os.WEXITSTATUS(status) if os.WIFEXITED(status) else 0
             if container:
@@ -236,13 +250,16 @@ class ForkServer:
             return None
 
     def _teardown(self, spare: int) -> bool:
-        """Kill and reap all descendants but `spare`. Returns whether none is left."""
-        end = time.monotonic() + TEARDOWN
+        """Kill and reap all descendants but `spare`. Returns whether none is left.
+
+        The file servers end by themselves, when the last pages of the containers have reached them."""
+        end, servers = time.monotonic() + TEARDOWN, self._containers.volumes
+        servers.retire_all()
         while True:
             self._containers.kill()
             spared = {spare, *(descendants(spare) if spare else ())}
             left = sorted({*descendants(os.getpid()), *self._children} - spared)
-            for pid in left:
+            for pid in set(left) - (servers.pids if time.monotonic() < end - 1.0 else set()):
                 try:
                     os.kill(pid, signal.SIGKILL)
                 except ProcessLookupError:

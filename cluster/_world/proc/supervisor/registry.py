@@ -56,6 +56,8 @@ class ProcConfig:
     """Workers whose hosts share one process; 0: each host has its own."""
     batch: bool = False
     """Under load, throughput counts more than latency (`os_process.schedule_as_batch`, `bus.GATHER`)."""
+    tracked_volumes: bool = False
+    """Containers reach their volumes through file servers that know what was synced (`proc/volumes`)."""
 
 
 @dataclass(slots=True)

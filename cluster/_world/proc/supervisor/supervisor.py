@@ -240,15 +240,18 @@ class Supervisor:
             self._change(record, "running", "resume")
             await self._signal(record, signal.SIGCONT)
 
-    async def poweroff(self, machine: str) -> None:
-        """SIGKILL to every host of the machine and to its containers."""
+    async def poweroff(self, machine: str, cut: Message | None = None) -> list[Message]:
+        """Kills every host of the machine and its containers, and returns what the `PowerCut` did to its volumes."""
         records = self.registry.on_machine(machine)
         self.event_log.add("poweroff", {"machine": machine})
-        await asyncio.gather(
-            self.fork.call("poweroff", machine=machine, forget=False), *(self.crash(r.name) for r in records)
-        )
+        cutting = asyncio.ensure_future(self.fork.call("poweroff", machine=machine, forget=False, cut=cut or {}))
+        await asyncio.gather(cutting, *(self.crash(r.name) for r in records))
         for record in records:
             await self._erase(record, VOLATILE)
+        return list(cutting.result())
+
+    async def crash_points(self) -> Message:
+        return dict(await self.fork.call("crash-points"))
 
     async def _erase(self, record: HostRecord, prefix: str = "") -> None:
         remove_tree(self.layout.data(record.name) / prefix)

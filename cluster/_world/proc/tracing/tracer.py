@@ -316,11 +316,11 @@ class _Tracer:
         return True
 
     def _apply_clocks(self, call: Call) -> None:
-        now = time.monotonic()
-        rules = [rule for rule in self._clocks if rule.offset and (not rule.period or now / rule.period % 1 < 0.5)]
+        now = time.time()
+        rules = [rule for rule in self._clocks if rule.offset_at(now)]
         if not rules:
             return
-        offset = sum(rule.offset for rule in rules)
+        offset = sum(rule.offset_at(now) for rule in rules)
         with suppress(OSError):  # a bad address, which the kernel will report
             if clock.answer_reading(call, offset):
                 for rule in rules:

@@ -106,7 +106,7 @@ def test_a_clock_or_a_disk_that_a_program_does_not_see_is_out_of_reach(cluster, 
     cluster.wait("pods app=db ready = 1")
     [fault] = cluster.strike(f"{{{action.format(target)}}}", "30s")
     assert fault.proof == "out of reach"
-    assert ("runs no program" if target == "pod:db" else "name them with pod:") in fault.effect
+    assert ("runs no program" if target == "pod:db" else "use real processes") in fault.effect
 
 
 @pytest.mark.parametrize(
@@ -122,8 +122,8 @@ def test_a_clock_or_a_disk_that_a_program_does_not_see_is_out_of_reach(cluster, 
         ("disk: 'pod:web', way: full, by: 1s", "`by` has no effect with way: full; leave it out, or write way: slow"),
         ("disk: store-0, way: full, files: /wal", "/wal is on no host's disk"),
         ("kill: web", "for a pod write pod:web,"),
-        ("clockDrift: 'pod:web', rate: 2", "this action is not for pods"),
-        ("disk: 'pod:web', way: flip", "the volume of a pod cannot flip"),
+        ("cordon: 'pod:web'", "this action is not for pods"),
+        ("disk: store-0, way: wipe", "way: wipe is for pods"),
         ("disk: 'pod:web', way: full, volume: /data", "no volume at /data in pod/default/web; name a container that"),
         ("disk: 'pod:web', way: full", "there is no volume in pod/default/web; name a container that has"),
         ("disk: store-0, way: error", "way: error is for pods"),

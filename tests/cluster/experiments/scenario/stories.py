@@ -53,7 +53,7 @@ def _targets(action: str, name: str) -> st.SearchStrategy[Any]:
         words: tuple[str, ...] = ("worker-1", "workers", "zone:a", "one of workers", "node-of:web-0")
     elif action in ON_MEMBERS:
         words = ("store-1", "members", "leader:store", "one of members")
-    elif action in ("stress", "idle", "dns", "http", "delete", "evict"):
+    elif action in ("stress", "idle", "dns", "http", "delete", "evict", "crashPoint"):
         words = ("pod:web-0", "one of pods:app=web", "pods-on:worker-1")
     elif action == "api":
         words = ("apiserver-0", "kind:apiserver", "apiserver-of:kubelet-1")
@@ -74,6 +74,8 @@ GROUPS = (
 def _value(action: str, name: str, spec: FieldSpec) -> st.SearchStrategy[Any]:
     if (action, name) == ("delete", "amount"):
         return st.sampled_from(["one", "2", "50%", "up to 40%"])
+    if (action, name) == ("crashPoint", "upTo"):
+        return st.sampled_from([0, 10**9])  # never less than `n`
     if (action, name) == ("api", "code"):
         return st.sampled_from([429, 500, 503, 504])
     if name == "object" and spec.type == "text":
@@ -128,7 +130,7 @@ def _args(draw: st.DrawFn, action: str) -> dict[str, Any]:
         args |= {"way": "error", "volume": "/data", "by": table["by"].default} if action == "disk" else {}
     elif "containers" in table:
         args |= {name: table[name].default for name in ("containers", "volume", "calls", "errno") if name in table}
-        args |= {"way": "full"} if args.get("way") == "error" else {}
+        args |= {"way": "full"} if args.get("way") in ("error", "sync-drop", "truncate", "wipe") else {}
     if action == "disk":
         args |= {"mode": "", "way": args["way"].replace("permissions", "full")}
     if action == "loseDisk":

@@ -1,0 +1,142 @@
+"""Actions on the power of machines: off, on, and off at a counted call on a volume."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from cluster._experiments.execution.nemesis import containers
+from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, join_names
+from cluster._experiments.execution.nemesis.process import restart_stopped
+from cluster._experiments.execution.nemesis.workers import end_pauses
+from cluster._experiments.scenario.actions import CRASH_CALLS, CRASH_POINT_TIMEOUT
+from cluster._kubernetes.api.meta import uid_of
+from cluster._world.container_rules import CrashPoint, why_out_of_reach
+from cluster._world.faults import POD
+from cluster._world.power import CrashProgress, PowerCut
+
+_POLL_INTERVAL = 0.02
+
+
+async def machines_meant(act: ActionContext) -> tuple[str, ...]:
+    """Returns the machines of the targets. A pod stands for its node."""
+    return tuple(dict.fromkeys(map(act.resolver.machine, await act.targets("ends"))))
+
+
+def _power_cut(act: ActionContext) -> PowerCut:
+    return PowerCut(act.arg("unsynced"), act.arg("order"), act.rng.getrandbits(32))
+
+
+async def poweroff(act: ActionContext) -> ActionResult:
+    return await cut_power(act, await machines_meant(act), _power_cut(act))
+
+
+async def cut_power(act: ActionContext, machines: Sequence[str], cut: PowerCut) -> ActionResult:
+    """Powers machines off. Undoing the result powers them on."""
+    world, holds = act.context.world, act.context.holds
+    machine_of = {h: s.machine for h, s in (await world.host_statuses()).items() if s.machine in machines}
+    hosts = tuple(machine_of)
+    hits = await act.hosts_in(hosts, ("running", "paused"), "ended")
+    holds.forget(name for host, _, was_up, _ in hits if was_up for name in (host, machine_of[host]))
+    hold = holds.take((*machines, *hosts))
+    act.since = act.context.log.now()  # or a request that left while the targets were looked up would count as in it
+    act.context.switch(machines, on=False)
+    losses = None
+    if act.has_real_containers:  # all at once, or the last machine would have time to sync
+        losses = [loss for some in await asyncio.gather(*(world.poweroff(m, cut) for m in machines)) for loss in some]
+        await end_pauses(act, machines)
+    else:
+        for machine in machines:
+            await world.poweroff(machine)
+
+    async def undo() -> None:
+        holds.release(hold)
+        existing = await act.machines()
+        free = [machine for machine in machines if machine in existing and machine not in holds]
+        for machine in free:
+            here = [host for host in hosts if machine_of[host] == machine]
+            if any(host in holds for host in here):
+                await restart_stopped(act.context, here)
+            else:
+                await world.poweron(machine)
+        act.context.switch(free, on=True)
+
+    name, targets = f"power off {act.listed(machines)}", (*machines, *hosts)
+    return ActionResult(name, targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo, losses=losses)
+
+
+async def poweron(act: ActionContext) -> ActionResult:
+    machines, world = await machines_meant(act), act.context.world
+    down = tuple(h for h, s in (await world.host_statuses()).items() if s.machine in machines and s.state == "down")
+    act.context.holds.forget((*machines, *down))
+    for machine in machines:
+        await world.poweron(machine)
+    act.context.switch(machines, on=True)
+    hits = [(host, "booted", 1, 0) for host in down] or [(machine, "was on already", 0, 0) for machine in machines]
+    return ActionResult(
+        f"power on {act.listed(machines)}", (*machines, *down), (), act.plain_args(), hits=hits, evidence="done"
+    )
+
+
+async def crash_point(act: ActionContext) -> ActionResult:
+    """Cuts the power after the n-th call, powers on again, and returns when the pod that made the call is back."""
+    n, calls = act.arg("n"), tuple(act.arg("calls")) or CRASH_CALLS
+    pods, rule = await containers.on_volumes(act, CrashPoint(calls=calls, n=n))
+    rules = await act.install_rules([replace(rule, src=pods)])
+    try:
+        progress = await _count(act, rules[0])
+        if not progress.is_reached:
+            counts = (await act.context.world.fault_counts()).get(rules[0], ())
+            hits = [row for row in counts if why_out_of_reach(row[1])]
+            hits = hits or [(join_names(pods), f"made only {progress.count} of {n} calls", 0, 0)]
+            name = f"crash point {n} of {join_names(pods)}"
+            return ActionResult(name, pods, (), act.plain_args(), hits=hits, evidence="done")
+        pod = next((each for each in pods if each == POD + progress.pod), pods[0])
+        await act.observer.load("Pod")
+        before = _incarnation(_pod(act, pod))
+        off = act.half_done = await cut_power(act, (progress.machine,), _power_cut(act))
+    finally:
+        await act.undo_rules(rules)()
+    await asyncio.sleep(act.arg("restart"))
+    assert off.undo is not None
+    await off.undo()
+    act.half_done = None
+    await _wait_until_back(act, pod, before)
+    name = f"{off.name} at crash point {n}, after {progress.call} of {progress.path} by {pod}"
+    return replace(off, name=name, undo=None)
+
+
+async def _count(act: ActionContext, rule: str) -> CrashProgress:
+    """Waits until the crash point is reached, proves to be out of reach, or the time limit is over."""
+    world, loop = act.context.world, asyncio.get_running_loop()
+    end = loop.time() + act.time_limit(CRASH_POINT_TIMEOUT)
+    is_out_of_reach = any(why_out_of_reach(row[1]) for row in (await world.fault_counts()).get(rule, ()))
+    while True:
+        progress = (await world.crash_points()).get(rule, CrashProgress())
+        if progress.is_reached or is_out_of_reach or loop.time() >= end:
+            return progress
+        await asyncio.sleep(_POLL_INTERVAL)
+
+
+def _pod(act: ActionContext, name: str) -> Mapping[str, Any]:
+    return act.observer.object("Pod", name.removeprefix(POD)) or {}
+
+
+def _incarnation(pod: Mapping[str, Any]) -> tuple[str, int]:
+    statuses = pod.get("status", {}).get("containerStatuses") or ()
+    return uid_of(pod) if pod else "", sum(each.get("restartCount", 0) for each in statuses)
+
+
+async def _wait_until_back(act: ActionContext, name: str, before: tuple[str, int]) -> None:
+    """The pod's status still says Ready when the power returns, so only new containers count."""
+    loop = asyncio.get_running_loop()
+    end = loop.time() + act.time_limit(CRASH_POINT_TIMEOUT)
+    while loop.time() < end and (pod := _pod(act, name)):
+        status = pod.get("status", {})
+        is_ready = all(each.get("ready") for each in status.get("containerStatuses") or [{}])
+        if status.get("phase") in ("Succeeded", "Failed") or (is_ready and _incarnation(pod) != before):
+            return
+        await act.observer.wait_change(0.1)
+        await act.observer.load("Pod")

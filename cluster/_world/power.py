@@ -1,0 +1,74 @@
+"""What a power cut does to the volumes of containers, and what it has done, as values."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, Literal
+
+UNSYNCED = ("lost", "prefix", "pages", "kept", "any")
+ORDERS = ("posix", "ext4")
+Spared = Literal["", "untracked", "shared", "forgotten"]
+
+
+@dataclass(frozen=True, slots=True)
+class PowerCut:
+    """`unsynced` says what becomes of the changes that were not synced:
+
+        lost    All are undone.
+        prefix  Those up to a seeded moment stay, and the last write among them is torn.
+        pages   A seeded choice of pages stays, the last write to each file is torn, and names stay up to a moment.
+        kept    All stay.
+        any     The seed chooses among the first three.
+
+    With the `order` posix a name is safe once its folder was synced. With ext4 any later sync makes it safe, and a
+    file that has replaced another by a rename keeps its data."""
+
+    unsynced: str = "lost"
+    order: str = "posix"
+    seed: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class FileLoss:
+    """Of the file at `path` in its container, so many written bytes were lost, and so many changes of its name."""
+
+    path: str
+    bytes: int = 0
+    names: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class VolumeLoss:
+    """What a power cut has done to the volume that `pod` ("namespace/name") mounts at `mount`. `bytes` and `names`
+    are totals, and `files` has the files that lost most. With `spared`, nothing could be lost:
+
+        untracked  The cluster does not track its volumes. If it was asked to, `obstacle` says why it cannot.
+        shared     A container on another machine uses the same disk.
+        forgotten  The volume's file server had ended, so that what was unsynced then counted as synced."""
+
+    pod: str
+    mount: str
+    bytes: int = 0
+    names: int = 0
+    files: tuple[FileLoss, ...] = ()
+    spared: Spared = ""
+    obstacle: str = ""
+
+    @classmethod
+    def from_data(cls, data: Mapping[str, Any]) -> VolumeLoss:
+        """Reads what `dataclasses.asdict` has made."""
+        return cls(**{**data, "files": tuple(FileLoss(**each) for each in data["files"])})
+
+
+@dataclass(frozen=True, slots=True)
+class CrashProgress:
+    """How far a `CrashPoint` has counted. `call` ("write", "sync" or "rename") and `path` are those of the last call
+    that it has counted, which `pod` made on `machine`. Once it `is_reached`, the disk takes no further change."""
+
+    count: int = 0
+    is_reached: bool = False
+    call: str = ""
+    path: str = ""
+    pod: str = ""
+    machine: str = ""

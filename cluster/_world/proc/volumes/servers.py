@@ -1,0 +1,362 @@
+"""Starts a file server for each disk that containers use, and talks to them. It runs in the fork server, and never
+waits. It remembers the volumes of containers that have ended too, since a fault may still reach those."""
+
+from __future__ import annotations
+
+import itertools
+import os
+import selectors
+import socket
+import tempfile
+import time
+import traceback
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import asdict, dataclass, field, replace
+from functools import cache, partial
+from pathlib import Path
+
+from cluster._world.container_rules import DAMAGES, SYNC_WAYS, CrashPoint, VolumeFault, out_of_reach_effect
+from cluster._world.faults import Rule, to_data
+from cluster._world.power import CrashProgress, FileLoss, PowerCut, Spared, VolumeLoss
+from cluster._world.proc.remove_tree import remove_tree
+from cluster._world.proc.sandbox.served import listen_in
+from cluster._world.proc.sandbox.spec import Served
+from cluster._world.proc.supervisor.control_protocol import Message, SelectorConnection
+from cluster._world.proc.supervisor.os_process import default_signals, set_process_name
+from cluster._world.proc.syscalls import close_all_but
+from cluster._world.proc.trial import try_in_child
+from cluster._world.proc.volumes.mounted import MountedVolume, as_text
+
+Counter = Callable[[str, str, str, int, int], None]
+_MOST_FILES = 20
+_IDLE = 330.0
+"""Seconds after its last container at which a disk has nothing unsynced any more, and needs no server."""
+
+
+@cache
+def unavailable() -> str:
+    """Returns why volumes cannot be tracked on this machine, or "" if they can. The first call forks."""
+
+    def trial() -> str:
+        from cluster._world.proc.volumes import server
+
+        try:
+            server.enter_namespaces()
+            server.mount(tempfile.gettempdir())
+        except OSError as error:
+            return f"this user {error.filename} ({error.strerror})"
+        return ""
+
+    answer = try_in_child(trial)
+    return "a process that mounts a FUSE file system is killed" if answer is None else answer
+
+
+@dataclass(slots=True)
+class _Process:
+    pid: int
+    folder: str
+    link: SelectorConnection
+    asked: int = 0
+    answered: int = 0
+    counts: dict[tuple[str, str, str], tuple[int, int]] = field(default_factory=dict)
+    waiting: dict[int, Callable[[Message | None], None]] = field(default_factory=dict)
+
+
+@dataclass(slots=True)
+class _Disk:
+    """`mounts` are by source. `users` are the running containers, each with its machine. `machines` are those that
+    may have written since the last power cut. With `has_forgotten`, its server has ended by itself since then."""
+
+    path: str
+    scratch: str
+    mounts: dict[str, list[MountedVolume]] = field(default_factory=dict)
+    users: dict[str, MountedVolume] = field(default_factory=dict)
+    machines: set[str] = field(default_factory=set)
+    obstacle: str | None = None
+    """None if it is tracked."""
+    process: _Process | None = None
+    idle_since: float = 0.0
+    has_forgotten: bool = False
+
+    def volumes(self) -> Iterator[MountedVolume]:
+        return (each for some in self.mounts.values() for each in some)
+
+
+class VolumeServers:
+    """`count` takes the evidence of rules. `on_loss` gets the ids of the containers whose server has ended."""
+
+    def __init__(
+        self, selector: selectors.BaseSelector, count: Counter, on_loss: Callable[[list[str]], None], *, tracks: bool
+    ) -> None:
+        self.progress: dict[str, CrashProgress] = {}
+        self.pids: set[int] = set()
+        self._selector, self._count, self._on_loss, self._tracks = selector, count, on_loss, tracks
+        self._disks: dict[str, _Disk] = {}
+        self._rules: list[VolumeFault] = []
+        self._version = 0
+        self._numbers = itertools.count(1)
+        self._cleared: set[str] = set()
+        self._tidied = time.monotonic()
+
+    @property
+    def is_settled(self) -> bool:
+        return all(each.process.answered >= each.process.asked for each in self._disks.values() if each.process)
+
+    def close(self) -> None:
+        """Closes only the descriptors: for a forked child."""
+        for disk in self._disks.values():
+            if disk.process:
+                disk.process.link.close()
+
+    def retire_all(self) -> None:
+        """Lets each server end with its last container."""
+        for disk in self._disks.values():
+            self._retire(disk)
+
+    # ── containers ───────────────────────────────────────────────────────────────────────────────────────────
+
+    def attach(self, id: str, volumes: Iterable[MountedVolume], *, has_namespaces: bool) -> dict[str, Served]:
+        """Notes the volumes of a container that is about to start. Returns, by target, those that it has to get from a
+        server. Raises OSError."""
+        self._tidy()
+        served = {}
+        for volume in volumes:
+            disk = self._disks.setdefault(volume.disk, _Disk(volume.disk, volume.scratch))
+            if not self._tracks:
+                disk.obstacle = ""
+            elif why := unavailable() if has_namespaces else "its containers have no namespaces":
+                disk.obstacle = why
+            if disk.machines - {volume.machine} and not disk.users:  # a disk is synced before it leaves its node
+                self._retire(disk)
+            disk.machines.add(volume.machine)
+            disk.users[id] = volume
+            running = {each.label for each in disk.users.values()}
+            others = [each for each in disk.mounts.get(volume.source, ()) if each.label in running]
+            others = [each for each in others if (each.label, each.target) != (volume.label, volume.target)]
+            self._set_mounts(disk, volume.source, [*others, volume])
+            if disk.obstacle is None:
+                folder = self._process(disk).folder
+                served[volume.target] = Served(folder, volume.on_disk(volume.source), volume.pod, volume.container)
+            self._note_unreached(disk, [volume], self._rules)
+        return served
+
+    def detach(self, id: str, volumes: Iterable[MountedVolume]) -> None:
+        for disk in filter(None, (self._disks.get(each.disk) for each in volumes)):
+            disk.users.pop(id, None)
+            disk.idle_since = time.monotonic()
+
+    def resize(self, volume: str, capacity: int) -> None:
+        for disk in self._disks.values():
+            for source, mounts in list(disk.mounts.items()):
+                if any(each.volume == volume for each in mounts):
+                    self._set_mounts(disk, source, [replace(each, capacity=capacity) for each in mounts])
+
+    def _set_mounts(self, disk: _Disk, source: str, mounts: list[MountedVolume]) -> None:
+        known = (mounts or disk.mounts[source])[0]
+        disk.mounts[source] = mounts
+        if not mounts:
+            del disk.mounts[source]
+        if disk.process:
+            order = {"op": "mounts", "source": known.on_disk(source), "mounts": list(map(asdict, mounts))}
+            disk.process.link.send(order)
+
+    def _tidy(self, *, at_once: bool = False) -> None:
+        """Forgets the volumes that the kubelet has erased, and ends the servers that have nothing to do."""
+        now = time.monotonic()
+        if not at_once and now < self._tidied + 10.0:
+            return
+        self._tidied = now
+        for disk in list(self._disks.values()):
+            for source in [each for each in disk.mounts if not os.path.lexists(each)]:
+                self._set_mounts(disk, source, [])
+            if not disk.users and (not disk.mounts or now > disk.idle_since + _IDLE):
+                self._retire(disk)
+            if not disk.users and not disk.mounts:
+                del self._disks[disk.path]
+
+    def sync(self, volume: MountedVolume, done: Callable[[int], None]) -> None:
+        """Syncs the disks of a container's machine, and calls `done` with the error of that, or 0."""
+        disks = [each for each in self._disks.values() if each.process and volume.machine in each.machines]
+        order = {"op": "sync", "pod": volume.pod, "container": volume.container}
+        self._ask(disks, order, lambda answers: done(max([0, *(each["error"] for each in answers if each)])))
+
+    # ── faults ───────────────────────────────────────────────────────────────────────────────────────────────
+
+    def update(self, version: int, rules: Iterable[Rule], added: Iterable[Rule]) -> None:
+        """`rules` are all that are in force, and `added` those among them that were not before."""
+        self._version, self._rules = version, [rule for rule in _of_volumes(rules) if rule.way not in DAMAGES]
+        new = _of_volumes(added)
+        for disk in self._disks.values():
+            self._note_unreached(disk, disk.volumes(), new)
+            for rule in (each for each in new if each.way in DAMAGES):
+                met = [each for each in disk.volumes() if each.is_met_by(rule) and os.path.lexists(each.source)]
+                try:
+                    if met:
+                        self._process(disk).link.send({"op": "damage", "rule": to_data(rule)})
+                except OSError as error:
+                    self._count(rule.id, met[0].label, out_of_reach_effect(f"{error.strerror}"), 0, 1)
+            if disk.process:
+                self._send_rules(disk.process, disk)
+
+    def _send_rules(self, process: _Process, disk: _Disk) -> None:
+        process.asked, rules = self._version, self._rules if disk.obstacle is None else []
+        process.link.send({"op": "rules", "version": self._version, "rules": list(map(to_data, rules))})
+
+    def _note_unreached(self, disk: _Disk, volumes: Iterable[MountedVolume], rules: Iterable[VolumeFault]) -> None:
+        needing = [rule for rule in rules if rule.way in SYNC_WAYS or isinstance(rule, CrashPoint)]
+        remedy = "start the cluster with `up --track-volumes`, or give the scenario `trackVolumes: true`"
+        why = (
+            f"its volumes cannot be tracked: {disk.obstacle}"
+            if disk.obstacle
+            else f"its volumes are not tracked; {remedy}"
+        )
+        for volume in volumes if disk.obstacle is not None else ():
+            for rule in (each for each in needing if volume.is_met_by(each)):
+                self._count(rule.id, volume.label, out_of_reach_effect(why), 0, 1)
+
+    def cut_power(self, machine: str, cut: PowerCut, done: Callable[[list[VolumeLoss]], None]) -> None:
+        """Call it when the machine's containers have been killed."""
+        self._tidy(at_once=True)
+        disks = [each for each in self._disks.values() if machine in each.machines]
+        outlooks = [_switch_off(disk, machine) for disk in disks]
+        struck = [disk for disk, each in zip(disks, outlooks, strict=True) if each.is_served]
+
+        def answered(answers: list[Message | None]) -> None:
+            left = iter(answers)
+            losses = [loss for each in outlooks for loss in each.losses(next(left) if each.is_served else None)]
+            done(list({(each.pod, each.mount): each for each in losses}.values()))
+
+        self._ask(struck, {"op": "cut", "cut": asdict(cut)}, answered)
+        for disk in struck:
+            disk.process = None
+
+    # ── the servers ──────────────────────────────────────────────────────────────────────────────────────────
+
+    def _ask(self, disks: Sequence[_Disk], order: Message, done: Callable[[list[Message | None]], None]) -> None:
+        """Calls `done` with the answer of each disk's server, which is None if it has none or that has ended."""
+        answers: dict[int, Message | None] = {}
+
+        def answered(index: int, answer: Message | None) -> None:
+            answers[index] = answer
+            if len(answers) == len(disks):
+                done([answers[at] for at in range(len(disks))])
+
+        if not disks:
+            done([])
+        for index, disk in enumerate(disks):
+            if disk.process is None:
+                answered(index, None)
+            else:
+                disk.process.waiting[number := next(self._numbers)] = partial(answered, index)
+                disk.process.link.send({**order, "req": number})
+
+    def _retire(self, disk: _Disk) -> None:
+        process, disk.process = disk.process, None
+        disk.machines.clear()
+        if process is not None:
+            process.link.end()
+
+    def _process(self, disk: _Disk) -> _Process:
+        if disk.process is not None:
+            return disk.process
+        if disk.scratch not in self._cleared:  # of a cluster that was killed
+            remove_tree(Path(disk.scratch))
+            self._cleared.add(disk.scratch)
+        os.makedirs(folder := f"{disk.scratch}/{next(self._numbers)}")
+        ours, theirs = socket.socketpair()
+        with theirs, listen_in(folder) as listener:
+            if not (pid := os.fork()):
+                _become_server(disk.path, folder, theirs, listener)
+        link = SelectorConnection(self._selector, ours, lambda _, m: self._hear(process, m), lambda _: ended())
+        disk.process = process = _Process(pid, folder, link)
+        ended = partial(self._on_end, disk, process)
+        self.pids.add(pid)
+        for source, mounts in list(disk.mounts.items()):
+            self._set_mounts(disk, source, mounts)
+        self._send_rules(process, disk)
+        return process
+
+    def _hear(self, process: _Process, message: Message) -> None:
+        if "req" in message:
+            return process.waiting.pop(message["req"])(message)
+        process.answered = max(process.answered, message["version"])
+        for rule, label, effect, hit, passed in message["counts"]:
+            before, process.counts[rule, label, effect] = (
+                process.counts.get((rule, label, effect), (0, 0)),
+                (hit, passed),
+            )
+            self._count(rule, label, effect, hit - before[0], passed - before[1])
+        for rule, data in message["progress"].items():
+            known = self.progress.get(rule, CrashProgress())
+            if not known.is_reached and data["count"] >= known.count:
+                self.progress[rule] = CrashProgress(**data)
+        return None
+
+    def _on_end(self, disk: _Disk, process: _Process) -> None:
+        while process.waiting:
+            process.waiting.popitem()[1](None)
+        if disk.process is process:  # its mounts are dead, so their containers have to start anew
+            disk.process, disk.has_forgotten = None, True
+            remove_tree(Path(process.folder))
+            self._on_loss(list(disk.users) if disk.obstacle is None else [])
+
+
+@dataclass(frozen=True, slots=True)
+class _Outlook:
+    """What a power cut can do to the `volumes` that one machine has on a disk. If the disk `is_served`, its server
+    carries the cut out."""
+
+    volumes: list[MountedVolume]
+    spared: Spared
+    obstacle: str = ""
+    is_served: bool = False
+
+    def losses(self, answer: Message | None) -> list[VolumeLoss]:
+        files = [FileLoss(**each) for each in answer["losses"]] if answer else []
+        spared = "forgotten" if self.is_served and answer is None else self.spared
+        return [replace(_loss_in(each, files), spared=spared, obstacle=self.obstacle) for each in self.volumes]
+
+
+def _switch_off(disk: _Disk, machine: str) -> _Outlook:
+    disk.machines.discard(machine)
+    disk.users = {id: each for id, each in disk.users.items() if each.machine != machine}
+    own = [each for each in disk.volumes() if each.machine == machine]
+    if disk.obstacle is not None:
+        return _Outlook(own, "untracked", disk.obstacle)
+    if disk.machines:
+        return _Outlook(own, "shared")
+    has_forgotten, disk.has_forgotten = disk.has_forgotten, False
+    return _Outlook(own, "forgotten" if has_forgotten else "", is_served=disk.process is not None)
+
+
+def _of_volumes(rules: Iterable[Rule]) -> list[VolumeFault]:
+    return [rule for rule in rules if isinstance(rule, VolumeFault)]
+
+
+def _loss_in(volume: MountedVolume, files: Iterable[FileLoss]) -> VolumeLoss:
+    source = as_text(volume.on_disk(volume.source))
+    own = (each for each in files if f"{each.path}/".startswith(f"{source}/"))
+    named = [replace(each, path=volume.target + each.path.removeprefix(source)) for each in own]
+    worst = sorted(named, key=lambda each: (-each.bytes, -each.names))[:_MOST_FILES]
+    return VolumeLoss(volume.pod, volume.target, sum(f.bytes for f in named), sum(f.names for f in named), tuple(worst))
+
+
+def _become_server(disk: str, folder: str, link: socket.socket, listener: socket.socket) -> None:
+    """It does not die with its parent, because the containers that do still have pages to write."""
+    try:
+        from cluster._world.proc.volumes import server  # a cluster without volumes does without this import
+
+        os.setsid()
+        default_signals()
+        set_process_name("volume-server")
+        close_all_but([link.fileno(), listener.fileno()])
+        with suppress(OSError):  # without namespaces it can still damage files
+            server.enter_namespaces()
+        os.umask(0)
+        os.chdir(disk)
+        server.Server(folder, link, listener).run()
+    except BaseException:
+        traceback.print_exc()
+    finally:
+        os._exit(1)
