@@ -66,7 +66,7 @@ kubectl/test_lab_up.py kubectl_runs_on_solutions
 clients/test_kopf.py an_operator_outlives
 
 # Benchmarks are no part of the product. The tests of their arithmetic and the cheap benchmarks stay.
-bench/test_commands.py a_benchmark_gives_rows api federation containers traffic failover soak
+bench/test_commands.py a_benchmark_gives_rows api federation containers volumes traffic failover soak
 bench/test_table.py a_part_is_measured_by_the_real_command
 bench/test_smoke.py loads_and_failovers
 bench/test_smoke.py raftos

@@ -98,6 +98,16 @@ PARTS = {
             ),
         ),
     ),
+    "volumes": Part(
+        "--rounds 3",
+        (
+            Figure("pgbench on a tracked volume", "pgbench", "plain folder"),
+            Figure("Redis on it, with a sync for each write", "SETs of Redis with appendfsync always", "plain folder"),
+            Figure("Reading a cached file from it", "reading a cached file", "plain folder"),
+            Figure("Writing 1 GB to it", "writing 1 GB", "plain folder"),
+            Figure("Memory of its file server", "memory of the file server"),
+        ),
+    ),
     "dns": Part("--rounds 3 --seconds 0.7", (Figure("DNS answers for a known name", "a name asked before"),)),
     "sim": Part(
         "--rounds 3 --only cluster,runs,memory,longest",

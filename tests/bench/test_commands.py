@@ -18,6 +18,7 @@ import bench.store
 import bench.store_turn
 import bench.traffic
 import bench.ui
+import bench.volumes
 import bench.workloads
 from bench.boot import NAME
 from cluster._entrances.cli.bench import NAMES
@@ -41,6 +42,7 @@ SMALL = {
     bench.workloads: {"SET_PODS": 4, "JOB_PODS": 6, "JOB_PARALLELISM": 3, "CRON_JOBS": 2},
     bench.ui: {"PODS": 4, "HISTORY_SECONDS": 30.0},
     bench.sim: {"VIRTUAL": 5.0, "RUNS": 2, "WORKERS": 4, "FAILING": 1, "REPLAYS": 2},
+    bench.volumes: {"_READ_MB": 2, "_WRITTEN_MB": 4, "_REQUESTS": 200},
     bench.scale: {"PODS_PER_NODE": 2},
 }
 OPTIONS = {
@@ -49,6 +51,7 @@ OPTIONS = {
     "store": ("--seconds", "0.2", "--clients", "2", "--only", "puts,etcd"),
     "sim": ("--only", "cluster,compiled,large"),  # test_sim.py runs the other parts
     "traffic": ("--seconds", "0.05"),
+    "volumes": ("--seconds", "1"),
     "ui": ("--only", "history"),
     "workloads": ("--only", "statefulset"),
     "scale": ("--only", "1x3,pods"),
@@ -62,6 +65,7 @@ SMALL_UP = {
     bench.links: ("--workers", "1", "--profile", "kubernetes", "--no-dns"),
     bench.containers: ("--workers", "2"),
     bench.scale: (),
+    bench.volumes: (),
     bench.traffic: ("--no-dns",),
     bench.workloads: ("--masters", "1", "--profile", "kubernetes"),
 }

@@ -19,6 +19,7 @@ NAMES = (
     "links",
     "traffic",
     "containers",
+    "volumes",
     "sim",
     "store",
     "api",
@@ -61,7 +62,7 @@ def _numbers(_: click.Context, parameter: click.Parameter, value: str) -> tuple[
     "--seconds",
     type=click.FloatRange(min=0.05),
     default=None,
-    help="store, api: length of one measurement. hunt: CPU for one bug.",
+    help="store, api, volumes: length of one measurement. hunt: CPU for one bug.",
 )
 @click.option(
     "--minutes",
@@ -71,8 +72,8 @@ def _numbers(_: click.Context, parameter: click.Parameter, value: str) -> tuple[
 )
 @out.as_json
 def bench_command(name: str, output: str, **chosen: Any) -> int:
-    """Measure NAME: boot, failover, links, traffic, containers, sim, store, api, workloads, dns, ui, memory, check,
-    federation, or all of these; or scale, survive, hunt, soak, idle or day, which take longer.
+    """Measure NAME: boot, failover, links, traffic, containers, volumes, sim, store, api, workloads, dns, ui, memory,
+    check, federation, or all of these; or scale, survive, hunt, soak, idle or day, which take longer.
 
     Exit status 1 if a figure misses its target (docs/benchmarks.md)."""
     if name != "all" and name not in NAMES:
