@@ -73,6 +73,18 @@ def test_an_error_meets_every_way_of_making_a_call_until_it_is_healed(disk, call
     assert disk.hits[f"had a {call} fail"] >= 1
 
 
+@pytest.mark.parametrize(("opened", "written"), [(os.O_DSYNC, 0), (0, os.RWF_DSYNC), (0, os.RWF_SYNC)])
+def test_a_synchronous_write_to_a_file_that_is_only_written_is_a_sync(disk, opened, written):
+    fd = os.open(disk.mount / "f", os.O_WRONLY | opened)
+    assert os.pwritev(fd, [b"kept"], 0, written) == 4
+    disk.strike(calls=("sync",), error=errno.EIO)
+    with pytest.raises(OSError, match="Input/output"):
+        os.pwritev(fd, [b"lost"], 0, written)
+    os.close(fd)
+    disk.cut()
+    assert (disk.mount / "f").read_bytes() == b"kept" + DATA[4:]
+
+
 def test_a_fault_for_some_files_spares_the_others(disk):
     disk.strike(calls=("write",), error=errno.EROFS, files=("*.wal",))
     (disk.mount / "other").write_bytes(b"x")

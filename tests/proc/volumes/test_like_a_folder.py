@@ -5,7 +5,9 @@ import fcntl
 import mmap
 import os
 import stat
+from concurrent.futures import ThreadPoolExecutor
 from random import Random
+from threading import Event
 
 import pytest
 
@@ -170,6 +172,28 @@ def test_a_cut_takes_a_volume_back_to_its_last_whole_sync(tmp_path, seed):
         assert without_modes(contents(disk.folder)) != synced
         disk.cut()
         assert without_modes(contents(disk.mount)) == synced
+
+
+@pytest.mark.parametrize("flags", [os.O_WRONLY, os.O_RDWR])
+def test_a_reader_beside_a_writer_never_keeps_old_data(tmp_path, flags):
+    with Disk(tmp_path) as disk, ThreadPoolExecutor() as pool:
+        writer, reader = (os.open(disk.mount / "log", each | os.O_CREAT) for each in (flags, os.O_RDONLY))
+        ended = Event()
+
+        def follow():
+            while not ended.is_set():
+                os.pread(reader, 4096, 0)
+
+        following = pool.submit(follow)
+        try:
+            for number in range(1000):
+                os.pwrite(writer, data := b"%4d" % number, 4 * (number % 300))
+                assert os.pread(reader, 4, 4 * (number % 300)) == data
+        finally:
+            ended.set()
+            following.result()
+            os.close(writer)
+            os.close(reader)
 
 
 def without_modes(found):

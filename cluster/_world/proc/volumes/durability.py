@@ -16,7 +16,7 @@ from cluster._world.proc.volumes.undo_log import UndoLog, covered
 
 WRITEBACK = 300.0
 """Seconds after which a change is durable without a sync. Linux takes about 35, but promises nothing."""
-_MOST_FILES, _MOST_BUFFERED = 20_000, 32 << 20
+_MOST_FILES, _MOST_BUFFERED = 20_000, 16 << 20
 
 
 class Durability:

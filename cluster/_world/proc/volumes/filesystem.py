@@ -35,6 +35,7 @@ class FileSystem:
         self.mappable: set[Inode] = set()
         """The files that are open for reading and writing, of which the kernel may hold pages that were changed."""
         self.keeps_cache = True
+        self._may_pass_cache = protocol.keeps_cache_coherent(os.uname().release)
         self._space_of_open: dict[Inode, Space] = {}
         self._listings: dict[int, list[bytes]] = {}
         self._handles = itertools.count(1)
@@ -202,6 +203,8 @@ class FileSystem:
         is_cached = self._acquire(inode) and self.keeps_cache
         if flags & os.O_RDWR:
             self.mappable.add(inode)
+        if flags & os.O_WRONLY and self._may_pass_cache:  # a second copy of each page would halve the rate
+            return protocol.OPENED.pack(protocol.PAST_THE_CACHE, protocol.DIRECT_IO | protocol.KEEP_CACHE * is_cached)
         return protocol.OPENED.pack(0, protocol.KEEP_CACHE * is_cached)
 
     def _release(self, inode: Inode, request: memoryview) -> bytes:
@@ -248,7 +251,7 @@ class FileSystem:
     def _sync(self, inode: Inode, request: memoryview) -> bytes:
         """The caller syncs the real file, while other requests go on."""
         self.durability.sync(inode)
-        return b""
+        return bytes(request[protocol.SYNCED :])
 
     def _set_attributes(self, inode: Inode, request: memoryview) -> bytes:
         valid, size, read, written, read_ns, written_ns, mode = protocol.SETTINGS.unpack_from(request, BODY)

@@ -13,7 +13,9 @@ CREATE, BATCH_FORGET, FALLOCATE, RENAME2, LSEEK = 35, 42, 43, 45, 46
 
 ROOT = 1
 LARGEST_WRITE = 1 << 20
-KEEP_CACHE = 2
+DIRECT_IO, KEEP_CACHE = 1, 2
+PAST_THE_CACHE = 1 << 63
+"""The handle of every file that was opened with DIRECT_IO."""
 SET_MODE, SET_SIZE, SET_ATIME, SET_MTIME, ATIME_NOW, MTIME_NOW = 1, 8, 16, 32, 128, 256
 VALID = 1
 """Seconds for which the kernel may keep a name or attributes. What is changed in the folder itself shows that late."""
@@ -24,7 +26,8 @@ BODY = REQUEST.size
 REPLY = Struct("<IiQ")
 TRANSFER = Struct("<QQI")
 """Handle, offset and size of a read or write. The data of a write begins at WRITTEN."""
-WRITTEN = BODY + 40
+WRITTEN, SYNCED = BODY + 40, BODY + 16
+_WRITE_FLAGS = Struct("<Q24xI")
 SETTINGS = Struct("<I12xQ8xqq8xII4xI")
 """Which are valid, size, times of access and change, their nanoseconds, and mode."""
 ALLOCATION = Struct("<8xQQI")
@@ -42,6 +45,21 @@ def greeting(request: memoryview) -> bytes:
     flags = offered & (_ASYNC_READ | _BIG_WRITES | _PARALLEL_DIROPS | _MAX_PAGES | _KILLS_PRIVILEGES)
     pages = LARGEST_WRITE // os.sysconf("SC_PAGESIZE")
     return Struct("<4I2H2IH34x").pack(7, min(minor, 33), readahead, flags, 64, 48, LARGEST_WRITE, 1, pages)
+
+
+def keeps_cache_coherent(release: str) -> bool:
+    """Returns whether this kernel drops a file's cached pages after a write that has gone past them. Most of Linux 6
+    does so only before it, and a reader could then keep old data."""
+    return int(release.partition(".")[0]) >= 7
+
+
+def sync_after(write: memoryview, answer: bytes) -> memoryview | None:
+    """Returns the FSYNC that the kernel leaves out after a synchronous write past the cache. It has the write's number,
+    and carries the write's `answer` after its own body."""
+    handle, flags = _WRITE_FLAGS.unpack_from(write, BODY)
+    if handle != PAST_THE_CACHE or not flags & os.O_DSYNC:
+        return None
+    return memoryview(bytes(write[:4]) + WORD.pack(FSYNC) + bytes(write[8:BODY]) + bytes(SYNCED - BODY) + answer)
 
 
 def _attributes(found: os.stat_result, hidden_links: int) -> bytes:

@@ -115,6 +115,8 @@ class Requests:
         except Exception:  # a mistake here must fail one call, and not leave it waiting for ever
             traceback.print_exc()
             return self._reply(unique, b"", errno.EIO)
+        if op == protocol.WRITE and (sync := protocol.sync_after(request, body)):
+            return self._answer(sync)
         return self._reply(unique, body)
 
     def _answer_other(self, op: int, unique: int, node: int, request: memoryview) -> None:
