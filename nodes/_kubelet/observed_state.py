@@ -234,7 +234,7 @@ def _from_runtime(mine: Sequence[Container], now: Instant) -> ContainerFacts:
         newest.started_at,
         newest.image_id,
         last=termination_of(before, now.mono) if before and before.state == "exited" else None,
-        streak=newest.key.attempt,
+        streak=0 if newest.before_boot else newest.key.attempt,  # a reboot forgets the back-off
     )
     if newest.state == "exited":
         return facts.with_exit(newest, now.mono - max(now.wall - newest.finished_at, 0.0))

@@ -319,6 +319,16 @@ def test_lost_containers_are_restarted_with_the_next_number() -> None:
     assert (last["exitCode"], last["reason"]) == (137, "ContainerStatusUnknown")
 
 
+def test_a_reboot_forgets_the_back_off() -> None:
+    play = started("main")
+    now = Instant(1.0, EPOCH + 60)
+    killed = Container(ContainerKey("u-1", "main", 7), "exited", EPOCH + 59, finished_at=now.wall, exit_code=137)
+    for before_boot, starts in ((False, []), (True, [("main", 8)])):
+        again = Play(play.pod, recover_facts(play.pod, [replace(killed, before_boot=before_boot)], now), now=1.0)
+        again.step()
+        assert again.starts == starts
+
+
 def test_lost_containers_fail_a_pod_that_never_restarts() -> None:
     play = started("main", restartPolicy="Never")
     again = Play(play.pod, recover_facts(play.pod, [], Instant(1.0, EPOCH + 60)), now=1.0)
