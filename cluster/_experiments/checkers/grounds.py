@@ -30,6 +30,7 @@ from cluster._experiments.checkers import fairness, own_clients, run_validity
 from cluster._experiments.checkers.checker import COULD_NOT_START, Check, Finding, Missing, PodChoice
 from cluster._experiments.checkers.clients.availability import of_these_clients
 from cluster._experiments.checkers.clients.requests import requests_of, workload_of
+from cluster._experiments.checkers.crash_points import with_crash_point
 from cluster._experiments.checkers.fault_windows import add_causes, fault_end
 from cluster._experiments.checkers.observation import Observation, observation_of
 from cluster._experiments.checkers.options import Options
@@ -134,7 +135,10 @@ class Grounds:
         if gap is not None and not (finding.outcome == "violated" and _found_before(gap, finding, check, run, options)):
             return _unknown(finding, Missing("history", _describe(gap)))
         missing = self._missing_of_ok(case, finding) if finding.outcome == "ok" else self._missing(case, ok=False)
-        return _unknown(finding, missing) if missing else add_causes(run, finding)
+        if missing:
+            return _unknown(finding, missing)
+        application = case.subject.application
+        return with_crash_point(run, add_causes(run, finding), scope_of(application) if application else None)
 
     def _whole(self, kinds: Sequence[str] | None) -> Run:
         """Returns the run with each cluster's history of these kinds."""

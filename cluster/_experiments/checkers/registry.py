@@ -30,6 +30,7 @@ from cluster._experiments.checkers.clients import (
 )
 from cluster._experiments.checkers.clients.one_workload import for_one_workload
 from cluster._experiments.checkers.clients.requests import workload_of
+from cluster._experiments.checkers.crash_points import last_crash_point
 from cluster._experiments.checkers.federation import cluster_failover, convergence, hub_loss, once, replicas
 from cluster._experiments.checkers.grounds import Grounds
 from cluster._experiments.checkers.kubernetes import (
@@ -233,9 +234,8 @@ def _add_up(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
     if wrong := [r for r in results if not r.as_expected and r.finding.outcome != "unknown"]:
         return _decided_by(wrong, "violated", results)
     if failed := [m for m in grounds.run.moments if m.outcome == "violated"]:
-        return Verdict(
-            "violated", f"{failed[0].place or 'timeline'}: {failed[0].text}", results, failed_event=failed[0]
-        )
+        reason = f"{failed[0].place or 'timeline'}: {failed[0].text}{last_crash_point(grounds.run, failed[0].time)}"
+        return Verdict("violated", reason, results, failed_event=failed[0])
     if missing := _missing_of_run(grounds, results):
         return _unknown(missing, results)
     if undecided := [r for r in results if not r.as_expected]:
