@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from cluster._entrances.admin.federation.handle import AsyncFederation
     from cluster._entrances.admin.federation.status import MemberStatus
     from cluster._entrances.admin.handle import AsyncCluster, AsyncFault
-    from cluster._entrances.admin.results import Result, Status
+    from cluster._entrances.admin.results import FaultInForce, Result, Status
     from cluster._entrances.admin.runs import run
     from cluster._entrances.admin.survive.request import survive
     from cluster._experiments.survival.result import Survival
@@ -34,6 +34,7 @@ __all__ = [
     "AsyncFederation",
     "Cluster",
     "Fault",
+    "FaultInForce",
     "Federation",
     "MemberStatus",
     "Result",

@@ -13,6 +13,7 @@ PLACES = {
     "AsyncFederation": "cluster._entrances.admin.federation.handle",
     "Cluster": "cluster._entrances.admin.blocking",
     "Fault": "cluster._entrances.admin.blocking",
+    "FaultInForce": "cluster._entrances.admin.results",
     "Federation": "cluster._entrances.admin.federation.blocking",
     "MemberStatus": "cluster._entrances.admin.federation.status",
     "Result": "cluster._entrances.admin.results",

@@ -75,6 +75,7 @@ EVENTS: Mapping[str, tuple[int, str | Callable[[Data], str]]] = {
     "skew": (INFO, "the clock of machine {machine} is off by {offset:g} s and runs {rate:g} times as fast"),
     "drift": (INFO, "timers of machine {machine} run {rate:g} times as fast"),
     "fault": (INFO, _fault),
+    "held": (INFO, "fault {id} in force: {type}"),
     "heal": (INFO, "fault {rule} healed"),
     "expire": (INFO, "fault {rule} expired"),
     # the store

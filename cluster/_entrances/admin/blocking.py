@@ -27,7 +27,7 @@ class Fault:
     def __init__(self, cluster: Cluster, result: AsyncFault | ActionResult) -> None:
         self._caller, twin = cluster._caller, cluster._async  # noqa: SLF001  (the public constructor takes a Cluster)
         self._fault = result if isinstance(result, AsyncFault) else AsyncFault(twin, result)
-        self.name, self.targets = self._fault.name, self._fault.targets
+        self.name, self.targets, self.ids = self._fault.name, self._fault.targets, self._fault.ids
 
     def __repr__(self) -> str:
         return repr(self._fault)
@@ -199,7 +199,9 @@ class Cluster:
     get = _blocking(AsyncCluster.get)
     list = _blocking(AsyncCluster.list)
     delete = _blocking(AsyncCluster.delete)
+    faults = _blocking(AsyncCluster.faults)
     heal = _blocking(AsyncCluster.heal)
+    heal_all = _blocking(AsyncCluster.heal_all)
     strike = _blocking(AsyncCluster.strike)
     add_worker = _blocking(AsyncCluster.add_worker)
     remove_worker = _blocking(AsyncCluster.remove_worker)

@@ -5,18 +5,20 @@ from __future__ import annotations
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, TypeVar
 
 from cluster._base.config import ClusterSpec
-from cluster._base.errors import UsageError
-from cluster._entrances.admin import boot, changes, options, startup, waiting
+from cluster._base.errors import StatusError, UsageError
+from cluster._entrances.admin import boot, changes, faults, options, startup, waiting
 from cluster._entrances.admin.certificates import KUBECONFIG
 from cluster._entrances.admin.context import LiveContext
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.objects import access
-from cluster._entrances.admin.results import Result, Status
+from cluster._entrances.admin.results import FaultInForce, Result, Status
 from cluster._entrances.admin.running_cluster import TIMEOUT, PathLike, RunningCluster, place, plan_boot, warn_of
+from cluster._entrances.admin.simulated_faults import SimulatedFaults
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.injector import Entry, out_of_reach, undo
@@ -26,6 +28,7 @@ from cluster._experiments.scenario.actions import ACTIONS
 from cluster._kubernetes.api.kinds import kind_key
 from cluster._kubernetes.api.meta import Object
 from cluster._world.faults import to_data
+from cluster._world.proc.world import faults_in
 
 if TYPE_CHECKING:
     from cluster._entrances.admin.doctor.finding import Finding
@@ -39,9 +42,13 @@ T = TypeVar("T")
 
 
 class AsyncFault:
-    """A fault that is in force until `heal`, the end of its `async with` block, or the end of the cluster's block."""
+    """A fault that is in force until `heal`, the end of its `async with` block, or the end of the cluster's block.
 
-    def __init__(self, cluster: AsyncCluster, result: ActionResult) -> None:
+    With `lasting`, it ends after so many seconds at the latest. `ids` are those under which `faults` lists it."""
+
+    def __init__(self, cluster: AsyncCluster, result: ActionResult, lasting: float = 0.0) -> None:
+        self.ids = faults.ids_of(result)
+        self._timer = asyncio.create_task(self._heal_after(lasting)) if lasting else None
         self._missed = out_of_reach(result.hits)
         self.name, self.targets = result.name, tuple(name for name in result.targets if name not in self._missed)
         self._running = cluster._running  # noqa: SLF001  (the public constructor takes the public cluster)
@@ -67,8 +74,17 @@ class AsyncFault:
         return self._last_hits
 
     async def heal(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+            await asyncio.wait([self._timer])
         if self._running.is_usable():
             await undo(self._result)
+
+    async def _heal_after(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+        with suppress(StatusError, UsageError, OSError):  # `heal` tries again, at the latest when the cluster is closed
+            if self._running.is_usable():
+                await undo(self._result)
 
     async def __aenter__(self) -> Self:
         return self
@@ -84,6 +100,7 @@ class AsyncCluster:
 
     def __init__(self, context: RunContext | RunningCluster) -> None:
         self._running = context if isinstance(context, RunningCluster) else RunningCluster(context)
+        self._simulated = SimulatedFaults(self._running.context.world)
 
     # ── beginning and end ────────────────────────────────────────────────────────────────────────────────────
 
@@ -245,7 +262,10 @@ class AsyncCluster:
     # ── faults ───────────────────────────────────────────────────────────────────────────────────────────────
 
     async def fault(self, /, action: str, value: Any = None, **fields: Any) -> AsyncFault:
-        """Injects any fault of scenarios: `fault("disk", "store-0", way="slow")`. Write `from_` for `from`."""
+        """Injects any fault of scenarios: `fault("disk", "store-0", way="slow")`. Write `from_` for `from`.
+
+        With `lasting="5s"` it ends by itself, as with `--for`."""
+        lasting = waiting.seconds(given, "lasting") if (given := fields.pop("lasting", 0)) else 0.0
         possible = [name for name, spec in ACTIONS.items() if spec.reversible]
         if action not in possible:
             remedy = "it cannot be undone, so use `strike`" if action in ACTIONS else f"one of {', '.join(possible)}"
@@ -254,13 +274,40 @@ class AsyncCluster:
         for name in fields.keys() - known.keys():
             raise UsageError(f"it has no field {name!r}", place=action, remedy=f"one of {', '.join(known)}")
         entry = {action: fields} if value is None else {action: value, **fields}
-        fault = AsyncFault(self, await self._running.inject(entry, action))
+        result = await self._running.inject({**entry, "for": lasting} if lasting else entry, action)
+        if not isinstance(self._running.context, LiveContext):
+            self._simulated.add(action, result, lasting)
+        fault = AsyncFault(self, result, lasting)
         self._running.faults.append(fault)
         return fault
 
-    async def heal(self) -> None:
-        """Heals the faults that this object has injected, the latest first, even if healing one of them fails."""
-        await self._running.heal()
+    async def faults(self) -> Sequence[FaultInForce]:
+        """Returns all faults in force, whatever has injected them, as `capstan faults` does."""
+        if not isinstance(self._running.live, LiveContext):
+            return await self._simulated.in_force()
+        faults.refuse_in_gym(self._running.session)
+        return [FaultInForce.of(row) for row in faults_in(await self._running.session.world.status())]
+
+    async def heal(self, id: str = "") -> None:
+        """Heals the fault with this ID, whatever has injected it.
+
+        Without an ID, it heals those that this object has injected, the latest first, even if one of them fails."""
+        if not id:
+            await self._running.heal()
+        elif isinstance(self._running.live, LiveContext):
+            await faults.heal_by_id(self._running.session, [id])
+        else:
+            await self._simulated.heal(id)
+
+    async def heal_all(self) -> None:
+        """Heals all faults in force, whatever has injected them, as `capstan heal --all` does."""
+        try:
+            if isinstance(self._running.live, LiveContext):
+                await faults.heal_everything(self._running.session)
+            else:
+                await self._running.live.world.heal()
+        finally:
+            await self._running.heal()
 
     async def kill(self, /, target: str, **fields: Any) -> AsyncFault:
         return await self.fault("kill", target, **fields)
@@ -268,8 +315,8 @@ class AsyncCluster:
     async def pause(self, /, target: str, **fields: Any) -> AsyncFault:
         return await self.fault("pause", target, **fields)
 
-    async def poweroff(self, machine: str) -> AsyncFault:
-        return await self.fault("poweroff", machine)
+    async def poweroff(self, /, machine: str, **fields: Any) -> AsyncFault:
+        return await self.fault("poweroff", machine, **fields)
 
     async def isolate(self, /, target: str, **fields: Any) -> AsyncFault:
         return await self.fault("isolate", target, **fields)

@@ -26,6 +26,21 @@ class Status:
 
 
 @dataclass(frozen=True, slots=True)
+class FaultInForce:
+    """A fault that `heal(id)` ends. `until` is the cluster's time at which it ends by itself, or None."""
+
+    id: str
+    type: str
+    targets: tuple[str, ...]
+    until: float | None
+
+    @classmethod
+    def of(cls, row: Mapping[str, Any]) -> FaultInForce:
+        """Reads a rule, or a fault that the supervisor holds."""
+        return cls(row["id"], row["type"], tuple(dict.fromkeys((*row["src"], *row["dst"]))), row["expires"] or None)
+
+
+@dataclass(frozen=True, slots=True)
 class Result:
     """The verdict on a run, which is true only if it holds. `folder` is where the run was recorded, if anywhere."""
 

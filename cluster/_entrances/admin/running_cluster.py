@@ -18,18 +18,20 @@ from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin import boot
 from cluster._entrances.admin.context import LiveContext, SimulatedContext
+from cluster._entrances.admin.faults import ListingInjector
 from cluster._entrances.admin.keeper import Keeper
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.session import Session, folder
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._experiments.execution.context import RunContext
-from cluster._experiments.execution.injector import Entry, Injector, describe_missed, out_of_reach
+from cluster._experiments.execution.injector import Entry, describe_missed, out_of_reach
 from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import placements, workers
 from cluster._world.proc.platform import require_linux
 
 if TYPE_CHECKING:
+    from cluster._entrances.admin.strike import OnFault
     from cluster._experiments.execution.run_log import RunLog
     from cluster._experiments.scenario.model import Scenario
     from cluster._world.sim import SimWorld
@@ -50,9 +52,9 @@ class HeldFault(Protocol):
 class RunningCluster:
     """A cluster of processes or a simulated one, with the faults that its user holds and the way in which it ends."""
 
-    def __init__(self, context: RunContext) -> None:
+    def __init__(self, context: RunContext, *, attends: bool = True) -> None:
         self.context = context
-        self.injector = Injector(context)
+        self.injector = ListingInjector(context, attends=attends)
         self.faults: list[HeldFault] = []
         self._started_here = self._closed = False
         self._keeper: Keeper | None = None
@@ -199,17 +201,17 @@ class RunningCluster:
         self.live  # noqa: B018  (UsageError if it is closed)
         return with_duration(await self.injector.read(entry), lasting, option)
 
-    async def strike(self, scenario: Scenario, seed: int) -> RunLog:
+    async def strike(self, scenario: Scenario, seed: int, on_fault: OnFault | None = None) -> RunLog:
         from cluster._entrances.admin.strike import strike
 
-        return await strike(self.live, scenario, seed)
+        return await strike(self.live, scenario, seed, on_fault)
 
 
 @asynccontextmanager
 async def opened(name: str, seed: int = 0) -> AsyncIterator[RunningCluster]:
     """Gives a command the cluster of that name in the current folder. What the command injects stays in force."""
     async with Session(name, observer=True) as session:
-        yield RunningCluster(LiveContext(session, seed))
+        yield RunningCluster(LiveContext(session, seed), attends=False)
 
 
 def warn_of(result: ActionResult, missed: Mapping[str, str]) -> None:

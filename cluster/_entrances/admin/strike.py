@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from contextlib import suppress
 from copy import copy
 from dataclasses import replace
+from functools import partial
 
 from cluster._base.errors import UsageError
 from cluster._base.units import parse_duration
+from cluster._entrances.admin.faults import carry_out
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.evidence import confirm_faults
+from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.execution.timeline import ActiveFault, Timeline
@@ -22,19 +26,35 @@ MARGIN = 120.0
 """Seconds over what the entry may take, after which its rules end by themselves even if this process is gone."""
 _LOOK_EVERY = 0.25
 """Seconds between two looks at whether a fault is still in force."""
+OnFault = Callable[[ActionResult, float], None]
+"""Is called as soon as a fault is in force, with the seconds that it is to last."""
 
 
 class _SharedTimeline(Timeline):
     """A timeline on a cluster that others use too: a fault is over as soon as one of them has healed it."""
 
+    def __init__(self, context: RunContext, observer: Observer, on_fault: OnFault | None = None) -> None:
+        super().__init__(context, observer)
+        self._on_fault = on_fault
+
+    async def _act(self, act: ActionContext) -> ActionResult:
+        result = await carry_out(self.context.world, act.step, partial(super()._act, act))
+        if self._on_fault is not None and result.undo is not None:
+            self._on_fault(result, act.step.lasting)
+        return result
+
+    async def _is_healed(self, result: ActionResult) -> bool:
+        if result.id or not result.rules:
+            return result.undo is None
+        return {rule.id for rule in await self.context.world.rules_in_force()}.isdisjoint(result.rules)
+
     async def _undo_at(self, fault: ActiveFault, time: float) -> None:
-        # The last look comes well before the rules expire by themselves.
-        while fault.result.rules and fault in self._active_faults and time - self._log.now() > 2 * _LOOK_EVERY:
+        # The last look comes well before the fault expires by itself.
+        while fault in self._active_faults and time - self._log.now() > 2 * _LOOK_EVERY:
             await asyncio.sleep(_LOOK_EVERY)
             with suppress(UsageError, OSError):  # undoing reports a cluster that does not answer
-                in_force = {rule.id for rule in await self.context.world.rules_in_force()}
-                left = time - self._log.now()
-                if in_force.isdisjoint(fault.result.rules) and left > _LOOK_EVERY and fault in self._active_faults:
+                is_healed, left = await self._is_healed(fault.result), time - self._log.now()
+                if is_healed and left > _LOOK_EVERY and fault in self._active_faults:
                     self._log.add_timeline_event(f"{fault.result.name} was healed {left:.1f} s before its end")
                     return await self._undo(fault)
         return await super()._undo_at(fault, time)
@@ -55,7 +75,7 @@ def with_duration(scenario: Scenario, lasting: float | str, option: str) -> Scen
     return replace(scenario, timeline=(step,))
 
 
-async def strike(standing: RunContext, scenario: Scenario, seed: int) -> RunLog:
+async def strike(standing: RunContext, scenario: Scenario, seed: int, on_fault: OnFault | None = None) -> RunLog:
     """Returns the log of what was done, with the evidence. Faults are undone however it ends."""
     world, steps = standing.world, list(semantics.walk_steps(scenario.timeline))
     waits = sum(s.within for s in steps if s.action == "await" or s.when is not None)
@@ -69,7 +89,7 @@ async def strike(standing: RunContext, scenario: Scenario, seed: int) -> RunLog:
     context.deadline = began + semantics.minimum_duration(scenario.timeline) + waits + MARGIN
     context.member_contexts = {}
     observer = Observer(context)
-    timeline = (_SharedTimeline if is_shared else Timeline)(context, observer)
+    timeline = _SharedTimeline(context, observer, on_fault) if is_shared else Timeline(context, observer)
     try:
         if any(isinstance(c, Condition) for s in steps for c in (s.when, s.until, s.args.get("condition"))):
             await observer.start()

@@ -1,10 +1,10 @@
 """kill, pause, resume, restart, poweroff, poweron, partition, isolate, delay, loss: each carries out one entry of a
-timeline on the running cluster, and leaves it in force; `faults` lists the rules in force, `heal` removes them."""
+timeline on the running cluster, and leaves it in force; `faults` lists the faults, and `heal` ends them."""
 
 from __future__ import annotations
 
-import asyncio
 import errno
+import sys
 import time
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
@@ -19,17 +19,20 @@ import click
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import FEW, expanded, listed, summary
 from cluster._base.units import format_duration, parse_duration, parse_share
+from cluster._entrances.admin import faults
 from cluster._entrances.admin.running_cluster import RunningCluster, opened
-from cluster._entrances.admin.session import Session, hides_faults
+from cluster._entrances.admin.session import Session, hides_faults, suggest
 from cluster._entrances.admin.startup import wait_started
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.traffic import warn_of_unreached
 from cluster._experiments.checkers.numbers import counted
+from cluster._experiments.checkers.volume_losses import describe_losses
 from cluster._experiments.execution.evidence import describe_changes, rule_links
 from cluster._experiments.execution.injector import read, undo
+from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.execution.targets import TargetResolver, select_amount
-from cluster._experiments.scenario.actions import DISTRIBUTIONS, VOLUME_CALLS
+from cluster._experiments.scenario.actions import ACTIONS, DISTRIBUTIONS, VOLUME_CALLS
 from cluster._experiments.scenario.model import ClusterShape, Target
 from cluster._experiments.scenario.pod_query import split
 from cluster._experiments.scenario.target import names_pods, parse, parse_groups
@@ -41,6 +44,8 @@ from cluster._world.container_rules import (
     describe_stress,
 )
 from cluster._world.faults import POD, Partition, to_data
+from cluster._world.power import ORDERS, UNSYNCED
+from cluster._world.proc.world import faults_in
 from cluster._world.ruleset import Count, is_traffic
 
 TARGETS = """
@@ -95,75 +100,92 @@ class HostCommand:
     states: tuple[str, ...] = ()
     power: bool = False
 
-    async def run(self, cluster: str, words: Sequence[str], containers: Sequence[str] = ()) -> None:
-        """All targets are resolved and checked before the first is hit."""
+    async def run(
+        self, cluster: str, words: Sequence[str], containers: Sequence[str] = (), lasting: float = 0.0, **fields: str
+    ) -> None:
+        """All targets are resolved and checked before the first is hit. `fields` are further ones of the action."""
         targets = [parse(_tidy(word)) for word in words]
-        of_pods = [target for target in targets if names_pods((target,))]
+        of_pods = [] if self.power else [target for target in targets if names_pods((target,))]
         if containers and not of_pods:
             raise UsageError("it is for pods", place="--container", remedy="a target such as pod:web-0")
+        more = {**fields, **({"for": lasting} if lasting else {})}
         async with _opened(cluster) as running:
             hosts = await running.session.world.call("hosts")
             found = [await self._resolve(running.injector.resolver, t, hosts) for t in targets if t not in of_pods]
-            failures, shape = list[str](), await running.context.shape()
+            if lasting and found:
+                await faults.check_can_expire(running.session.world)
             if of_pods:
-                await self._act_on_pods(running, of_pods, containers)
-            many = [name for names, _ in found for name in names]
-            if len(many) > FEW:
-                failures, found = await self._act_on_many(running, many, hosts, shape), []
-            for names, text in found:
-                for name in names:
-                    if failure := await self._act_and_wait(running, name, hosts, shape):
-                        failures.append(failure)
-                        continue
-                    on = [] if name in hosts else _hosts_of(name, hosts)
-                    note = ": ".join(filter(None, (text, ", ".join(on))))
-                    print(f"{name} {self.done}{f' ({note})' if note else ''}", flush=True)
-            if failures:
-                more = [f"{len(failures) - 3} more did not start either"] if len(failures) > FEW else []
-                raise UsageError("; ".join([*failures[:3], *more] if more else failures), status=1)
+                await self._act_on_pods(
+                    running, of_pods, {**more, **({"containers": containers} if containers else {})}
+                )
+            notes = {name: text for names, text in found for name in names}
+            if notes and ACTIONS[self.action].reversible:
+                await self._begin_fault(running, notes, hosts, more)
+            elif notes:
+                await self._bring_back(running, notes, hosts)
 
-    async def _act_on_many(
-        self, running: RunningCluster, names: Sequence[str], hosts: Mapping[str, Any], shape: ClusterShape
-    ) -> list[str]:
-        """Prints one line for all on which it has acted, even if it is interrupted. Returns the failures."""
-        done, failures = [], []
+    async def _begin_fault(
+        self, running: RunningCluster, notes: Mapping[str, str], hosts: Mapping[str, Any], more: Mapping[str, Any]
+    ) -> None:
+        """Makes one fault of all targets, so that machines lose their power at the same moment."""
+        result = await self._act(running, list(notes), await running.context.shape(), more)
+        self._print_done(notes, hosts)
+        if losses := describe_losses(result.losses or ()):
+            print(losses)
+        _print_ids(running, result, more.get("for", 0.0))
+
+    async def _bring_back(self, running: RunningCluster, notes: Mapping[str, str], hosts: Mapping[str, Any]) -> None:
+        """Acts on one target after the other. Of many it prints one line, even if it is interrupted."""
+        shape, done, failures = await running.context.shape(), dict[str, str](), list[str]()
         try:
-            for name in names:
-                if failure := await self._act_and_wait(running, name, hosts, shape):
-                    failures.append(failure)
-                else:
-                    done.append(name)
+            for name, note in notes.items():
+                result = await self._act(running, [name], shape, {})
+                try:
+                    if self.action != "resume":
+                        await wait_started(running.session, _hosts_of(name, hosts))
+                except UsageError as error:
+                    failures.append(str(error))
+                    continue
+                done[name] = note
+                if len(notes) <= FEW:
+                    self._print_done({name: note}, hosts)
+                    if losses := describe_losses(result.losses or ()):
+                        print(losses)
         finally:
-            kinds = Counter("host" if name in hosts else "machine" for name in set(done))
-            if done:
-                count = " and ".join(counted(number, noun) for noun, number in sorted(kinds.items()))
-                verb = self.done if kinds.total() == 1 else self.done.replace("is ", "are ")
-                print(f"{count} {verb}: {summary(done)}", flush=True)
-        return failures
+            if done and len(notes) > FEW:
+                self._print_count(list(done), hosts)
+        if failures:
+            more = [f"{len(failures) - 3} more did not start either"] if len(failures) > FEW else []
+            raise UsageError("; ".join([*failures[:3], *more] if more else failures), status=1)
 
-    async def _act_and_wait(
-        self, running: RunningCluster, name: str, hosts: Mapping[str, Any], shape: ClusterShape
-    ) -> str:
-        """Returns why a host that was to start has not, or ""."""
-        await self._act(running, name, hosts, shape)
-        try:
-            if self.action in ("restart", "poweron"):
-                await wait_started(running.session, _hosts_of(name, hosts))
-        except UsageError as error:
-            return str(error)
-        return ""
+    def _print_done(self, notes: Mapping[str, str], hosts: Mapping[str, Any]) -> None:
+        if len(notes) > FEW:
+            self._print_count(list(notes), hosts)
+            return
+        for name, text in notes.items():
+            on = [] if name in hosts else _hosts_of(name, hosts)
+            note = ": ".join(filter(None, (text, ", ".join(on))))
+            print(f"{name} {self.done}{f' ({note})' if note else ''}", flush=True)
 
-    async def _act_on_pods(self, running: RunningCluster, targets: Sequence[Target], containers: Sequence[str]) -> None:
-        fields = {"targets": [target.text for target in targets], **({"containers": containers} if containers else {})}
-        result = await running.inject({self.action: fields}, self.action)
+    def _print_count(self, names: Sequence[str], hosts: Mapping[str, Any]) -> None:
+        kinds = Counter("host" if name in hosts else "machine" for name in names)
+        count = " and ".join(counted(number, noun) for noun, number in sorted(kinds.items()))
+        verb = self.done if kinds.total() == 1 else self.done.replace("is ", "are ")
+        print(f"{count} {verb}: {summary(names)}", flush=True)
+
+    async def _act_on_pods(self, running: RunningCluster, targets: Sequence[Target], more: Mapping[str, Any]) -> None:
+        result = await running.inject({self.action: [target.text for target in targets], **more}, self.action)
         links = rule_links(result, await running.session.world.fault_counts())
         hit = [link for link in links if link.hit]
         if not hit:
             await undo(result)
             raise UsageError(describe_changes(links) or "no container was running", place=self.action, status=1)
-        until = {"kill": "; it stays down until `restart` or `heal`", "pause": " until `resume` or `heal`"}
+        ends = {"kill": "; it stays down until `restart` or `heal`", "pause": " until `resume` or `heal`"}
+        until = "" if "for" in more else ends.get(self.action, "")
         for link in hit:
-            print(f"{link.src} {link.dst}{until.get(self.action, '') if link.dst == self.done else ''}", flush=True)
+            print(f"{link.src} {link.dst}{until if link.dst == self.done else ''}", flush=True)
+        if result.undo is not None:
+            _print_ids(running, result, more.get("for", 0.0))
 
     async def _resolve(
         self, resolver: TargetResolver, target: Target, hosts: Mapping[str, Any]
@@ -173,7 +195,8 @@ class HostCommand:
         self._reject_host_names(target, hosts)
         choose = target.amount in ("one", "count")
         wanted = replace(target, amount="all") if choose else target
-        names = await resolver.resolve((wanted,), Random(), "machines" if self.power else "any")
+        names = await resolver.resolve((wanted,), Random(), "ends" if self.power else "any")
+        names = tuple(dict.fromkeys(map(resolver.machine, names))) if self.power else names
         states = {name: {hosts[host]["state"] for host in _hosts_of(name, hosts)} for name in names}
         usable = [name for name in names if not self.states or states[name] & set(self.states)]
         if not usable:
@@ -184,6 +207,7 @@ class HostCommand:
             raise UsageError(text, place=self.action, remedy=remedy, status=1)
         chosen = select_amount(usable, target, Random()) if choose else usable
         by_role = len(names) > 1 and any(term.role != "name" or term.machine for term in target.included)
+        by_role = by_role or names_pods((target,))
         says_more = (by_role or target.amount != "all") and len(target.included) + len(target.excluded) <= FEW
         return chosen, target.text if says_more else ""
 
@@ -194,10 +218,19 @@ class HostCommand:
             remedy = f"power is a machine's: {self.action} {machine}; for the host alone: kill, restart"
             raise UsageError(f"{name!r} is a host", place=self.action, remedy=remedy)
 
-    async def _act(self, running: RunningCluster, name: str, hosts: Mapping[str, Any], shape: ClusterShape) -> None:
-        several = [name] if self.power else _hosts_of(name, hosts)
-        steps = [read({self.action: one}, shape, self.action).timeline[0] for one in several]
-        await asyncio.gather(*(running.injector.act(step, Random()) for step in steps))
+    async def _act(
+        self, running: RunningCluster, names: Sequence[str], shape: ClusterShape, more: Mapping[str, Any]
+    ) -> ActionResult:
+        step = read({self.action: list(names), **more}, shape, self.action).timeline[0]
+        return await running.injector.act(step, Random())
+
+
+def _print_ids(running: RunningCluster, result: ActionResult, seconds: float) -> None:
+    """Says how a fault ends. Without `--for` only a terminal gets the line, since scripts compare the output."""
+    ids = faults.ids_of(result)
+    if ids and (seconds or sys.stdout.isatty()) and not hides_faults(running.folder):
+        words = suggest(running.folder, f"heal {' '.join(ids)}" if len(ids) <= FEW else "heal")
+        print(f"{listed(ids)}: in force {f'for {format_duration(seconds)}, or ' if seconds else ''}until {words}")
 
 
 def _hosts_of(name: str, hosts: Mapping[str, Any]) -> list[str]:
@@ -205,31 +238,55 @@ def _hosts_of(name: str, hosts: Mapping[str, Any]) -> list[str]:
     return [name] if name in hosts else [host for host, found in hosts.items() if found["machine"] == name]
 
 
-def _host_command(does: HostCommand, doc: str) -> click.Command:
-    @click.command(does.action, help=f"{doc}\n{TARGETS}")
-    @click.argument("words", nargs=-1, required=True, metavar="TARGET...")
-    @command
-    async def body(words: tuple[str, ...], cluster: str, containers: tuple[str, ...] = ()) -> None:
-        await does.run(cluster, words, containers)
+def _duration(context: click.Context, parameter: click.Parameter, text: str) -> float:
+    return parse_duration(text, place="--for") if text else 0.0
 
-    made: click.Command = body
-    if not does.power:
-        text = "In pods, act only on the container with this name."
-        made.params.insert(
-            1, click.Option(["-c", "--container", "containers"], multiple=True, metavar="NAME", help=text)
-        )
-    return made
+
+_for_option = click.option(
+    "--for",
+    "lasting",
+    default="",
+    metavar="DURATION",
+    callback=_duration,
+    help="End the fault after this time, such as 10s.",
+)
+_container_option = click.option(
+    "-c",
+    "--container",
+    "containers",
+    multiple=True,
+    metavar="NAME",
+    help="In pods, act only on the container with this name.",
+)
+
+
+def _power_option(field: str, choices: Sequence[str]) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
+    spec = ACTIONS["poweroff"].fields[field]
+    text = f"{spec.doc[0].upper()}{spec.doc[1:]}."
+    return click.option(f"--{field}", type=click.Choice(choices), default=spec.default, show_default=True, help=text)
+
+
+def _host_command(does: HostCommand, doc: str, *options: Callable[..., Any]) -> click.Command:
+    @command
+    async def body(words: tuple[str, ...], cluster: str, **flags: Any) -> None:
+        await does.run(cluster, words, **flags)
+
+    for option in (*reversed(options), *(() if does.power else (_container_option,))):
+        body = option(body)
+    body = click.argument("words", nargs=-1, required=True, metavar="TARGET...")(body)
+    return click.command(does.action, help=f"{doc}\n{TARGETS}")(body)
 
 
 LIVE, DOWN = ("running", "starting", "stopped"), ("dead", "exited")
-UNDONE = '`strike "{}: TARGET" --for 5s` undoes it after a while.'
 kill_command = _host_command(
     HostCommand("kill", "killed", LIVE),
-    f"Kill processes or containers with SIGKILL. They stay dead until `restart`. {UNDONE.format('kill')}",
+    "Kill processes or containers with SIGKILL. They stay dead until `restart` or `heal ID`.",
+    _for_option,
 )
 pause_command = _host_command(
     HostCommand("pause", "paused", ("running",)),
-    f"Stop processes or containers with SIGSTOP: they stand still until `resume`. {UNDONE.format('pause')}",
+    "Stop processes or containers with SIGSTOP: they stand still until `resume` or `heal ID`.",
+    _for_option,
 )
 resume_command = _host_command(
     HostCommand("resume", "resumed", ("stopped",)), "Let paused processes or containers go on, with SIGCONT."
@@ -241,7 +298,11 @@ restart_command = _host_command(
 )
 poweroff_command = _host_command(
     HostCommand("poweroff", "is off", LIVE, power=True),
-    "Cut the power of machines: all their hosts and containers end at once, until `poweron`.",
+    "Cut the power of machines: all their hosts and containers end at once, until `poweron` or `heal ID`. A pod stands "
+    "for its node. Volumes lose what was not synced, if the cluster was started with `up --track-volumes`.",
+    _for_option,
+    _power_option("unsynced", UNSYNCED),
+    _power_option("order", ORDERS),
 )
 poweron_command = _host_command(
     HostCommand("poweron", "is on", DOWN, power=True), "Start the hosts of machines that are off."
@@ -251,20 +312,9 @@ poweron_command = _host_command(
 # ── network ──────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def _duration(context: click.Context, parameter: click.Parameter, text: str) -> float:
-    return parse_duration(text, place="--for") if text else 0.0
-
-
 def fault_options(function: Callable[..., Any]) -> Callable[..., Any]:
     for option in (
-        click.option(
-            "--for",
-            "lasting",
-            default="",
-            metavar="DURATION",
-            callback=_duration,
-            help="End the fault after this time, such as 10s.",
-        ),
+        _for_option,
         click.option(
             "--kind",
             "kinds",
@@ -371,12 +421,9 @@ async def delay_command(by: str, jitter: str, distribution: str, **flags: Any) -
     \b
     delay 100ms --from master-0 --jitter 20ms --distribution normal
     delay 1s --from leader:store --both --for 30s"""
-    args = {
-        "by": parse_duration(by, place="DURATION"),
-        "jitter": parse_duration(jitter, place="--jitter"),
-        "distribution": distribution,
-    }
-    await _fault_links("delay", f"delay of {by}", args, flags)
+    seconds = parse_duration(by, place="DURATION")
+    args = {"by": seconds, "jitter": parse_duration(jitter, place="--jitter"), "distribution": distribution}
+    await _fault_links("delay", f"delay of {format_duration(seconds)}", args, flags)
 
 
 @click.command("loss")
@@ -398,34 +445,20 @@ async def loss_command(share: str, **flags: Any) -> None:
 async def faults_command(output: str, cluster: str) -> None:
     """List the faults in force, with the number of messages, connections or calls that each hit and let through.
 
-    Faults on containers have a table of their own. Hosts that are powered off, killed or paused are named below.
+    Faults on containers have a table of their own, and so have those on hosts, machines and their clocks.
 
     KINDS are the kinds of messages, files or objects to which a fault is limited. CONNECTIONS says how many TCP and UDP
     connections it hit, out of all that it met."""
     async with Session(cluster) as session:
-        if hides_faults(session.folder):
-            raise UsageError("faults are hidden during a round of the gym", remedy="`gym give-up` ends it", status=1)
+        faults.refuse_in_gym(session)
         status = await session.world.status()
         evidence = await session.world.call("evidence")
-        rules = status["rules"]
-        if rules:
+        rows = faults_in(status)
+        if status["rules"]:
             await warn_of_unreached(session)
-    for r in rules:
-        _add_counts(r, evidence.get(r["id"], ()))
-    if output == "json":
-        print(out.to_json(rules))
-    else:
-        stopped = _stopped_lines(session.folder, status)
-        nothing = "No fault that `heal` ends is in force." if stopped else "No faults in force."
-        print(_tables(rules, status["now"]) or nothing, *stopped, sep="\n")
-
-
-def _stopped_lines(where: Path, status: Mapping[str, Any]) -> list[str]:
-    """Returns lines that name the hosts that are down or paused, which `heal` does not bring back."""
-    from cluster._entrances.admin.doctor.running import stopped_hosts
-
-    found = () if hides_faults(where) else stopped_hosts(where, status)
-    return [f"{each.problem}; to undo that, run {each.remedy}" for each in found]
+    for row in rows:
+        _add_counts(row, evidence.get(row["id"], ()))
+    print(out.to_json(rows) if output == "json" else _tables(rows, status["now"]) or "No faults in force.")
 
 
 _COUNTED = {VolumeFault.TYPE: "call", ContainerClock.TYPE: "reading"}
@@ -434,15 +467,19 @@ _COUNTED = {VolumeFault.TYPE: "call", ContainerClock.TYPE: "reading"}
 
 def _add_counts(rule: dict[str, Any], counts: Sequence[Count]) -> None:
     rule.update(_totals(counts), connections=_totals([count for count in counts if is_traffic(count[1])]))
-    if rule["type"] in CONTAINER_RULES and rule["type"] not in _COUNTED:
+    if "parts" in rule:
+        rule["hit"] = len(rule["hosts"] or rule["src"])
+    elif rule["type"] in CONTAINER_RULES and rule["type"] not in _COUNTED:
         rule["hit"] = len({count[0] for count in counts if count[2]})  # the evidence also has each refused start
 
 
 def _tables(rules: Sequence[Mapping[str, Any]], now: float) -> str:
-    links, containers = [], []
+    links, containers, machines = [], [], []
     for r in rules:
         left = f"{r['expires'] - now:.1f} s" if r["expires"] else "until healed"
-        if r["type"] in CONTAINER_RULES:
+        if "parts" in r:
+            machines.append([r["id"], faults.describe(r), listed(r["src"], ","), left])
+        elif r["type"] in CONTAINER_RULES:
             hit = f"{r['hit']} {_COUNTED.get(r['type'], 'container')}{'s' * (r['hit'] != 1)}"
             pod, names = _links(r).removeprefix(POD), ",".join(r["kinds"]) or "all"
             containers.append([r["id"], _container_fault(r), pod, names, left, hit, str(r["passed"])])
@@ -453,6 +490,7 @@ def _tables(rules: Sequence[Mapping[str, Any]], now: float) -> str:
     tables = (
         (["ID", "FAULT", "LINKS", "KINDS", "LASTS", "HIT", "PASSED", "CONNECTIONS"], links),
         (["ID", "FAULT", "POD", "CONTAINERS", "LASTS", "HIT", "PASSED"], containers),
+        (["ID", "FAULT", "TARGETS", "LASTS"], machines),
     )
     text = "\n\n".join(out.render_table(header, rows) for header, rows in tables if rows)
     return text + "".join(f"\n{r['id']}: {line}" for r in rules for line in r.get("outOfReach", ()))
@@ -482,20 +520,35 @@ def _totals(counts: Sequence[Count]) -> dict[str, int]:
 
 
 @click.command("heal")
-@click.argument("rule_id", required=False, metavar="[ID]")
+@click.argument("ids", nargs=-1, metavar="[ID]...")
+@click.option(
+    "--all", "everything", is_flag=True, help="End all faults, and start hosts that have ended by themselves."
+)
 @command
-async def heal_command(rule_id: str | None, cluster: str) -> None:
-    """Remove the fault with this ID, or all that have an ID in `faults`.
+async def heal_command(ids: tuple[str, ...], everything: bool, cluster: str) -> None:
+    """End the faults with these IDs, which `faults` lists, or all faults with --all.
 
-    It does not bring back hosts that were powered off, killed or paused. Use `poweron`, `restart` and `resume`."""
-    async with Session(cluster) as session:
-        status = await session.world.status()
-        before = [r["id"] for r in status["rules"]]
-        if rule_id and rule_id not in before:
-            raise UsageError(
-                f"no fault {rule_id!r} is in force", remedy=f"one of {', '.join(before) or 'none'}", status=1
-            )
-        await session.world.heal(rule_id)
-        print(f"healed: {rule_id or ', '.join(before) or 'nothing to heal'}")
-        for line in _stopped_lines(session.folder, status):
-            print(f"still {line}")
+    Without either, it ends the faults whose IDs begin with f, such as those of networks, disks and pods. It leaves
+    those of hosts, machines and their clocks, and names them."""
+    if ids and everything:
+        raise UsageError("it ends every fault", place="--all", remedy="give either IDs or --all")
+    async with Session(cluster, observer=True) as session:
+        if everything:
+            healed = await faults.heal_everything(session)
+        elif ids:
+            await faults.heal_by_id(session, healed := list(dict.fromkeys(ids)))
+        else:
+            healed = [row["id"] for row in faults_in(await session.world.status()) if "parts" not in row]
+            await session.world.heal()
+        print(f"healed: {', '.join(healed) or 'nothing to heal'}")
+        if not hides_faults(session.folder):
+            _print_left(session.folder, (await session.world.status()).get("held", ()))
+
+
+def _print_left(where: Path, rows: Sequence[faults.Row]) -> None:
+    if len(rows) > FEW:
+        print(f"still in force: {len(rows)} faults; to end them, run {suggest(where, 'heal --all')}")
+        return
+    for row in rows:
+        what, words = f"{faults.describe(row)} of {listed(row['src'])}", f"heal {row['id']}"
+        print(f"still in force: {row['id']}, {what}; to end it, run {suggest(where, words)}")

@@ -25,6 +25,7 @@ from cluster._entrances.cli.host_table import host_table
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.up_down import take_down, ui_option
 from cluster._experiments.checkers.numbers import counted
+from cluster._world.proc.world import faults_in
 
 
 @click.command("up")
@@ -96,7 +97,7 @@ async def down_command(cluster: str, wipe: bool) -> int:
 @out.as_json
 @command
 async def status_command(cluster: str, output: str, every_row: bool = False) -> int:
-    """Show machines and processes, the number of network faults in force, and the store's leader.
+    """Show machines and processes, the number of faults in force, and the store's leader.
 
     Beyond 50 workers it shows the masters, a row for each pack or kind of host, and the hosts that do not run."""
     async with Session(cluster) as session:
@@ -110,12 +111,13 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
         status["problems"] = [str(found) for found in problems]
         status["hosts"] = list(status["hosts"].values())
     if hidden := hides_faults(session.folder):
-        status["rules"] = []
+        status["rules"], status["held"] = [], []
     if output == "json":
         print(out.to_json(status))
         return 0
     print(host_table(status["hosts"], status.get("daemons", {}), every_row=every_row))
-    print(f"\nstore leader: {status['leader'] or 'none'}; faults in force: {'?' if hidden else len(status['rules'])}")
+    faults = "?" if hidden else len(faults_in(status))
+    print(f"\nstore leader: {status['leader'] or 'none'}; faults in force: {faults}")
     if session.spec.federation is not None:
         print("the store is the hub's; `federation status` shows what the hub believes of its members")
     for problem in problems if every_row else summed_up(problems):

@@ -11,9 +11,13 @@ import sys
 import click
 
 from cluster._base.name_ranges import listed
+from cluster._base.units import format_duration
+from cluster._entrances.admin.faults import ids_of
 from cluster._entrances.admin.running_cluster import opened
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.traffic import warn_of_unreached
+from cluster._experiments.checkers.volume_losses import describe_losses
+from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.scenario import semantics
 from cluster._experiments.scenario.actions import ACTIONS, FieldSpec
@@ -57,6 +61,8 @@ async def strike_command(text: str, lasting: str, seed: int, cluster: str) -> in
     strike '{"disk": "store-1", "way": "slow", "by": "20ms"}' --for 10s
     strike '{"await": "all nodes are Ready", "within": "30s"}'
 
+    As soon as a fault is in force, a line says so, with the ID for `heal`.
+
     With an ENTRY, --help shows the fields of its action; docs/scenarios.md lists all actions. An `await` waits until a
     condition holds; the exit status is 0 if it did, 1 if it did not, 2 if that is unknown."""
     async with opened(cluster) as running:
@@ -65,7 +71,13 @@ async def strike_command(text: str, lasting: str, seed: int, cluster: str) -> in
             print(f"warning: {note}", file=sys.stderr)
         if any(ACTIONS[step.action].group == "network" for step in semantics.walk_steps(scenario.timeline)):
             await warn_of_unreached(running.session)
-        return _print_result(await running.strike(scenario, seed))
+        return _print_result(await running.strike(scenario, seed, _print_beginning))
+
+
+def _print_beginning(result: ActionResult, seconds: float) -> None:
+    """A script that reads through a pipe waits for this line."""
+    ids = listed(ids_of(result))
+    print(f"{result.name}: in force{f' as {ids}' if ids else ''} for {format_duration(seconds)}", flush=True)
 
 
 def _print_result(log: RunLog) -> int:
@@ -81,6 +93,8 @@ def _print_result(log: RunLog) -> int:
             if fault.effect and fault.proof != "confirmed":
                 status = 2
                 print(f"{fault.proof}: {fault.effect}", file=sys.stderr)
+            elif losses := describe_losses(fault.losses or ()):
+                print(losses)
     if log.problem:
         status = max(status, 1)
         print(f"error: {log.problem}", file=sys.stderr)

@@ -35,6 +35,8 @@ class Fault:
     until: float = 0.0
     origin: str = ""
     since: float = 0.0
+    ids: tuple[str, ...] = ()
+    """Those under which `capstan faults` lists it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -208,7 +208,7 @@ class Picture:
                 earlier = fault.since and (self.catching_up or fault.since < now - 1)
                 self.event(fault.since or now, "strike", fault.text, "", fault.origin, "at" if earlier else "")
             shown = {"text": fault.text, "hit": fault.hit, "until": fault.until, "origin": fault.origin}
-            self.put(f"fault/{fault.id}", shown)
+            self.put(f"fault/{fault.id}", {**shown, "ids": list(fault.ids)} if fault.ids else shown)
         if before != after:
             if len(self._sides) > 1:
                 self.put("lastCut", {"sides": self.values["sides"], "since": self.ledger.since, "until": now})

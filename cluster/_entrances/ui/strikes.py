@@ -11,20 +11,22 @@ from random import Random
 from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
+from cluster._entrances.admin import faults as listing
+from cluster._entrances.admin.context import LiveContext
 from cluster._entrances.ui.draft import Click
 from cluster._entrances.ui.network import EFFECTS, Fault
-from cluster._experiments.execution.context import RunContext
-from cluster._experiments.execution.injector import Injector, describe_missed, out_of_reach, undo
+from cluster._experiments.execution.injector import describe_missed, out_of_reach, undo
 from cluster._experiments.execution.nemesis.action import ActionResult, abridged
 from cluster._experiments.scenario.model import Step
 from cluster._world.container_rules import CONTAINER_RULES, any_rule_from_data
 from cluster._world.faults import Rule
-from cluster._world.proc.world import STATES, ProcWorld
+from cluster._world.proc.world import STATES, ProcWorld, faults_in
 
 OWN = "this page"
 THROUGH_THE_CLUSTER = ("drain", "moveLeader", "scale", "delete", "apply")
 """They may wait for seconds, and change neither rules nor processes."""
 MENDED_BY = {"kill": "restart", "pause": "resume", "poweroff": "poweron"}
+_LEFT = {"kill": "down", "pause": "paused", "poweroff": "off"}
 
 Status = Mapping[str, Any]
 """`ProcWorld.status`."""
@@ -44,14 +46,16 @@ class Strikes:
 
     `lock` is held while the cluster and `active` disagree. `on_end` is called when a click's fault has ended."""
 
-    def __init__(self, context: RunContext, world: ProcWorld, on_end: Callable[[], None]) -> None:
+    def __init__(self, context: LiveContext, world: ProcWorld, on_end: Callable[[], None]) -> None:
         self.active: dict[str, Strike] = {}
         self.lock = asyncio.Lock()
         self._world = world
         self._on_end = on_end
-        self._injector = Injector(context)
+        self._context = context
+        self._injector = listing.ListingInjector(context)
         self._numbers = count(1)
         self._began: dict[str, float] = {}
+        self._through_the_api: set[str] = set()
 
     def note(self, events: Sequence[Mapping[str, Any]]) -> None:
         """Takes from the supervisor's events when the faults of other commands began."""
@@ -92,6 +96,11 @@ class Strikes:
         if what == "rule" and name:
             await self._world.heal(name)
             return [("heal", name)]
+        if what == "held":
+            for row in (await self._world.status())["held"]:
+                if row["id"] == name:
+                    await listing.heal_row(self._context.session, row)
+            return [("heal", name)]
         if what == "clock":
             await self._world.skew(name)
             return []
@@ -103,7 +112,7 @@ class Strikes:
     async def heal_each(self, ids: Sequence[str]) -> list[Command]:
         """Drains last: they need the API. One that fails does not keep the others in force; its error is raised."""
         commands, errors = [], []
-        for id in sorted(ids, key=lambda id: id in self.active and self.active[id].action == "drain"):
+        for id in sorted(ids, key=self._needs_api):
             try:
                 commands += await self.heal(id) if ":" in id or id in self.active else []
             except (StatusError, UsageError, TimeoutError) as error:
@@ -111,6 +120,9 @@ class Strikes:
         if errors:
             raise errors[0]
         return commands
+
+    def _needs_api(self, id: str) -> bool:
+        return self.active[id].action == "drain" if id in self.active else id in self._through_the_api
 
     async def expire(self) -> None:
         with suppress(StatusError, UsageError, TimeoutError):  # it stays in the list, and is tried again
@@ -123,41 +135,81 @@ class Strikes:
 
     def in_force(self, status: Status) -> list[Fault]:
         """Forgets the clicks whose faults were ended in another way. Hold `lock` since asking for `status`."""
-        rules = {rule["id"]: rule for rule in status["rules"]}
-        states = {name: STATES.get(host["state"], "down") for name, host in status["hosts"].items()}
-        stopped = {name: state for name, state in states.items() if state != "running"}
-        skews = {machine: offset for machine, (offset, rate, _) in status["skews"].items() if (offset, rate) != (0, 1)}
+        rows = {row["id"]: row for row in faults_in(status)}
         faults = []
         for id, strike in list(self.active.items()):
-            own = [rules.pop(rule) for rule in strike.result.rules if rule in rules]
-            state = {"kill": "down", "poweroff": "down", "pause": "paused"}.get(strike.action, "")
-            hosts = [name for name in strike.result.targets if stopped.get(name) == state and stopped.pop(name)]
-            if strike.action == "drain":
-                hit = f"pods evicted: {sum(row[2] for row in strike.result.hits)}"
-            elif skewed := [
-                machine for machine in strike.result.targets if strike.action == "clockJump" and machine in skews
-            ]:
-                hit = ", ".join(f"{machine} is off by {skews.pop(machine):g} s" for machine in skewed)
-            elif own or hosts:
-                hit = _hits(own) if own else f"{state}: {', '.join(abridged(hosts))}"
+            if fault := _own(id, strike, status, rows):
+                faults.append(fault)
             else:
                 self._end(id)
-                continue
-            hit = "; ".join([hit, *describe_missed(out_of_reach(strike.result.hits))])
-            effect = EFFECTS.get(strike.action, "")
-            faults.append(Fault(id, strike.result.name, effect, tuple(map(_rule, own)), hit, strike.until, OWN))
-        for id, data in rules.items():
-            rule, effect = _rule(data), EFFECTS.get(data["type"], "")
-            sides = [() if side in rule.outside and rule.TYPE != "partition" else data[side] for side in ("src", "dst")]
-            ends = (", ".join(abridged(names)) or "all" for names in sides[: 2 if effect else 1])
-            text = f"{rule.TYPE} {(' <-> ' if rule.both else ' -> ').join(ends)}"
-            faults.append(Fault(f"rule:{id}", text, effect, (rule,), _hits([data]), rule.expires, "a command"))
-        for name, state in stopped.items():
-            host = status["hosts"][name]
-            faults.append(Fault(f"{state}:{name}", f"{name} is {state}", hit=host["reason"], since=host["since"]))
-        for machine, offset in skews.items():
-            faults.append(Fault(f"clock:{machine}", f"the clock of {machine} is wrong", hit=f"by {offset:g} s"))
+        self._through_the_api = {f"held:{id}" for id, row in rows.items() if row["type"] in listing.UNDONE_LIKE}
+        faults += [_held(row) if "parts" in row else _of_rule(row) for row in rows.values()]
+        faults += _unheld(status, [name for strike in self.active.values() for name in _stopped_by(strike)])
         return [replace(fault, since=self._began.get(fault.id, fault.since)) for fault in faults]
+
+
+def _stopped_by(strike: Strike) -> tuple[str, ...]:
+    return strike.result.targets if strike.action in (*_LEFT, "clockJump") else ()
+
+
+def _own(id: str, strike: Strike, status: Status, rows: dict[str, dict[str, Any]]) -> Fault | None:
+    """Returns the fault of a click if it is still in force, and takes it out of `rows`."""
+    result, ids = strike.result, listing.ids_of(strike.result)
+    own = [rows.pop(each) for each in ids if each in rows]
+    if result.rules and not result.id:
+        hit = _hits(own) if own else ""
+    elif result.id and not own:
+        hit = ""
+    elif strike.action == "drain":
+        hit = f"pods evicted: {sum(row[2] for row in result.hits)}"
+    elif strike.action == "clockJump":
+        offsets = {machine: offset for machine, (offset, _, _) in status["skews"].items() if offset}
+        hit = ", ".join(f"{name} is off by {offsets[name]:g} s" for name in result.targets if name in offsets)
+    else:
+        state, hosts = "paused" if strike.action == "pause" else "down", status["hosts"]
+        names = [name for name in result.targets if name in hosts and STATES.get(hosts[name]["state"], "down") == state]
+        hit = f"{state}: {', '.join(abridged(names))}" if names else ""
+    if not hit:
+        return None
+    hit = "; ".join([hit, *describe_missed(out_of_reach(result.hits))])
+    rules = tuple(_rule(row) for row in own if "parts" not in row)
+    ids = tuple(row["id"] for row in own)
+    return Fault(id, result.name, EFFECTS.get(strike.action, ""), rules, hit, strike.until, OWN, ids=ids)
+
+
+def _of_rule(data: Mapping[str, Any]) -> Fault:
+    rule, effect = _rule(data), EFFECTS.get(data["type"], "")
+    sides = [() if side in rule.outside and rule.TYPE != "partition" else data[side] for side in ("src", "dst")]
+    ends = (", ".join(abridged(names)) or "all" for names in sides[: 2 if effect else 1])
+    text = f"{rule.TYPE} {(' <-> ' if rule.both else ' -> ').join(ends)}"
+    return Fault(f"rule:{rule.id}", text, effect, (rule,), _hits([data]), rule.expires, "a command", ids=(rule.id,))
+
+
+def _held(row: Mapping[str, Any]) -> Fault:
+    names = ", ".join(abridged(row["src"]))
+    if state := _LEFT.get(row["type"]):
+        text = f"{names} {'is' if len(row['src']) == 1 else 'are'} {state}"
+    else:
+        text = f"{listing.describe(row)} of {names}"
+    return Fault(
+        f"held:{row['id']}", text, until=row["expires"], origin="a command", since=row["since"], ids=(row["id"],)
+    )
+
+
+def _unheld(status: Status, clicked: Sequence[str]) -> list[Fault]:
+    """Returns the hosts that have ended by themselves, and what a supervisor of an earlier release does not list."""
+    known = {*clicked, *(name for row in status.get("held", ()) for name in (*row["hosts"], *row["src"]))}
+    states = {name: STATES.get(host["state"], "down") for name, host in status["hosts"].items() if name not in known}
+    faults = [
+        Fault(f"{state}:{name}", f"{name} is {state}", hit=host["reason"], since=host["since"])
+        for name, host in status["hosts"].items()
+        if (state := states.get(name, "running")) != "running"
+    ]
+    return faults + [
+        Fault(f"clock:{machine}", f"the clock of {machine} is wrong", hit=f"by {offset:g} s")
+        for machine, (offset, rate, _) in status["skews"].items()
+        if (offset, rate) != (0, 1) and machine not in known
+    ]
 
 
 def _rule(data: Mapping[str, Any]) -> Rule:

@@ -223,7 +223,7 @@ class Timeline:
         if action.group not in NON_FAULT_GROUPS:
             await self.conditions.record_baseline(self._changes)
         try:
-            result = await injector.act(act)
+            result = await self._act(act)
         except UsageError as problem:
             place = "" if problem.place == step.place else problem.place
             error = str(UsageError(problem.args[0], place=place, remedy=problem.remedy))
@@ -266,6 +266,9 @@ class Timeline:
             if step.lasting > 0:
                 fault.expires = max(since, act.since) + step.lasting
                 self._spawn(self._undo_at(fault, fault.expires), self._tasks, path)
+
+    async def _act(self, act: ActionContext) -> ActionResult:
+        return await injector.act(act)
 
     def _log_write(self, step: Step, result: ActionResult, error: str) -> None:
         """A write that changed nothing leaves the run unknown, as a fault that hit nothing does."""

@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import socket
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any, Literal
@@ -36,6 +38,24 @@ STATES: Mapping[str, Literal["running", "paused", "down"]] = {
 }
 PING_TIMEOUT = 60.0
 """Seconds, for a supervisor that hangs although it is not stopped."""
+_FAULT: ContextVar[Mapping[str, str] | None] = ContextVar("fault", default=None)
+
+
+@contextmanager
+def as_fault(named: Mapping[str, str]) -> Iterator[None]:
+    """Makes the requests of this block, and of the tasks that it starts, those of one fault (`held_faults.py`)."""
+    token = _FAULT.set(named)
+    try:
+        yield
+    finally:
+        _FAULT.reset(token)
+
+
+def faults_in(status: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """Returns all faults of a `status`, without the rules that are a part of another fault."""
+    held = status.get("held", ())
+    parts = {part for fault in held for part in fault["parts"]}
+    return [*(rule for rule in status["rules"] if rule["id"] not in parts), *held]
 
 
 class ProcWorld:
@@ -88,7 +108,12 @@ class ProcWorld:
             self._client = self._client or opened
             if self._client is not opened:  # a call at the same time was first
                 opened.close()
+        if named := _FAULT.get():
+            fields["fault"] = named
         return await self._client.call(op, **fields)
+
+    def is_connected(self) -> bool:
+        return self._client is not None and not self.has_lost_supervisor()
 
     def has_lost_supervisor(self) -> bool:
         return self._client is not None and self._client.protocol.transport is None
@@ -265,7 +290,7 @@ class MemberProcWorld(MemberWorld, ProcWorld):
     """The `ProcWorld` of a member of a federation. It adds the supervisor's other operations to what `MemberWorld`
     renames.
 
-    Its status has only the member's hosts and the rules that name the member, and `heal` ends only those rules."""
+    Its status has only the member's hosts and the faults that name the member, and `heal` ends only those rules."""
 
     whole: ProcWorld
 
@@ -279,12 +304,18 @@ class MemberProcWorld(MemberWorld, ProcWorld):
     def has_lost_supervisor(self) -> bool:
         return self.whole.has_lost_supervisor()
 
+    def is_connected(self) -> bool:
+        return self.whole.is_connected()
+
     async def heal(self, rule_id: str | None = None) -> None:
-        for each in [rule_id] if rule_id else [rule["id"] for rule in await self.call("rules")]:
+        rules = () if rule_id else (row["id"] for row in faults_in(await self.status()) if "parts" not in row)
+        for each in [rule_id] if rule_id else rules:
             await self.whole.heal(each)
 
     async def call(self, op: str, **fields: Any) -> Any:
         fields |= {key: self._outward(fields[key]) for key in ("name", "machine") if key in fields}
+        if op == "keep":
+            fields["targets"] = [self._outward(target) for target in fields["targets"]]
         answer = await self.whole.call(op, **fields)
         match op:
             case "hosts":
@@ -293,7 +324,10 @@ class MemberProcWorld(MemberWorld, ProcWorld):
                 return self._own_rules(answer)
             case "status":
                 own = {key: self._own(answer[key]) for key in ("hosts", "seats", "machines", "skews")}
-                return {**answer, **own, "rules": self._own_rules(answer["rules"]), "directory": str(self.layout.root)}
+                held = self._own_rules(answer.get("held", []))
+                held = [{**fault, "hosts": [self._inward(name) for name in fault["hosts"]]} for fault in held]
+                faults = {"rules": self._own_rules(answer["rules"]), "held": held}
+                return {**answer, **own, **faults, "directory": str(self.layout.root)}
             case "wait-events":
                 events = [{**self._renamed(each), "data": self._renamed(each["data"])} for each in answer["events"]]
                 return {**answer, "events": events}

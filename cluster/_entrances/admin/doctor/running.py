@@ -23,6 +23,7 @@ from cluster._world.proc.layout import Layout
 from cluster._world.proc.network.link import NAME as _DATA_PATH
 from cluster._world.proc.supervisor.os_process import is_stopped
 from cluster._world.proc.supervisor.standstill import stopped_error
+from cluster._world.proc.world import faults_in
 
 PATIENCE = 10.0
 """Seconds that `doctor` waits for a leader, and for an apiserver's answer."""
@@ -80,8 +81,10 @@ def check_faults(where: Path, status: Status) -> Iterator[Finding]:
         yield Finding("warning", "faults", "hidden during a round of the gym", suggest(where, "gym check"))
         return
     yield from stopped_hosts(where, status)
-    if rules := [f"{rule['id']} ({rule['type']})" for rule in status["rules"]]:
-        yield Finding("warning", "faults", f"in force: {some(rules)}", suggest(where, "heal"))
+    others = [fault for fault in faults_in(status) if fault["type"] not in ("kill", "pause", "poweroff")]
+    if names := [f"{fault['id']} ({fault['type']})" for fault in others]:
+        words = "heal --all" if any("parts" in fault for fault in others) else "heal"
+        yield Finding("warning", "faults", f"in force: {some(names)}", suggest(where, words))
 
 
 def stopped_hosts(where: Path, status: Status) -> Iterator[Finding]:

@@ -79,7 +79,7 @@ class Federation:
         self.time, self.sleep, self.wait, self.find = hub.time, hub.sleep, hub.wait, hub.find
         self.fault, self.strike, self.kill, self.pause = hub.fault, hub.strike, hub.kill, hub.pause
         self.poweroff, self.isolate, self.partition = hub.poweroff, hub.isolate, hub.partition
-        self.delay, self.loss = hub.delay, hub.loss
+        self.delay, self.loss, self.faults = hub.delay, hub.loss, hub.faults
         return self
 
     def close(self) -> None:
@@ -117,9 +117,13 @@ class Federation:
         """Returns for each member what the hub believes of it, and what is true."""
         return self._caller.call(self._async.status())
 
-    def heal(self) -> None:
-        """Heals the faults that were injected through this object, its hub and its members."""
-        self._caller.call(self._async.heal())
+    def heal(self, id: str = "") -> None:
+        """Heals the fault with this ID, or those that were injected through this object, its hub and its members."""
+        self._caller.call(self._async.heal(id))
+
+    def heal_all(self) -> None:
+        """Heals all faults in force, whatever has injected them."""
+        self._caller.call(self._async.heal_all())
 
     def join(self, name: str, **options: Any) -> Cluster:
         """Starts a new member, takes in the stopped cluster of that name, or registers again one that has left.

@@ -49,7 +49,7 @@ class AsyncFederation:
         self.time, self.sleep, self.wait, self.find = hub.time, hub.sleep, hub.wait, hub.find
         self.fault, self.strike, self.kill, self.pause = hub.fault, hub.strike, hub.kill, hub.pause
         self.poweroff, self.isolate, self.partition = hub.poweroff, hub.isolate, hub.partition
-        self.delay, self.loss = hub.delay, hub.loss
+        self.delay, self.loss, self.faults = hub.delay, hub.loss, hub.faults
 
     # ── beginning and end ────────────────────────────────────────────────────────────────────────────────────
 
@@ -149,10 +149,19 @@ class AsyncFederation:
         nodes_of = dict(zip(members, nodes, strict=True))
         return {n: describe(n, clusters, nodes_of.get(n), hosts, rules) for n in (*members, *(clusters or ()))}
 
-    async def heal(self) -> None:
-        """Heals the faults that were injected through this object, its hub and its members."""
-        for cluster in (*self._world.members.values(), self._world.hub):
+    async def heal(self, id: str = "") -> None:
+        """Heals the fault with this ID, or those that were injected through this object, its hub and its members."""
+        if id:
+            await self.hub.heal(id)
+        for cluster in () if id else (*self._world.members.values(), self._world.hub):
             await cluster.heal()
+
+    async def heal_all(self) -> None:
+        """Heals all faults in force, whatever has injected them."""
+        try:
+            await self.hub.heal_all()
+        finally:
+            await self.heal()
 
     # ── joining and leaving ──────────────────────────────────────────────────────────────────────────────────
 

@@ -75,8 +75,8 @@ function Labs() {
 export function Faults() {
   const faults = all("fault/");
   return faults.length > 0 && html`<${Card} id="faults" title="Faults in force"><ul class="list">
-    ${faults.map(([id, { text, hit, until, origin }]) => html`<li key=${id}>
-      <div><b>${text}</b><p class="muted lines">${[hit, until && `${Math.max(0, Math.ceil(until - now()))} s left`, origin && `by ${origin}`].filter(Boolean).join(" · ")}</p></div>
+    ${faults.map(([id, { text, hit, until, origin, ids = [] }]) => html`<li key=${id}>
+      <div><b>${text}</b><p class="muted lines">${[hit, until && `${Math.max(0, Math.ceil(until - now()))} s left`, origin && `by ${origin}`, ids.length && `ID ${listed(ids)}`].filter(Boolean).join(" · ")}</p></div>
       ${!model.past && html`<button disabled=${!mayChange()} aria-label="Heal ${text}" onClick=${() => act("heal", { id })}>Heal</button>`}
     </li>`)}
   </ul><//>`;

@@ -50,6 +50,8 @@ class ActionResult:
     container_rules: tuple[str, ...] = ()
     """The rules by which a fault of machines reaches their containers."""
     installed: dict[str, Rule] = field(default_factory=dict, init=False, repr=False, compare=False)
+    id: str = field(default="", init=False, compare=False)
+    """The ID under which a running cluster lists a fault that is more than its rules."""
 
 
 @dataclass(slots=True)

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -152,26 +152,37 @@ class FaultRegistry:
                 asyncio.get_running_loop().call_later(max(0.0, rule.expires - self._time()), self._expire)
         return {"ids": [rule.id for rule in built], "silent": await self._broadcaster.send(self._message())}
 
-    async def heal(self, rule_id: str | None) -> Message:
-        """{healed: ids, silent: names}."""
-        removed = self.rules.heal(rule_id)
-        for rule in removed:
-            self._event_log.add("heal", {"rule": rule.id})
+    async def heal(self, rule_id: str | None, *, spared: Collection[str] = ()) -> Message:
+        """Removes one rule, or all but those in `spared`. Returns {healed: ids, silent: names}."""
+        removed = self._remove([rule.id for rule in self.rules.rules if rule_id in (None, rule.id)], spared)
         silent = await self._broadcaster.send(self._message()) if removed else []
-        return {"healed": [rule.id for rule in removed], "silent": silent}
+        return {"healed": removed, "silent": silent}
+
+    def heal_nowait(self, ids: Collection[str]) -> None:
+        if self._remove(ids):
+            self._broadcaster.send_nowait(self._message())
+
+    def _remove(self, ids: Collection[str], spared: Collection[str] = ()) -> list[str]:
+        removed = [rule.id for id in ids if id not in spared for rule in self.rules.heal(id)]
+        for id in removed:
+            self._event_log.add("heal", {"rule": id})
+        return removed
 
     async def skew(self, machine: str, offset: float, rate: float) -> None:
         skew = self.skews[machine] = (offset, rate, self._time())
         self._event_log.add("skew", {"machine": machine, "offset": offset, "rate": rate})
         await self._broadcaster.send({"op": "skew", "machine": machine, "skew": list(skew)})
 
-    async def drift(self, machine: str, rate: float) -> None:
-        """UsageError if the processes were not started for it."""
+    def check_drift(self, rate: float) -> None:
+        """Raises UsageError for an impossible rate, or if the processes were not started for a drift."""
         if not self._drifting:
             remedy = "run it in a cluster of its own, or with --world sim"
             raise UsageError("the clocks of these processes cannot drift", place="clockDrift", remedy=remedy)
         if not 0.01 <= rate <= 100:
             raise UsageError(f"a rate of {rate:g} is not possible", place="clockDrift", remedy="0.01 to 100")
+
+    async def drift(self, machine: str, rate: float) -> None:
+        self.check_drift(rate)
         self.drifts[machine] = rate
         self._event_log.add("drift", {"machine": machine, "rate": rate})
         await self._broadcaster.send({"op": "drift", "machine": machine, "rate": rate})

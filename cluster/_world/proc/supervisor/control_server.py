@@ -9,14 +9,16 @@ Operations, each {op, req, ...} -> ok:
     poweron {machine} -> {}                                  skew {machine, offset, rate} -> {}
     drift {machine, rate} -> {}                              evidence {} -> {rule: [[src, dst, hit, passed], ...]}
     fault {rules: [data], for: seconds} -> {ids, silent}     heal {id: str | None} -> {healed, silent}
-    rules {} -> [data], those in force
+    rules {} -> [data], those in force                       revive {name} -> {}: boot it, unless a fault holds it
+    keep {fault, targets, parts, wipes, lasting} -> id       end {key} -> {}           (both: see `held_faults.py`)
+    attend {key, error} -> {}, once the caller is to undo that fault
     join {name, machine} -> settings (this connection is the new host's control socket from now on)   leave {name} -> {}
     leash {end} -> {}: do "down" or "heal" when this connection ends; "": nothing
     hosts {} -> {name: {machine, ip, port, state, boot, reached, reason}}     address {machine} -> {ip}
     guest {machine, pid} -> {}: the descendants of pid pause and end with the machine; then event: {event: off}
     attach {folder, config} -> {}: its cluster becomes a member       detach {member} -> bool: it ends, its disks stay
     clear {limits} -> {}: remove old journals now (`retention.py`), unless a run needs them
-    status {} -> {hosts: {...}, daemons, seats, rules: [...], started, now, config, ...}   ping {} -> {pid, time, epoch}
+    status {} -> {hosts: {...}, daemons, seats, rules, held, started, now, config, ...}    ping {} -> {pid, time, epoch}
     wait-events {after: n, timeout} -> {events: [...], last: n}                          down {} -> {}
 """
 
@@ -34,6 +36,7 @@ from typing import Any
 from cluster._base.errors import UsageError
 from cluster._world.proc.retention import Retention
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message, error_body
+from cluster._world.proc.supervisor.held_faults import HeldFaults
 from cluster._world.proc.supervisor.members import Members
 from cluster._world.proc.supervisor.os_process import resident_bytes, set_process_name
 from cluster._world.proc.supervisor.registry import HostRecord, ProcessChannel
@@ -76,13 +79,14 @@ class Connection:
 
     def _ended(self) -> None:
         self.service.runs.discard(self)
+        self.service.held.leave(self)
         self.service.supervisor.guests.remove(self.protocol)
         if self.channel is not None:
             self.service.spawn(self.service.supervisor.leave(self.channel.record.name))
         if self.leash == "down":
             self.service.spawn(self.service.end())
         elif self.leash == "heal":
-            self.service.spawn(self.service.supervisor.heal_all())
+            self.service.spawn(self.service.held.heal_all())
 
 
 class ControlServer:
@@ -93,29 +97,34 @@ class ControlServer:
         """Connections with a leash: runs, whose checks need every record of the journals."""
         self._tasks: set[asyncio.Task[Any]] = set()
         s, members = supervisor, Members(supervisor)
+        held = self.held = HeldFaults(supervisor, self.spawn)
         self.verbs: dict[str, Handler] = {
             "attach": lambda c, m: members.attach(m["folder"], m["config"]),
             "detach": lambda c, m: members.detach(m["member"]),
             "start": self._start,
             "daemon": lambda c, m: s.daemon(m["name"], m["target"], m["config"]),
             "configure": self._configure,
-            "crash": lambda c, m: s.crash(m["name"]),
-            "restart": lambda c, m: s.restart(m["name"], wipe=bool(m.get("wipe"))),
+            "crash": lambda c, m: held.crash(m),
+            "restart": lambda c, m: held.restart(m),
+            "revive": lambda c, m: held.revive(m["name"]),
+            "keep": lambda c, m: held.keep(m),
+            "attend": lambda c, m: held.attend(c, m["key"], m["error"]),
+            "end": lambda c, m: held.end(m["key"]),
             "ended": lambda c, m: s.wait_ended(m["name"]),
             "evidence": self._evidence,
-            "drift": lambda c, m: s.faults.drift(m["machine"], float(m["rate"])),
+            "drift": lambda c, m: held.drift(m),
             "leash": self._leash,
             "guest": self._guest,
             "clear": self._clear,
             "remove": lambda c, m: s.remove(m["name"]),
-            "pause": lambda c, m: s.pause(m["name"]),
-            "resume": lambda c, m: s.resume(m["name"]),
-            "poweroff": lambda c, m: s.poweroff(m["machine"], m.get("cut")),
+            "pause": lambda c, m: held.pause(m),
+            "resume": lambda c, m: held.resume(m),
+            "poweroff": lambda c, m: held.poweroff(m),
             "crash-points": lambda c, m: s.crash_points(),
-            "poweron": lambda c, m: s.poweron(m["machine"]),
-            "skew": lambda c, m: s.faults.skew(m["machine"], float(m["offset"]), float(m["rate"])),
+            "poweron": lambda c, m: held.poweron(m),
+            "skew": lambda c, m: held.skew(m),
             "fault": lambda c, m: s.faults.fault(m["rules"], float(m.get("for") or 0.0)),
-            "heal": lambda c, m: s.faults.heal(m.get("id")),
+            "heal": lambda c, m: held.heal(m.get("id"), is_undone=bool(m.get("undone"))),
             "rules": self._rules,
             "join": self._join,
             "leave": lambda c, m: s.leave(m["name"]),
@@ -209,7 +218,7 @@ class ControlServer:
 
     async def _ping(self, connection: Connection, message: Message) -> Message:
         s = self.supervisor
-        return {"pid": os.getpid(), "fork_server": os.getppid(), "time": s.time(), "epoch": s.time.epoch}
+        return {"pid": os.getpid(), "fork_server": os.getppid(), "time": s.time(), "epoch": s.time.epoch, "holds": True}
 
     async def _status(self, connection: Connection, message: Message) -> Message:
         s = self.supervisor
@@ -228,6 +237,7 @@ class ControlServer:
             "machines": {r.machine: r.ip for r in s.registry.sorted()},
             "skews": {machine: list(skew) for machine, skew in s.faults.skews.items()},
             "rules": [{**rule, **s.broadcaster.rule_totals(rule["id"])} for rule in s.faults.data()],
+            "held": self.held.data(),
             "silent": silent,
             "journal_error": s.journal_error,
             "config": asdict(s.config),

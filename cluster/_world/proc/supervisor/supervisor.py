@@ -10,7 +10,7 @@ import os
 import signal
 import socket
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
@@ -76,6 +76,8 @@ class Supervisor:
         """For each host, {time, how} of its last process that ended by itself. It outlasts a restart."""
         self._early_exits: dict[int, Message] = {}
         """By pid: the end of a process may be reported together with its start."""
+        self.on_change: Callable[[HostRecord, str], None] = lambda record, event: None
+        """The supervisor calls this after each change of a host's state, and after its removal."""
 
     # ── hosts ────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -203,17 +205,23 @@ class Supervisor:
         record = self.registry.get(name)
         await self._kill(record)
         if wipe:
-            self._note(record, "wipe", {})
-            await self._erase(record)
+            await self.wipe(name)
         await self.boot(record)
         if record.failure:
             raise UsageError(record.failure, place=name, remedy=f"see {self.layout.log(name)}", status=1)
+
+    async def wipe(self, name: str) -> None:
+        """Empties the disk of a host that does not run."""
+        record = self.registry.get(name)
+        self._note(record, "wipe", {})
+        await self._erase(record)
 
     async def remove(self, name: str, *, keep_disk: bool = False) -> None:
         """Crash it; remove its address and its disk."""
         await self.crash(name)
         record = self.registry.forget(name)
         self._note(record, "remove", {})
+        self.on_change(record, "remove")
         if not keep_disk:
             await self._erase(record)
         if all(other.machine != record.machine for other in self.registry.sorted()):
@@ -397,6 +405,7 @@ class Supervisor:
         self.guests.follow_pauses(record.machine)
         if event:
             self._note(record, event, {"pid": record.pid, **(data or {})})
+        self.on_change(record, event)
 
     def _note(self, record: HostRecord, event: str, data: Mapping[str, Any]) -> None:
         self.event_log.add_for_host(record.name, record.boot, event, data)

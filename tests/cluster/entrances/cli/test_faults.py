@@ -19,6 +19,7 @@ from cluster._experiments.scenario.notes import notes
 from cluster._world.container_rules import ContainerClock, KillContainer, VolumeFault
 from cluster._world.faults import Delay, Loss, Partition, Rule, to_data
 from cluster._world.interface import HostStatus
+from cluster._world.power import FileLoss, PowerCut, VolumeLoss
 from cluster._world.proc.layout import Layout
 from store.client.client import MemberStatus
 
@@ -35,6 +36,7 @@ class RecordingWorld:
         self.spec = ClusterSpec(masters=3, workers=2)
         self.done: list[tuple[str, str]] = []
         self.rules: list[tuple[Rule, float]] = []
+        self.losses: list[VolumeLoss] = []
 
     def has_lost_supervisor(self) -> bool:
         return False
@@ -49,9 +51,17 @@ class RecordingWorld:
     async def host_statuses(self) -> Mapping[str, HostStatus]:
         return {n: HostStatus(m, STATES[self.states[n]], 1) for n, m in self.hosts.items()}  # type: ignore[arg-type]
 
+    async def rules_in_force(self) -> Sequence[Rule]:
+        return []
+
     async def faults(self, rules: Sequence[Rule], *, duration: float = 0.0) -> list[str]:
         self.rules += [(rule, duration) for rule in rules]
         return [f"f{len(self.rules) - len(rules) + i + 1}" for i in range(len(rules))]
+
+    async def poweroff(self, machine: str, cut: PowerCut | None = None) -> Sequence[VolumeLoss]:
+        self.done.append(("poweroff", machine))
+        self.cut = cut
+        return self.losses
 
     def __getattr__(self, verb: str) -> Any:
         async def act(name: str, **options: Any) -> None:
@@ -190,6 +200,19 @@ def test_power_is_a_machines(world: RecordingWorld, capsys: Capture) -> None:
     assert main(["poweroff", "leader:store", "worker-1"]) == 0
     assert capsys.readouterr().out == "master-2 is off (store-2, scheduler-2)\nworker-1 is off (kubelet-1, proxy-1)\n"
     assert world.done == [("poweroff", "master-2"), ("poweroff", "worker-1")]
+
+
+def test_a_power_cut_takes_its_options_and_says_what_the_volumes_lost(world: RecordingWorld, capsys: Capture) -> None:
+    world.losses = [
+        VolumeLoss("default/db", "/data", 12, 0, (FileLoss("/data/wal", 12),)),
+        VolumeLoss("default/web", "/cache", spared="untracked"),
+    ]
+    assert main(["poweroff", "worker-1", "--unsynced", "pages", "--order", "ext4"]) == 0
+    assert (world.cut.unsynced, world.cut.order) == ("pages", "ext4")
+    said = capsys.readouterr().out.splitlines()[1]
+    assert "/data/wal of default/db: 12 bytes" in said
+    assert "/cache of default/web kept what was not synced" in said
+    assert "up --track-volumes" in said
 
 
 def test_a_partition_stays_until_it_is_healed_or_its_time_is_over(world: RecordingWorld, capsys: Capture) -> None:

@@ -1,0 +1,42 @@
+"""The list of faults in a simulated cluster, which has no supervisor and only one user."""
+
+from __future__ import annotations
+
+from cluster._entrances.admin.faults import not_in_force
+from cluster._entrances.admin.results import FaultInForce
+from cluster._experiments.execution.injector import undo
+from cluster._experiments.execution.nemesis.action import ActionResult
+from cluster._world.faults import to_data
+from cluster._world.interface import World
+
+_STATES = {"kill": "down", "poweroff": "down", "pause": "paused"}
+"""These faults are over once none of their hosts is in this state, whatever has brought them back."""
+
+
+class SimulatedFaults:
+    """Gives IDs to the faults that are no rules, and lists them together with the world's rules."""
+
+    def __init__(self, world: World) -> None:
+        self._world = world
+        self._held: list[tuple[FaultInForce, ActionResult]] = []
+
+    def add(self, action: str, result: ActionResult, lasting: float) -> None:
+        if not result.rules:
+            result.id, until = f"h{len(self._held) + 1}", self._world.time() + lasting if lasting else None
+            self._held.append((FaultInForce(result.id, action, result.targets, until), result))
+
+    async def in_force(self) -> list[FaultInForce]:
+        states = {name: status.state for name, status in (await self._world.host_statuses()).items()}
+        return [FaultInForce.of(to_data(rule)) for rule in await self._world.rules_in_force()] + [
+            fault
+            for fault, result in self._held
+            if result.undo is not None
+            if fault.type not in _STATES or any(states.get(name) == _STATES[fault.type] for name in fault.targets)
+        ]
+
+    async def heal(self, id: str) -> None:
+        """Raises UsageError if no fault in force has this ID."""
+        if id not in (ids := [fault.id for fault in await self.in_force()]):
+            raise not_in_force(id, ids)
+        result = next((result for fault, result in self._held if fault.id == id), None)
+        await (self._world.heal(id) if result is None else undo(result))

@@ -1,0 +1,152 @@
+"""Every fault has an ID, takes `--for`, is listed and counted, and ends with `heal ID`, whichever entrance began it."""
+
+import signal
+
+import pytest
+
+import capstan
+from tests.proc.harness import running, until
+
+pytestmark = pytest.mark.proc
+
+WORKER = {"kubelet-0", "proxy-0"}
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with running(tmp_path_factory.mktemp("one-rule")) as shell:
+        yield shell
+
+
+@pytest.fixture
+def shell(cluster):
+    yield cluster
+    status = cluster.control("status")
+    left = status["rules"], status["held"], stopped(cluster)
+    if any(left):
+        cluster.run("heal", "--all")
+    assert left == ([], [], {})
+
+
+@pytest.fixture
+def api(shell):
+    with capstan.Cluster.connect(directory=shell.folder) as connected:
+        yield connected
+
+
+def stopped(shell):
+    hosts = shell.control("hosts").items()
+    return {name: host["state"] for name, host in hosts if host["state"] not in ("running", "starting")}
+
+
+def offset(shell, machine):
+    return shell.control("status")["skews"][machine][0]
+
+
+def is_cordoned(api):
+    return bool(api.get("node", "worker-0")["spec"].get("unschedulable"))
+
+
+def test_a_bare_heal_leaves_a_machine_off_and_names_the_command_that_ends_it(shell):
+    shell.run("poweroff", "worker-0")
+    assert shell.run("delay", "100", "--kind", "never.sent").partition(": ")[2].startswith("delay of 100s ")
+    assert "faults in force: 2" in shell.run("status")
+    delay, off = shell.data("faults")
+    assert (off["type"], off["src"]) == ("poweroff", ["worker-0"])
+    assert set(off) >= {"id", "type", "src", "dst", "kinds", "both", "expires", "hit", "passed", "connections"}
+    assert f"{off['id']} poweroff worker-0 until healed" in " ".join(shell.run("faults").split())
+    healed, left = shell.run("heal").splitlines()
+    assert healed == f"healed: {delay['id']}"
+    assert left.startswith(f"still in force: {off['id']}, poweroff of worker-0; to end it, run `")
+    assert f" heal {off['id']}" in left
+    assert "no fault 'h99'" in shell.run("heal", off["id"], "h99", status=1)
+    assert stopped(shell).keys() == WORKER
+    assert shell.run("heal", off["id"]) == f"healed: {off['id']}\n"
+
+
+@pytest.mark.parametrize("action", ["kill", "pause", "poweroff"])
+def test_a_fault_with_for_ends_after_its_command_has_returned(shell, action):
+    seen = shell.control("wait-events")["last"]
+    assert ": in force for 200ms, or until `" in shell.run(action, "worker-0", "--for", "200ms")
+    until(lambda: not stopped(shell))
+    events = shell.control("wait-events", after=seen)["events"]
+    assert {each["host"] for each in events if each["event"] in ("crash", "pause")} == WORKER
+
+
+def test_the_old_way_takes_a_fault_off_the_list(shell, api):
+    for fault, undoing in (("kill", "restart"), ("pause", "resume")):
+        api.fault(fault, "worker-0")
+        shell.control(undoing, name="proxy-0")
+        assert [each.targets for each in api.faults()] == [("kubelet-0",)]
+        shell.run(undoing, "kubelet-0")
+        assert api.faults() == []
+    api.poweroff("worker-0")
+    shell.run("poweron", "worker-0")
+    assert api.faults() == []
+
+
+@pytest.mark.parametrize("host_first", [True, False])
+@pytest.mark.parametrize(("of_host", "of_machine"), [("pause", "pause"), ("kill", "poweroff")])
+def test_a_host_comes_back_when_the_last_of_its_faults_ends(shell, api, of_host, of_machine, host_first):
+    shell.run(of_host, "proxy-0")
+    [on_host] = api.faults()
+    on_machine = api.fault(of_machine, "worker-0")
+    endings = [lambda: api.heal(on_host.id), on_machine.heal]
+    endings.pop(0 if host_first else 1)()
+    assert stopped(shell).keys() == (WORKER if host_first else {"proxy-0"})
+    endings.pop()()
+
+
+def test_the_end_of_a_clock_jump_brings_back_the_earlier_one(shell, api):
+    first, second = (api.fault("clockJump", "worker-0", by=by) for by in ("2s", "5s"))
+    assert f"{second.ids[0]} clock +5s worker-0" in " ".join(shell.run("faults").split())
+    api.heal(*second.ids)
+    assert offset(shell, "worker-0") == 2
+    api.heal(*first.ids)
+    assert offset(shell, "worker-0") == 0
+
+
+def test_heal_all_ends_what_other_programs_keep_going(shell, api):
+    api.fault("cordon", "worker-0")
+    api.fault("crashLoop", "proxy-0", up="1h")
+    api.fault("clockStrobe", "worker-0", by="2s", period="2h")
+    api.isolate("worker-0", kinds="never.sent")
+    api.pause("apiserver-0")  # the cordon can only be undone after this
+    assert len(ids := [each.id for each in api.faults()]) == 5
+    assert shell.run("heal", "--all") == f"healed: {', '.join(ids)}\n"
+    assert (is_cordoned(api), offset(shell, "worker-0"), api.faults()) == (False, 0, [])
+
+
+def test_a_strike_tells_a_pipe_at_once_and_ends_when_it_is_healed(shell):
+    with shell.start("strike", "kill: proxy-0", "--for", "2h") as strike:
+        said = strike.stdout.readline()
+        [fault] = shell.control("status")["held"]
+        assert (said, stopped(shell)) == (f"kill proxy-0: in force as {fault['id']} for 2h\n", {"proxy-0": "dead"})
+        shell.run("heal", fault["id"])
+        assert "s before its end" in strike.end()
+
+
+def test_the_cordon_of_a_strike_that_was_killed_can_be_healed(shell, api):
+    with shell.start("strike", "cordon: worker-0", "--for", "2h") as strike:
+        strike.stdout.readline()
+        strike.send_signal(signal.SIGKILL)
+    [fault] = until(lambda: [each for each in shell.control("status")["held"] if not each["attended"]])
+    assert is_cordoned(api)
+    shell.run("heal", fault["id"])
+    assert not is_cordoned(api)
+
+
+def test_a_round_of_the_gym_gives_no_fault_away(shell, api):
+    [id] = api.kill("proxy-0").ids
+    round_file = shell.home / "gym.json"
+    round_file.write_text("{}")
+    try:
+        assert shell.run("heal") == "healed: nothing to heal\n"
+        assert shell.data("status")["held"] == []
+        [said] = {shell.run("heal", word, status=1) for word in (id, "h99", "--all")}
+        assert "hidden" in said
+        with pytest.raises(capstan.UsageError, match="hidden"):
+            api.faults()
+        assert stopped(shell) == {"proxy-0": "dead"}
+    finally:
+        round_file.unlink()
