@@ -8,6 +8,7 @@ from typing import Any, Literal, NamedTuple
 
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run, TimelineEvent
+from cluster._world.power import VolumeLoss
 
 CheckOutcome = Literal["ok", "violated", "unknown"]
 About = Literal["store", "cluster", "application"]
@@ -160,6 +161,8 @@ class Verdict:
     """A clause for each thing that the run seems to test and did not, such as "no pod was touched"."""
     failed_event: TimelineEvent | None = field(default=None, compare=False)
     """The event of the timeline that has made it violated, if no check has. A run's folder does not keep it."""
+    losses: tuple[tuple[str, VolumeLoss], ...] = ()
+    """Each volume that a power cut has robbed of data or had to spare, after the name of that fault."""
 
     @property
     def could_not_start(self) -> bool:

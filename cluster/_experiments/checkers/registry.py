@@ -195,7 +195,8 @@ def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
         subject = _subject_of_all(grounds, results)
         verdict = replace(verdict, subject=subject.name, about=subject.about)
     untested = () if verdict.could_not_start else _untested(grounds, results)
-    return replace(verdict, runtime=runtime, caveats=grounds.caveats, untested=untested)
+    losses = tuple((f.name, v) for f in run.strikes for v in f.losses or () if v.bytes or v.names or v.spared)
+    return replace(verdict, runtime=runtime, caveats=grounds.caveats, untested=untested, losses=losses)
 
 
 def _untested(grounds: Grounds, results: Sequence[CheckResult]) -> tuple[str, ...]:

@@ -118,13 +118,11 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
 
 def _tracks_volumes(scenario: Scenario) -> bool:
     from cluster._experiments.scenario.semantics import walk_steps  # it loads YAML, which few commands need
+    from cluster._experiments.scenario.target_kinds import needs_tracked_volumes
 
     if scenario.shape.track_volumes is not None:
         return scenario.shape.track_volumes
-    return any(
-        step.action in ("poweroff", "loseUnsynced", "crashPoint", "disk") or step.args.get("disk") == "synced"
-        for step in walk_steps(scenario.timeline)
-    )
+    return any(map(needs_tracked_volumes, walk_steps(scenario.timeline)))
 
 
 @dataclass(slots=True)

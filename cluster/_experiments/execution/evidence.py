@@ -141,8 +141,12 @@ def _with_containers(
 ) -> InjectedFault:
     """Adds what a fault of machines did to their containers and volumes, and judges all of its evidence."""
     more = rule_links(ActionResult("", rules=result.container_rules), evidence)
-    links, losses = (*fault.links, *more), None if result.losses is None else tuple(result.losses)
-    effect = "; ".join(filter(None, (fault.effect, describe_changes(more), describe_losses(losses or ()))))
+    losses = None if result.losses is None else tuple(result.losses)
+    lost = [LinkCount(f"{v.mount} of {v.pod}", "lost unsynced data", 1, 0) for v in losses or () if v.bytes or v.names]
+    links = (*fault.links, *more, *lost)
+    # That the hosts had nothing to hit is not worth a word if their containers had.
+    own = "" if not fault.links and (more or lost) else fault.effect
+    effect = "; ".join(filter(None, (own, describe_changes(more), describe_losses(losses or ()))))
     reached = bool(result.container_rules) or losses is not None
     return replace(fault, links=links, proof=proof_of(links), effect=effect, losses=losses, on_containers=reached)
 

@@ -85,7 +85,7 @@ def _in_world(own: ActionResult, cluster: str, hosts: Container[str]) -> ActionR
 
     async def undo_own() -> None:
         await undo(own)
-        result.hits = hits()  # some actions count until they are undone
+        result.hits, result.rules = hits(), own.rules  # some actions count until they are undone
 
     targets, groups = tuple(map(rename, own.targets)), tuple(tuple(map(rename, group)) for group in own.groups)
     result = replace(own, name=f"{own.name} in {cluster}", targets=targets, groups=groups, hits=hits(), revision=0)

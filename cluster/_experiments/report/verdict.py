@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any, get_args
 
@@ -11,6 +12,7 @@ from cluster._base.errors import UsageError
 from cluster._base.formats import remedy_for
 from cluster._base.program import command_line
 from cluster._experiments.checkers.checker import COULD_NOT_START, About, CheckResult, Finding, Ground, Verdict
+from cluster._world.power import VolumeLoss
 
 FORMAT = 1
 OUTCOMES = ("holds", "violated", "unknown")
@@ -19,17 +21,32 @@ CHECK_OUTCOMES = ("ok", "violated", "unknown")
 _FINDING = ("check", "said", "summary", "looked_at", "because", "evidence", "figures", "revision")
 _SUBJECT = ("subject", "about", "missing", "stand_in")
 _JUDGED = (*_FINDING, *_SUBJECT, "expected", "reason", "as_expected")
-_VERDICT = ("format", "outcome", "status", "reason", "checks", "run", "runtime", "caveats", "untested", *_SUBJECT)
+_VERDICT = (
+    "format",
+    "outcome",
+    "status",
+    "reason",
+    "checks",
+    "run",
+    "runtime",
+    "caveats",
+    "untested",
+    "losses",
+    *_SUBJECT,
+)
 _WITHOUT_CONTAINERS = "pods were plain processes, without real images or files of their own (docs/containers.md)"
 
 
 def to_data(verdict: Verdict) -> dict[str, Any]:
     """Returns {"format": 1, "outcome", "status" (0, 1, 2), "reason", "checks": [one object for each check]}, and
     "runtime" if real pods ran, and "caveats" if something stood in for the real thing. The verdict and each check have
-    their "subject", "about", "missing" and "stand_in", and the verdict has "untested", unless these are empty.
+    their "subject", "about", "missing" and "stand_in", and the verdict has "untested" and "losses", unless these
+    are empty.
 
     Tuples become lists, infinite numbers and NaN become null, and values without a JSON type become text."""
+    optional: dict[str, Any]
     optional = {"runtime": verdict.runtime, "caveats": list(verdict.caveats), "untested": list(verdict.untested)}
+    optional["losses"] = [plain({"fault": fault, **asdict(loss)}) for fault, loss in verdict.losses]
     return {
         "format": FORMAT,
         "outcome": verdict.outcome,
@@ -140,7 +157,15 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
     subject = _read_subject(fields, place)
     if not subject and outcome == "unknown" and reason.startswith(f"{COULD_NOT_START}: "):
         subject["missing"] = "start"  # earlier releases said it only in words
-    return Verdict(outcome, reason, judged, runtime, caveats, untested=untested, **subject)  # type: ignore[arg-type]
+    more = {"untested": untested, "losses": _read_losses(fields.get("losses") or (), place), **subject}
+    return Verdict(outcome, reason, judged, runtime, caveats, **more)  # type: ignore[arg-type]
+
+
+def _read_losses(rows: Any, place: str) -> tuple[tuple[str, VolumeLoss], ...]:
+    try:
+        return tuple((row["fault"], VolumeLoss.from_data({k: row[k] for k in row if k != "fault"})) for row in rows)
+    except (KeyError, TypeError):
+        raise UsageError("losses is not a list of volumes with their files", place=f"{place}: losses") from None
 
 
 def _texts(data: Any) -> tuple[str, ...]:

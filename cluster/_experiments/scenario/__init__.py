@@ -3,6 +3,7 @@
 `model` is what a scenario is made of; `sections` (its parts), `actions` (what its timeline may do), `target` and
 `condition_subjects` (what may be observed) are the tables of the language. `files.load` reads a file of any format:
 `reader` our own, `chaosmesh` and `chaostoolkit` those of others. `semantics` and `target_semantics` find what cannot
-work before a run; `writer` writes a scenario again, and `components` does so with another engine or other programs;
+work before a run, and `target_kinds` says which targets each action takes; `writer` writes a scenario again, and
+`components` does so with another engine or other programs;
 `generated` makes the JSON schema and the reference tables. `cluster._experiments.execution` runs scenarios.
 """

@@ -148,7 +148,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "Cut machines or hosts off from all others.",
         "network",
         {
-            "targets": _targets_field("machines or hosts"),
+            "targets": _targets_field("machines, hosts or pods"),
             "direction": FieldSpec(
                 "word", "direction in which their messages are lost", "both", choices=("both", "in", "out")
             ),
@@ -455,7 +455,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
     # ── disks ──
     "disk": ActionSpec(
         "Let the disks of hosts, or the volumes of pods, fail or misbehave. `error`, `permissions`, "
-        "`sync-drop`, `truncate` and `wipe` are for pods only.",
+        "`sync-drop`, `truncate` and `wipe` are for pods and whole workers.",
         "disk",
         {
             "targets": _targets_field("hosts, machines with all their hosts, or pods"),

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 import difflib
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Any
 
 from cluster._base.cluster_names import HUB, MEMBERS, in_world, split
 from cluster._base.errors import UsageError
-from cluster._experiments.scenario.actions import ACTIONS, DISK_FAULTS
+from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.federation import member_shape
 from cluster._experiments.scenario.model import ClusterShape, Condition, Step, Target, TargetTerm
 from cluster._experiments.scenario.target import (
@@ -24,11 +24,11 @@ from cluster._experiments.scenario.target import (
     MANAGER,
     ROLES,
     describe,
-    is_pod,
     names_pods,
     or_pod,
     parse_amount,
 )
+from cluster._experiments.scenario.target_kinds import NUMBERED, ON_MEMBERS, ON_WORKERS, refusals
 
 Problem = tuple[str, str]
 NEEDS_CLUSTER = ("leases", "pods", "nodes", "links")
@@ -42,12 +42,7 @@ MIN_SHAPE_SIZES = {
     "random": 2,
 }
 """Ways to divide a set: the fewest that they divide."""
-ON_WORKERS = ("leave", "cordon", "drain")
-ONLY_ON_PODS = ("dns", "http", "evict", "crashPoint")
-_FOR_NODES_OF_PODS = ("poweroff", "poweron", "loseUnsynced")
-ON_MEMBERS = {"shrink": "targets", "replaceMember": "targets", "moveLeader": "to", "loseDisk": "targets"}
 LEADERLESS = ("eventual",)
-_NUMBERED = re.compile(rf"({'|'.join(COMPONENTS)}|master|worker)-(\d+)", re.ASCII)
 _MANY = 1_000_000
 _NO_HUB = "cluster.members: [east, west], or give the command to a running hub"
 
@@ -212,7 +207,7 @@ def _name(name: str, extent: ClusterExtent) -> Problem | None:
         return f"{cluster}: {problem[0]}", problem[1]
     if name in extent.federation:
         return f"{name} is a cluster, and no host or machine", f"write cluster:{name}"
-    match = _NUMBERED.fullmatch("cloud-0" if name == "cloud" else name)
+    match = NUMBERED.fullmatch("cloud-0" if name == "cloud" else name)
     if match is None:
         known = [n for kind in (*COMPONENTS, "master", "worker") for n in _all(kind, extent)[:50]]
         roles = [*(r for r, spec in ROLES.items() if not spec.argument), *(s.example for s in ROLES.values())]
@@ -234,7 +229,7 @@ def _name(name: str, extent: ClusterExtent) -> Problem | None:
 
 @lru_cache(maxsize=32)
 def _present(kind: str, hosts: tuple[str, ...]) -> tuple[int, ...]:
-    return tuple(sorted(int(m[2]) for name in hosts if (m := _NUMBERED.fullmatch(name)) and m[1] == kind))
+    return tuple(sorted(int(m[2]) for name in hosts if (m := NUMBERED.fullmatch(name)) and m[1] == kind))
 
 
 def _numbers(kind: str, extent: ClusterExtent) -> Sequence[int]:
@@ -347,24 +342,13 @@ def check_step(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     yield from _own_targets(step, extent)
     if step.action == "partition":
         yield from _partition(step, extent)
-    yield from _containers(step)
-    yield from _crash_point(step)
-    if step.action in ONLY_ON_PODS:
-        if not all(is_pod(term) for target in step.args.get("targets") or () for term in target.included):
-            yield "this action is for pods", "targets such as pod:web-0 or pods:app=web"
-        yield from _http(step.args) if step.action == "http" else ()
-    if step.action in ON_WORKERS:
-        yield from _only("worker", step.args.get("targets", ()), extent)
-    if step.action in ON_MEMBERS:
-        yield from _only("store", step.args.get(ON_MEMBERS[step.action], ()), extent)
+    yield from ((each.text, each.advice.sentence) for each in refusals(step))
+    yield from _FIELD_PROBLEMS[step.action](step) if step.action in _FIELD_PROBLEMS else ()
     if step.action == "api":
-        yield from _only("apiserver", step.args.get("targets", ()), extent)
         if step.args.get("code") not in (429, 500, 503, 504):
             yield f"an apiserver does not answer {step.args.get('code')}", "code: 429, 500, 503 or 504"
     if step.action == "cloud" and "cloud" not in extent.shape.addons:
         yield "this cluster has no cloud", "cluster.addons: [cloud], or `up --cloud`"
-    if step.action == "delete":
-        yield from _delete(step)
     if step.time_limit == 0:
         yield "within 0s leaves it no time", "such as within: 30s"
     at_least = {"n": 1, "members": 1, "workers": 1, "replicas": 0, "thenEvery": 0, "rate": 1e-9}
@@ -437,58 +421,31 @@ def _delete(step: Step) -> Iterator[Problem]:
         if bool(args.get("name")) == bool(args.get("labels")):
             yield "name or labels, and not both", "name: web-0, or labels: app=nginx"
         return
-    if not all(is_pod(term) for target in args["targets"] for term in target.included):
-        yield "its targets are pods", "such as `one of pods:app=web`; for other objects give kind and name"
     for name in ("kind", "name", "labels", "amount", "namespace"):
         if args.get(name, fields[name].default) != fields[name].default:
             yield f"`{name}` beside targets", "one of the two: a target names namespace, labels and amount itself"
 
 
-def _containers(step: Step) -> Iterator[Problem]:
-    """Checks that what is for pods is said of pods, and what is for hosts of hosts."""
+def _stress(step: Step) -> Iterator[Problem]:
+    cpu, memory = step.args.get("cpu") or 0, step.args.get("memory") or 0
+    if not cpu and not memory:
+        yield "neither cpu nor memory", "such as cpu: 0.5, or memory: 256Mi"
+    if 0 < cpu < 0.01:
+        yield f"{cpu:g} cores are too few to matter", "at least 10m, such as cpu: 500m"
+    if 0 < memory < 10**6:
+        yield f"{memory:g} bytes of memory are too few to matter", "at least 1MB, such as memory: 256Mi"
+
+
+def _disk(step: Step) -> Iterator[Problem]:
     args = step.args
-    pods = [is_pod(term) for target in args.get("targets") or () for term in target.included]
-    if not pods or ACTIONS[step.action].group == "network" or step.action in ("delete", *ONLY_ON_PODS):
-        return
-    if not any(pods):
-        given = [name for name in ("containers", "volume", "calls", "errno", "mode") if args.get(name)]
-        given += (
-            [f"way: {args['way']}"] if step.action == "disk" and args.get("way") not in (*DISK_FAULTS, None) else []
-        )
-        for what in ["this action"] if ACTIONS[step.action].group == "container" else given:
-            yield f"{what} is for pods", "targets such as pod:web-0 or pods:app=web"
-    elif "containers" not in ACTIONS[step.action].fields and step.action not in _FOR_NODES_OF_PODS:
-        yield "this action is not for pods", _instead_of_pods(step.action)
-    elif not all(pods):
-        yield "pods and hosts in one entry", "two entries"
-    elif args.get("disk") == "synced":
-        yield "a killed container loses no writes", "use `poweroff` on the pod, which cuts the power of its node"
-    elif args.get("disk") == "wipe":
-        yield "a killed container keeps its volumes", "leave out `disk`, and add an entry `disk` with way: wipe"
-    elif step.action == "stress":
-        cpu, memory = args.get("cpu") or 0, args.get("memory") or 0
-        if not cpu and not memory:
-            yield "neither cpu nor memory", "such as cpu: 0.5, or memory: 256Mi"
-        if 0 < cpu < 0.01:
-            yield f"{cpu:g} cores are too few to matter", "at least 10m, such as cpu: 500m"
-        if 0 < memory < 10**6:
-            yield f"{memory:g} bytes of memory are too few to matter", "at least 1MB, such as memory: 256Mi"
-    elif step.action == "disk":
+    if names_pods(args.get("targets") or ()):  # of hosts it is only a note, since stored scenarios may have one
         yield from ignored_fields(step)
-        if args.get("way") == "slow" and args.get("errno"):
-            yield "a slow call does not fail", "leave out errno, or write way: error"
-        if args.get("way") == "permissions" and not re.fullmatch(r"0?[0-7]{1,4}", args.get("mode", "")):
-            yield "way: permissions needs a mode in octal", "such as mode: 0400"
-        if "/" in args.get("volume", "") and not args["volume"].startswith("/"):
-            yield f"{args['volume']!r} is no mountPath", "such as /data, or the name of a volume"
-
-
-def _instead_of_pods(action: str) -> str:
-    if action in ON_WORKERS:
-        return "name the pod's node, as in node-of:web-0"
-    if action == "killAfter":
-        return "pods send no messages on the bus; use `crashPoint`, which counts the calls on their volumes"
-    return f"name a host, such as {'apiserver' if action == 'api' else 'store'}-0"
+    if args.get("way") == "slow" and args.get("errno"):
+        yield "a slow call does not fail", "leave out errno, or write way: error"
+    if args.get("way") == "permissions" and not re.fullmatch(r"0?[0-7]{1,4}", args.get("mode", "")):
+        yield "way: permissions needs a mode in octal", "such as mode: 0400"
+    if "/" in args.get("volume", "") and not args["volume"].startswith("/"):
+        yield f"{args['volume']!r} is no mountPath", "such as /data, or the name of a volume"
 
 
 def _crash_point(step: Step) -> Iterator[Problem]:
@@ -496,6 +453,13 @@ def _crash_point(step: Step) -> Iterator[Problem]:
         yield "`upTo` is less than `n`", "such as n: 1 and upTo: 40"
 
 
+_FIELD_PROBLEMS: Mapping[str, Callable[[Step], Iterator[Problem]]] = {
+    "http": lambda step: _http(step.args),
+    "delete": _delete,
+    "stress": _stress,
+    "disk": _disk,
+    "crashPoint": _crash_point,
+}
 _FIELDS_OF_WAYS: dict[str, dict[str, tuple[str, ...]]] = {
     "disk": {
         "by": ("slow",),
@@ -540,7 +504,8 @@ def _partition(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
     if of and not shape:
         yield "`of` is for a shape", "shape: halves"
     if shape:
-        sets = [_resolve_names(atom, extent) for target in of for atom in target.included]
+        terms = [term for target in of for term in target.included]
+        sets = [{describe(term)} if term.role == "pod" else _resolve_names(term, extent) for term in terms]
         known = None if any(s is None for s in sets) else {name for s in sets for name in s or ()}
         count = extent.members if not of else None if known is None else len(known)
         if count is not None and count < MIN_SHAPE_SIZES[shape]:
@@ -563,22 +528,3 @@ def _partition(step: Step, extent: ClusterExtent) -> Iterator[Problem]:
             if name in seen:
                 yield f"{name} is on two sides", "each once"
             seen[name] = i
-
-
-def _only(kind: str, targets: Iterable[Target], extent: ClusterExtent) -> Iterator[Problem]:
-    """Targets that the shape knows to be something else than this action is for."""
-    on_worker = ("worker", "kubelet", "proxy")
-    for target in targets:
-        for atom in target.included:
-            names = _resolve_names(atom, extent)
-            kinds = {m[1] for name in names or () if (m := _NUMBERED.fullmatch(split(name)[1]))}
-            if atom.role in ("leader", "follower", "followers", "minority-with-leader") and atom.arg in ("store", ""):
-                kinds = {"store"}
-            fits = on_worker if kind == "worker" else (kind, "master")
-            for other in sorted(kinds - set(fits)):
-                what = {"worker": "a worker", "store": "a member of the store"}.get(kind, f"an {kind}")
-                yield (
-                    f"{describe(atom)} is not {what}, but {'an' if other[0] == 'a' else 'a'} {other}",
-                    f"such as {kind}-0",
-                )
-                break

@@ -50,6 +50,8 @@ _WAYS: Mapping[str, tuple[tuple[str, ...], int]] = {
 }
 """By way of the action `disk`: the calls that it acts on, and their error."""
 
+WIPE = VolumeFault(way="wipe", calls=(), error=0, spared=SERVICE_ACCOUNT)
+
 Chosen = Mapping[str, tuple[str, ...]]
 """By pod, the names of the containers that a fault is for; none stands for all."""
 
@@ -170,14 +172,29 @@ async def _in_force(act: ActionContext, chosen: Chosen, kind: type[ContainerRule
 
 
 async def kill(act: ActionContext) -> ActionResult:
-    return await _install(act, await _choose(act), KillContainer(), "kill")
+    chosen = await _choose(act)
+    if wipes := act.arg("disk") == "wipe":
+        _check_volume(act, chosen, "")
+    result = await _install(act, chosen, KillContainer(), "kill", " (its volumes are lost)" * wipes)
+    result.rules += await _wipe(act, chosen) if wipes else ()
+    return result
+
+
+async def _wipe(act: ActionContext, chosen: Chosen) -> tuple[str, ...]:
+    """Empties the volumes of containers that are down, and returns the rules that have the evidence."""
+    rules = (await _install(act, chosen, WIPE, "")).rules
+    await act.undo_rules(rules)()
+    return rules
 
 
 async def restart(act: ActionContext) -> ActionResult:
     """Kills what runs, and ends a `kill`. The kubelet then does what the pod's restartPolicy says."""
     chosen = await _choose(act)
     kills = await _in_force(act, chosen, KillContainer)
-    result = await _install(act, chosen, KillContainer(keep_down=False), "restart")
+    if wipes := act.arg("disk") == "wipe":
+        _check_volume(act, chosen, "")
+    result = await _install(act, chosen, KillContainer(keep_down=wipes), "restart", " with empty volumes" * wipes)
+    result.rules += await _wipe(act, chosen) if wipes else ()
     await act.undo_rules([*result.rules, *(rule.id for rule in kills)])()
     return replace(result, hits=[*result.hits, *((rule.src[0], "may start again", 1, 0) for rule in kills)], undo=None)
 

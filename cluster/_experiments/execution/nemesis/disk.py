@@ -42,6 +42,11 @@ async def disk(act: ActionContext) -> ActionResult:
     return ActionResult(f"disk of {act.listed(targets)}: {way}", targets, (), act.plain_args(), rules, undo=undo)
 
 
+async def _as_named(act: ActionContext) -> tuple[str, ...]:
+    """Returns the pods and machines of the entry, without taking a machine apart into its hosts."""
+    return await act.resolver.resolve(act.arg("targets"), act.rng, "ends", drawn=act.drawn)
+
+
 async def lose_unsynced(act: ActionContext) -> ActionResult:
     """For a while the disk reports syncs that did not happen. Then the power fails, and the unsynced data is lost."""
     on_pods, restart_delay = names_pods(act.arg("targets")), float(act.arg("restart"))
@@ -86,7 +91,7 @@ async def lose_unsynced(act: ActionContext) -> ActionResult:
             await asyncio.sleep(restart_delay)
         await boot()
 
-    name = f"disks of {act.listed(targets or liars)} lose unsynced data"
+    name = f"disks of {act.listed(await _as_named(act) if liars else targets)} lose unsynced data"
     result = ActionResult(name, targets or (*liars, *machines), (), act.plain_args(), (*rules, *lies), undo=undo)
     if liars and act.has_real_containers:
         result.losses, result.container_rules = losses, () if on_pods else lies

@@ -20,6 +20,7 @@ from cluster._experiments.execution.nemesis.action import (
 )
 from cluster._experiments.execution.targets import TargetKind
 from cluster._experiments.scenario.target import names_pods
+from cluster._experiments.scenario.target_semantics import MIN_SHAPE_SIZES
 from cluster._world.faults import (
     Bandwidth,
     Corrupt,
@@ -85,6 +86,9 @@ async def _shaped(act: ActionContext, shape: str) -> partitions.PartitionPlan:
     of = await act.targets(want, "of") if given else await act.resolver.machines_of(act.context.members)
     if len(of) < 2:
         raise act.usage_error(f"{join_names(of)} alone cannot be divided", "name at least two machines or pods")
+    if want == "ends" and len(of) < MIN_SHAPE_SIZES[shape]:
+        text = f"{shape} divides at least {MIN_SHAPE_SIZES[shape]}, and there are only {join_names(of)}"
+        raise act.usage_error(text, "name more pods, or write shape: halves")
     if shape == "minority-with-leader":
         leader = next(iter(act.mark_resolved(await act.resolver.leader("store"))), "")
         if not leader:

@@ -11,8 +11,8 @@ from dataclasses import replace
 from cluster._base.cluster_names import split
 from cluster._experiments.execution.nemesis import containers
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionFunction, ActionResult
-from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
-from cluster._world.container_rules import ContainerRule, PauseContainer, VolumeFault
+from cluster._experiments.scenario.actions import DISK_FAULTS
+from cluster._world.container_rules import ContainerClock, ContainerRule, PauseContainer, out_of_reach_effect
 from cluster._world.power import PowerCut
 
 _LASTING = ("pause", "clockJump", "clockStrobe", "clockDrift", "disk")
@@ -30,6 +30,8 @@ async def named_workers(act: ActionContext) -> tuple[str, ...]:
 async def with_containers(act: ActionContext, on_hosts: ActionFunction) -> ActionResult:
     """Carries out an action on hosts, and does the same to the containers of the workers that it names."""
     action = act.step.action
+    if action == "disk" and act.arg("way") not in DISK_FAULTS:
+        on_hosts = _spare_hosts
     if action not in (*_LASTING, "resume", "kill", "restart") or not (workers := await named_workers(act)):
         return await on_hosts(act)
     if action == "restart":
@@ -45,9 +47,21 @@ async def with_containers(act: ActionContext, on_hosts: ActionFunction) -> Actio
     return result
 
 
+async def _spare_hosts(act: ActionContext) -> ActionResult:
+    """Stands for the action `disk` in the ways that only the volumes of containers have."""
+    workers, missed = await act.targets("machines"), out_of_reach_effect("it runs no real containers")
+    hits = [] if act.has_real_containers else [(worker, missed, 0, 1) for worker in workers]
+    name = f"volumes on {act.listed(workers)}: {act.arg('way')}"
+    return ActionResult(name, workers, (), act.plain_args(), hits=hits, evidence="done")
+
+
 async def end_pauses(act: ActionContext, machines: Sequence[str]) -> None:
+    await _end_rules(act, PauseContainer, machines)
+
+
+async def _end_rules(act: ActionContext, kind: type[ContainerRule], machines: Sequence[str]) -> None:
     for rule in await act.context.world.rules_in_force():
-        if isinstance(rule, PauseContainer) and rule.src[0] in machines:
+        if isinstance(rule, kind) and rule.src[0] in machines:
             await act.context.world.heal(rule.id)
 
 
@@ -59,6 +73,8 @@ def _rule(act: ActionContext) -> ContainerRule:
 
 async def _add_rule(act: ActionContext, result: ActionResult, workers: Sequence[str]) -> None:
     rule, undo_hosts = _rule(act), result.undo
+    if isinstance(rule, ContainerClock):  # a machine has one clock, and a new fault replaces its setting
+        await _end_rules(act, ContainerClock, workers)
     rules = await act.install_rules([replace(rule, src=(worker,)) for worker in workers])
 
     async def undo() -> None:
@@ -76,8 +92,7 @@ async def _end_containers(act: ActionContext, result: ActionResult, workers: Seq
     result.losses = losses if cut.unsynced == "lost" else []
     await end_pauses(act, workers)
     if act.arg("disk") == "wipe":
-        wipe = VolumeFault(src=tuple(workers), way="wipe", calls=(), error=0, spared=SERVICE_ACCOUNT)
-        result.container_rules = await act.install_rules([wipe])
+        result.container_rules = await act.install_rules([replace(containers.WIPE, src=tuple(workers))])
         await act.undo_rules(result.container_rules)()
 
 

@@ -10,6 +10,7 @@ from cluster._experiments.checkers.application import touch_of
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import Object, ObjectCache
+from cluster._experiments.checkers.volume_losses import describe_losses
 from cluster._experiments.history.run import InjectedFault, Run
 from cluster._experiments.report.explanation import pods
 from cluster._experiments.report.explanation.scope import Scope
@@ -37,7 +38,8 @@ def during(since: float, until: float) -> str:
 def sentence(run: Run, fault: InjectedFault) -> str:
     end = fault_end(fault, run)
     when = f"was in force {during(fault.since, end)}" if end - fault.since >= 0.1 else f"struck at {end:.1f} s"
-    return f"The fault `{fault.name}` {when}."
+    losses = describe_losses(fault.losses or ())
+    return f"The fault `{fault.name}` {when}{f', and {losses}' if losses else ''}."
 
 
 def unnamed(faults: Sequence[InjectedFault]) -> list[str]:

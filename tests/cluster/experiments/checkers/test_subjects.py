@@ -9,9 +9,11 @@ from cluster._experiments.checkers.checker import Finding
 from cluster._experiments.checkers.fault_windows import add_causes
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster._experiments.history.run import AskedCondition, Contact, Eviction, LinkCount, TimelineEvent
+from cluster._experiments.report.explanation import explain
 from cluster._experiments.report.junit import junit
 from cluster._experiments.report.summary import summary
 from cluster._experiments.report.verdict import from_data, to_data
+from cluster._world.power import FileLoss, VolumeLoss
 from tests.cluster.experiments.checkers.runs import MACHINES, obj, read, run, seen, strike, write
 
 CLAIM = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data-db-0"}}]}
@@ -227,6 +229,38 @@ def test_a_fault_that_is_weaker_than_its_name_says_so(struck, expected):
     assert outcomes(shop(struck)) == expected
     assert any(struck.name in clause for clause in evaluate(shop(struck), [AVAILABLE]).untested)
     assert outcomes(shop(struck, found=7))[1] == "violated"
+
+
+def power_cut(**loss):
+    losses = (VolumeLoss("default/db-0", "/data", **loss),)
+    return fault("poweroff", "worker-1", "kubelet-1", losses=losses, on_containers=True)
+
+
+@pytest.mark.parametrize(
+    ("loss", "remedy"),
+    [
+        ({"spared": "untracked"}, "trackVolumes: true"),
+        ({"spared": "untracked", "obstacle": "no FUSE"}, "/dev/fuse"),
+        ({"spared": "shared"}, "a volume of its own"),
+    ],
+)
+def test_after_a_cut_that_spared_a_volume_a_check_of_data_says_what_would_allow_a_loss(loss, remedy):
+    case = shop(power_cut(**loss))
+    assert outcomes(case) == ["ok", "unknown"]
+    reason = evaluate(case, [LINEARIZABLE]).reason
+    assert "did not lose what was not synced in /data of default/db-0" in reason
+    assert remedy in reason
+
+
+def test_a_cut_of_tracked_volumes_may_hold_and_its_losses_are_told_by_file():
+    cut = power_cut(bytes=40, names=1, files=(FileLoss("/data/wal", 40, 1),))
+    assert outcomes(shop(cut)) == outcomes(shop(power_cut())) == ["ok", "ok"]
+    verdict = evaluate(case := shop(cut, found=7), [LINEARIZABLE])
+    data = to_data(verdict)
+    assert data["losses"][0]["files"] == [{"path": "/data/wal", "bytes": 40, "names": 1}]
+    assert from_data(data).losses == verdict.losses
+    told = [sentence for section in explain(case, verdict) for sentence in section.sentences]
+    assert any("/data/wal of default/db-0: 40 bytes and 1 name" in sentence for sentence in told)
 
 
 def test_a_power_cut_without_volumes_and_the_wipe_of_a_kubelet_are_what_they_say():

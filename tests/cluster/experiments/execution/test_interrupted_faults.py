@@ -32,6 +32,7 @@ def interrupted(monkeypatch, *, answers):
         supervisor = Supervisor()
         monkeypatch.setitem(injector.ACTION_FUNCTIONS, "pause", supervisor.pause)
         context = SimpleNamespace(environment=SimpleNamespace(name="proc"), world=SimpleNamespace(time=lambda: 0.0))
+        context.spec = SimpleNamespace(runtime="simulated")
         task = asyncio.create_task(injector.act(ActionContext(context, None, None, step("pause"), None)))
         await supervisor.asked.wait()
         task.cancel()

@@ -18,7 +18,8 @@ from cluster._experiments.scenario.condition_subjects import SUBJECTS
 from cluster._experiments.scenario.model import CheckSpec, ClusterShape, Scenario, SteadyState, Step, Workload
 from cluster._experiments.scenario.sections import READS, STORE_OPTIONS, WORKLOADS
 from cluster._experiments.scenario.target import parse as target
-from cluster._experiments.scenario.target_semantics import MIN_SHAPE_SIZES, ON_MEMBERS, ON_WORKERS, OVERLAPPING
+from cluster._experiments.scenario.target_kinds import ON_MEMBERS, ON_WORKERS
+from cluster._experiments.scenario.target_semantics import MIN_SHAPE_SIZES, OVERLAPPING
 
 MASTERS, WORKERS, ZONES = 5, 6, ("a", "b")
 TARGETS = (
