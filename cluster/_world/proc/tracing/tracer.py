@@ -74,6 +74,8 @@ class _Tracer:
         """The status of threads that wait to be looked at."""
         self._delayed: dict[int, float] = {}
         """When each thread may make the call at whose entry it waits."""
+        self._undiverted: set[int] = set()
+        """Threads whose vDSO changes only at their next stop, because they were waiting for a disk."""
         self._at_exit: dict[int, Callable[[], None]] = {}
         self._lent: dict[int, tuple[int, int]] = {}
         """Processes that were let go to change their user: the thread that asked, and how often that had slept."""
@@ -211,6 +213,7 @@ class _Tracer:
 
     def _forget(self, thread: int) -> None:
         self._threads.discard(thread)
+        self._undiverted.discard(thread)
         for table in (self._stopped, self._delayed, self._at_exit):
             table.pop(thread, None)
 
@@ -242,10 +245,12 @@ class _Tracer:
             for thread in in_the_way:
                 self._look_at(thread, self._stopped.pop(thread))
             time.sleep(0.001)
+        self._undiverted.update(threads)
         for thread in [t for t in threads if t in self._stopped or t in self._delayed]:
             self._divert(thread)
 
     def _divert(self, thread: int) -> None:
+        self._undiverted.discard(thread)
         try:
             clock.divert(thread, bool(self._clocks))
         except (ProcessLookupError, FileNotFoundError):
@@ -288,6 +293,8 @@ class _Tracer:
         """Applies the rules to a thread that has stopped, and lets it go on unless it has to wait."""
         event, number = status >> 16, os.WSTOPSIG(status)
         with suppress(ProcessLookupError):  # it was killed
+            if thread in self._undiverted:
+                self._divert(thread)
             if event == ptrace.EVENT_STOP and number != signal.SIGTRAP:
                 ptrace.request(_LISTEN, thread)  # it is paused, and stays so
                 return None
