@@ -212,6 +212,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._kubernetes.scheduler": REACH,
     "cluster._experiments.report": (
+        "cluster._world.power",
         "cluster._base.formats",
         "cluster._base.cluster_names",
         "cluster._base.spool",
