@@ -78,7 +78,7 @@ class VolumeSources:
             why = f"PV {claim['spec']['volumeName']} is not bound to it"
         raise MissingReference(f"error processing PVC {meta.namespace_of(pod)}/{use.claim}: {why}")
 
-    async def finish_resize(self, volume: Object, grow: Callable[[int], Awaitable[None]]) -> bool:
+    async def finish_resize(self, volume: Object, grow: Callable[[int], Awaitable[None]] | None = None) -> bool:
         """The node's part of an expansion: the claim of a mounted volume gets the new size, once `grow` has given the
         volume so many bytes. False if none is due."""
         ref = volume["spec"]["claimRef"]
@@ -86,7 +86,8 @@ class VolumeSources:
         if meta.condition(claim, RESIZE_PENDING) is None or meta.uid_of(claim) != ref["uid"]:
             return False
         enlarged = await self._client.get(VOLUME, meta.name_of(volume))
-        await grow(quantity.bytes_of(enlarged["spec"]["capacity"]["storage"]))
+        if grow is not None:
+            await grow(quantity.bytes_of(enlarged["spec"]["capacity"]["storage"]))
         others = [c for c in claim["status"]["conditions"] if c["type"] not in (RESIZE_PENDING, "Resizing")]
         patch = {
             "metadata": {"resourceVersion": claim["metadata"]["resourceVersion"]},
