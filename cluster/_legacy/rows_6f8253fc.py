@@ -18,6 +18,7 @@ MOVED: dict[str, tuple[str, str]] = {
     "cluster.checkers.clients.latency": ("", "Window=@unused_checks over_time=@unused_checks"),
     "cluster.checkers.kubernetes.jobs": ("", "find_miscounted_pods=@unused_checks"),
     "cluster.checkers.linearizability.models": ("", "RevisionedKey=@unused_checks"),
+    "cluster.cli.faults": ("", "UNDONE=@fault_commands"),
     "cluster.controllers": ("", ""),
     "cluster.controllers.controller": ("cluster._kubernetes.controllers.view", ""),
     "cluster.experiments.cluster_setup": ("cluster._experiments.execution.cluster_hosts", ""),

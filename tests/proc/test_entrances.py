@@ -237,6 +237,65 @@ def test_a_pod_is_paused_alike_through_every_entrance(rig):
     assert found == [("container-pause", ["pod/default/idle"], ["c"], 1)] * 4
 
 
+def test_the_pause_of_a_worker_and_of_its_containers_is_one_fault(rig):
+    rig.shell.run("pause", "worker-0")
+    paused = rig.in_force()
+    assert any("container-pause" in each for each in paused)
+    assert [fault["type"] for fault in rig.shell.data("faults")] == ["pause"]
+    rig.shell.run("heal")
+    assert rig.in_force() == paused
+    rig.shell.run("resume", "kubelet-0", "proxy-0")
+    assert rig.in_force() == set()
+
+
+def test_the_rules_of_a_pods_crash_loop_are_one_fault(rig):
+    def rules():
+        return {rule["id"] for rule in rig.shell.control("rules")}
+
+    spec = {"nodeName": "worker-0", "containers": [{"name": "c", "image": "busybox", "command": ["sleep", "1d"]}]}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "looping"}}
+    rig.cluster.apply({**pod, "spec": {**spec, "terminationGracePeriodSeconds": 0}})
+    [id] = rig.cluster.fault("crashLoop", "pod:looping", up="200ms").ids
+    first = rules()
+    until(lambda: rules() - first)
+    until(lambda: [fault.id for fault in rig.cluster.faults()] == [id] and rules())
+    rig.shell.run("heal", id)
+    rig.cluster.delete("pod", "looping")
+    assert rig.in_force() == set()
+
+
+def test_the_page_and_commands_end_each_others_faults(rig):
+    def shown():
+        return {
+            id: key
+            for key, value in dict(live.picture.values).items()
+            if key.startswith("fault/")
+            for id in value["ids"]
+        }
+
+    with rig.page() as live:
+        rig.shell.run("poweroff", "worker-4")
+        rig.cluster.run(live.click({"drain": "worker-1", "for": "1h"}))
+        off, drain = (fault["id"] for fault in rig.shell.data("faults"))
+        until(lambda: shown().keys() == {off, drain})
+        rig.shell.run("heal", drain)
+        assert rig.in_force() == {"kubelet-4 dead", "proxy-4 dead"}
+        until(lambda: shown().keys() == {off})
+        rig.cluster.run(live.heal(shown()[off].removeprefix("fault/")))
+        assert rig.in_force() == set()
+
+
+def test_a_power_cut_of_a_pod_is_that_of_its_node(rig):
+    spec = {"nodeName": "worker-4", "containers": [{"name": "c", "image": "busybox", "command": ["sleep", "1d"]}]}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "aim"}}
+    rig.cluster.apply({**pod, "spec": {**spec, "terminationGracePeriodSeconds": 0}})
+    assert rig.shell.run("poweroff", "pod:aim") == "worker-4 is off (pod:aim: kubelet-4, proxy-4)\n"
+    assert rig.in_force() == {"kubelet-4 dead", "proxy-4 dead"}
+    rig.shell.run("poweron", "pod:aim")
+    rig.cluster.delete("pod", "aim")
+    assert rig.in_force() == set()
+
+
 def test_the_balancer_is_a_target_too(rig):
     with rig.cluster.kill("balancer-0"):
         assert rig.in_force() == {"balancer-0 dead"}
@@ -302,7 +361,8 @@ def test_the_table_has_every_action():
     text = changes.__code__.co_consts
     reversible = {name for name in ACTION_FUNCTIONS if ACTIONS[name].reversible}
     assert set(FAULTS) | {"alarm", "clockDrift", "loseDisk"} == reversible
-    assert [name for name in ACTION_FUNCTIONS if name not in reversible and name not in text] == ["ambush"]
+    elsewhere = {"ambush", "crashPoint"}  # they need the simulator, or tracked volumes
+    assert {name for name in ACTION_FUNCTIONS if name not in reversible and name not in text} == elsewhere
 
 
 def test_the_alarm_is_the_same_through_every_entrance(rig):

@@ -98,7 +98,13 @@ def test_commands_act_on_a_member_under_its_own_names(shell, east):
     states = {name: host["state"] for name, host in shell.control("hosts").items()}
     assert [name for name, state in states.items() if state == "dead"] == ["east.scheduler-0"]
     assert {host["name"] for host in east.data("status")["hosts"]} == {n[5:] for n in states if n.startswith("east.")}
-    shell.control("restart", name="east.scheduler-0")
+    [own], [seen_by_hub] = east.data("faults"), shell.data("faults")
+    assert (own["src"], seen_by_hub["src"]) == (["scheduler-0"], ["east.scheduler-0"])
+    shell.control("pause", name="west.proxy-0")
+    assert east.run("heal", "--all") == f"healed: {own['id']}\n"
+    stopped = [name for name, host in shell.control("hosts").items() if host["state"] != "running"]
+    shell.control("resume", name="west.proxy-0")
+    assert stopped == ["west.proxy-0"]
     assert "became leader" in east.run("logs", "--component", "store-0")
     assert Layout.of(east.home).is_up()
     assert any((east.home / "data" / "store-0" / "wal").iterdir())

@@ -83,15 +83,7 @@ class Strikes:
             async with nullcontext() if strike.action in THROUGH_THE_CLUSTER else self.lock:
                 await undo(strike.result)
                 self._end(id)
-            if strike.action == "drain":
-                patch = "patch: {object: node/%s, patch: {spec: {unschedulable: false}}}"
-                return [("strike", patch % node) for node in strike.result.targets]
-            if strike.action in MENDED_BY and not strike.result.rules:
-                targets, hosts = strike.result.targets, {row[0] for row in strike.result.hits}
-                if strike.action == "poweroff":
-                    return [("poweron", name) for name in targets if name not in hosts]
-                return [(MENDED_BY[strike.action], *targets)]
-            return [("heal", rule) for rule in strike.result.rules]
+            return _commands_that_end(strike)
         what, _, name = id.partition(":")
         if what == "rule" and name:
             await self._world.heal(name)
@@ -152,23 +144,39 @@ def _stopped_by(strike: Strike) -> tuple[str, ...]:
     return strike.result.targets if strike.action in (*_LEFT, "clockJump") else ()
 
 
+def _commands_that_end(strike: Strike) -> list[Command]:
+    result = strike.result
+    if strike.action == "drain":
+        patch = "patch: {object: node/%s, patch: {spec: {unschedulable: false}}}"
+        return [("strike", patch % node) for node in result.targets]
+    if strike.action not in MENDED_BY or result.rules:
+        return [("heal", id) for id in listing.ids_of(result)]
+    if strike.action == "poweroff":
+        hosts = {row[0] for row in result.hits}
+        return [("poweron", name) for name in result.targets if name not in hosts]
+    return [(MENDED_BY[strike.action], *result.targets)]
+
+
+def _still_held(strike: Strike, status: Status) -> str:
+    """Says what a fault that is more than rules still does, or returns "" if it does nothing."""
+    targets, hosts = strike.result.targets, status["hosts"]
+    if strike.action == "drain":
+        return f"pods evicted: {sum(row[2] for row in strike.result.hits)}"
+    if strike.action == "clockJump":
+        offsets = {machine: offset for machine, (offset, _, _) in status["skews"].items() if offset}
+        return ", ".join(f"{name} is off by {offsets[name]:g} s" for name in targets if name in offsets)
+    state = "paused" if strike.action == "pause" else "down"
+    names = [name for name in targets if name in hosts and STATES.get(hosts[name]["state"], "down") == state]
+    return f"{state}: {', '.join(abridged(names))}" if names else ""
+
+
 def _own(id: str, strike: Strike, status: Status, rows: dict[str, dict[str, Any]]) -> Fault | None:
     """Returns the fault of a click if it is still in force, and takes it out of `rows`."""
     result, ids = strike.result, listing.ids_of(strike.result)
     own = [rows.pop(each) for each in ids if each in rows]
-    if result.rules and not result.id:
-        hit = _hits(own) if own else ""
-    elif result.id and not own:
-        hit = ""
-    elif strike.action == "drain":
-        hit = f"pods evicted: {sum(row[2] for row in result.hits)}"
-    elif strike.action == "clockJump":
-        offsets = {machine: offset for machine, (offset, _, _) in status["skews"].items() if offset}
-        hit = ", ".join(f"{name} is off by {offsets[name]:g} s" for name in result.targets if name in offsets)
-    else:
-        state, hosts = "paused" if strike.action == "pause" else "down", status["hosts"]
-        names = [name for name in result.targets if name in hosts and STATES.get(hosts[name]["state"], "down") == state]
-        hit = f"{state}: {', '.join(abridged(names))}" if names else ""
+    if ids and not own:
+        return None
+    hit = _hits(own) if result.rules and not result.id else _still_held(strike, status)
     if not hit:
         return None
     hit = "; ".join([hit, *describe_missed(out_of_reach(result.hits))])

@@ -123,7 +123,7 @@ class ControlServer:
             "crash-points": lambda c, m: s.crash_points(),
             "poweron": lambda c, m: held.poweron(m),
             "skew": lambda c, m: held.skew(m),
-            "fault": lambda c, m: s.faults.fault(m["rules"], float(m.get("for") or 0.0)),
+            "fault": lambda c, m: held.install(m),
             "heal": lambda c, m: held.heal(m.get("id"), is_undone=bool(m.get("undone"))),
             "rules": self._rules,
             "join": self._join,

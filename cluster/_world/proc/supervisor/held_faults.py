@@ -131,6 +131,14 @@ class HeldFaults:
     def _drift_of(self, machine: str) -> float:
         return next((f.drifts[machine] for f in reversed(self._faults.values()) if machine in f.drifts), 1.0)
 
+    async def install(self, request: Message) -> Message:
+        """Installs rules. Those that a loop installs, one after the other, become a part of its fault."""
+        rules = self._supervisor.faults
+        answer = await rules.fault(request["rules"], float(request.get("for") or 0.0))
+        if (named := request.get("fault")) and named["type"] in LOOPS and (fault := self._faults.get(named["key"])):
+            fault.parts = tuple(rule.id for rule in rules.rules.rules if rule.id in (*fault.parts, *answer["ids"]))
+        return answer
+
     async def keep(self, request: Message) -> str:
         """Takes what only the client knows of a fault that is now in force. Returns its ID, or "" if it has none."""
         named = request["fault"]
