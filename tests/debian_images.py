@@ -11,8 +11,10 @@ once and then kept in the temporary folder, until this file or one of its progra
 | postgres | the server, psql, pg_isready, pg_basebackup; PGDATA, POSTGRES_PASSWORD, _USER, _DB, _HOST_AUTH_METHOD and |
 |          | /docker-entrypoint-initdb.d/*.{sh,sql}; it chowns its data before it becomes postgres (999) |
 | etcd | etcd and etcdctl in /usr/local/bin, and no shell, as in the official image; it is not among NAMES |
+| nats | nats-server as the entrypoint, and no shell, as in the official image; it is not among NAMES |
+| python | python3 with sqlite3, json and the modules that these import; it is not among NAMES |
 
-nginx, redis and postgres stand on the layer of busybox and on one with glibc, util-linux's setpriv and
+nginx, redis, postgres and python stand on the layer of busybox and on one with glibc, util-linux's setpriv and
 `gosu USER COMMAND...`.
 """
 
@@ -40,6 +42,11 @@ NAMES = {name: f"{name}:debian" for name in ("busybox", "nginx", "redis", "postg
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 POSTGRES_PROGRAMS = ("postgres", "initdb", "pg_ctl", "psql", "pg_isready", "pg_basebackup")
 
+PYTHON_FILES = """
+import encodings.ascii, json, os, sqlite3, sys
+for module in list(sys.modules.values()):
+    print(getattr(module, "__file__", None) or "", getattr(module, "__cached__", None) or "")
+"""
 GOSU = """#!/bin/sh
 user=$1
 shift
@@ -283,20 +290,43 @@ def _postgres(layer, glibc):
     }
 
 
+def _python(layer, glibc):
+    python = Path("/usr/bin/python3")
+    if not python.exists():
+        missing("python3")
+    listing = subprocess.run([python, "-I", "-S", "-c", PYTHON_FILES], capture_output=True, text=True, check=True)
+    paths = sorted(filter(Path.exists, map(Path, listing.stdout.split())))
+    layer.programs([python, *(path for path in paths if path.suffix == ".so")], glibc)
+    for path in paths:
+        if path.suffix != ".so":  # Python takes a compiled module only if its source has kept its time
+            layer.file(path, path.read_bytes(), mtime=int(path.stat().st_mtime))
+    return {"Cmd": ["python3"]}
+
+
 def _etcd():
     layer = _accounts(Layer()).folder("tmp", 0o1777).file("etc/nsswitch.conf", "hosts: files dns\n")
     layer.programs([program("etcd", "etcd-server"), program("etcdctl", "etcd-client")], into="usr/local/bin")
     return docker_archive("etcd:debian", [layer], Cmd=["/usr/local/bin/etcd"], Env=[f"PATH={PATH}"])
 
 
+def _nats():
+    server = Path(shutil.which("nats-server") or program("nats-server", "nats-server"))
+    version = subprocess.run([server, "--version"], capture_output=True, text=True, check=True).stdout
+    if tuple(map(int, re.findall(r"\d+", version)[:2])) < (2, 10):
+        missing("nats-server, at least 2.10 as in Debian 13")
+    layer = Layer().folder("tmp", 0o1777).programs([server], into="usr/local/bin")
+    return docker_archive("nats:debian", [layer], Entrypoint=["/usr/local/bin/nats-server"])
+
+
 def _build(name):
-    if name == "etcd":
-        return _etcd()
+    if name in ("etcd", "nats"):
+        return _etcd() if name == "etcd" else _nats()
     layers, config = [_busybox_layer()], {"Cmd": ["sh"], "Env": [f"PATH={PATH}"]}
     if name != "busybox":
         layers += [_glibc_layer(), Layer()]
-        config |= {"nginx": _nginx, "redis": _redis, "postgres": _postgres}[name](layers[2], layers[1])
-    return docker_archive(NAMES[name], layers, **config)
+        fill = {"nginx": _nginx, "redis": _redis, "postgres": _postgres, "python": _python}[name]
+        config |= fill(layers[2], layers[1])
+    return docker_archive(f"{name}:debian", layers, **config)
 
 
 @functools.cache

@@ -32,6 +32,9 @@ proc/test_etcd_bugs.py a_watch_loses_a_delete
 proc/test_etcd_cluster.py the_default_workload_while
 proc/test_upstream.py members_of_etcd_are_hosts
 
+# Power cuts on real databases. A short sweep over the program that renames a file stays.
+proc/volumes/test_real_programs.py only_the_unsafe_setting
+
 # Each flawed application with its twin under all faults. One fault for each flaw stays, in the simulator, and the
 # call without a timeout on real containers.
 cluster/experiments/survival/test_flaws.py all_faults_show

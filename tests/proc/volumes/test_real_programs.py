@@ -1,0 +1,49 @@
+"""The shipped power cuts on real programs: each unsafe setting loses acknowledged writes, and its safe twin none."""
+
+import re
+
+import pytest
+
+from cluster._experiments.execution import run_directory
+from cluster._experiments.scenario import files
+from cluster._world.proc.volumes.servers import unavailable
+from tests.proc.real_software import run_real
+
+pytestmark = pytest.mark.proc
+PAIRS = {
+    "write-and-rename": ({"no-sync"}, {"both-syncs"}),
+    "sqlite-crash-points": ({"journal-off", "wal-off"}, {"journal-extra", "wal-extra"}),
+    "redis-power-cut": ({"everysec"}, {"always"}),
+    "postgres-power-cut": ({"async-commit", "no-fsync"}, {"defaults"}),
+    "etcd-power-cut": ({"no-fsync", "lying-disk"}, {"defaults"}),
+    "nats-power-cut": ({"defaults"}, {"always"}),
+}
+"""The workloads of each scenario that lose writes, and those that keep them."""
+
+
+def play(folder, name, scenario):
+    """Runs the scenario, compares its losses with PAIRS, and returns the findings of lost-writes by workload."""
+    if why := unavailable():
+        pytest.skip(f"volumes cannot be tracked here: {why}")
+    results = zip(files.load(f"real/{name}").checks, run_real(folder, scenario)["checks"], strict=True)
+    found = {check.options["workload"]: result for check, result in results if check.check == "lost-writes"}
+    losing, keeping = PAIRS[name]
+    assert {workload for workload, result in found.items() if result["figures"]["lost"]} == losing
+    assert {workload for workload, result in found.items() if result["said"] == "ok"} == keeping
+    return found
+
+
+def test_a_short_sweep_finds_the_missing_syncs_and_names_the_call(tmp_path):
+    text = files.find("real/write-and-rename").read_text()
+    (tmp_path / "short.yaml").write_text(text.replace("upTo: 4", "upTo: 1").replace("upTo: 8", "upTo: 4"))
+    found = play(tmp_path, "write-and-rename", "short.yaml")
+    point = r"`power off worker-0 at crash point 1, after (write of /data/new|rename of /data/lists) by \S+/no-sync`"
+    assert re.search(f"a write vanished at {point}$", found["no-sync"]["summary"])
+    run, _ = run_directory.load(tmp_path / "run")
+    assert [each.args["n"] for each in run.strikes if "worker-1" in each.targets] == [1, 2, 3, 4]
+
+
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize("name", PAIRS)
+def test_only_the_unsafe_setting_loses_writes(name, tmp_path):
+    play(tmp_path, name, f"real/{name}")
