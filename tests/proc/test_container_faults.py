@@ -37,6 +37,22 @@ def tick():
         print(int(time.time()), "ticked", flush=True)
 threading.Thread(target=tick).start()
 """
+SYNCS = """
+import ctypes, mmap, os, time
+file = os.open("data/f", os.O_RDWR | os.O_CREAT | os.O_DSYNC)
+os.ftruncate(file, 4096)
+mapped, plain = mmap.mmap(file, 4096), os.open("data/f", os.O_RDWR)
+def outcome(call):
+    try:
+        call()
+    except OSError:
+        return "failed"
+    return "worked"
+while not time.sleep(0.05):
+    print(*map(outcome, (lambda: os.write(plain, b"x"), lambda: os.write(file, b"x"), mapped.flush)), flush=True)
+    if os.path.exists("data/aio"):
+        ctypes.CDLL(None).syscall(209, 0, 0, 0)  # io_submit
+"""
 DAY = 86400
 
 
@@ -188,6 +204,17 @@ def test_a_volume_fails_and_is_slow(shell, cluster):
             assert fault.hits
         [fault] = cluster.strike({"disk": app.target, "way": "sync-error"}, "200ms")
         assert fault.proof == "nothing to hit"
+
+
+@needs_tracing
+def test_a_sync_error_meets_o_dsync_and_msync_and_admits_aio(shell, cluster):
+    with (
+        App(shell, cluster, "syncs", ("python3", "-c", SYNCS)) as app,
+        cluster.fault("disk", app.target, way="sync-error"),
+    ):
+        app.says("worked failed failed")
+        shell.run("exec", app.name, "-c", "app", "--", "touch", "data/aio")
+        assert "Linux AIO" in shell.shows("out of reach", "faults")
 
 
 @needs_tracing

@@ -317,6 +317,9 @@ class _Tracer:
             return self._apply_volume_faults(call)
         elif call.number == volumes.IO_URING_ENTER:
             self._out_of_reach(self._faults, "a program uses io_uring")
+        elif call.number == volumes.IO_SUBMIT:
+            missed = (rule for rule in self._faults if {"read", "write", "sync"}.intersection(rule.calls))
+            self._out_of_reach(missed, "a program uses Linux AIO, which a fault reaches only on a tracked volume")
         elif call.number in identity.CALLS and self._contained and _asks_for_another_id(call):
             self._lend(call.thread)
             return False

@@ -6,13 +6,14 @@ import os
 import struct
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
+from pathlib import Path
 
 from cluster._world.container_rules import VolumeFault
 from cluster._world.proc.sandbox import ptrace
 from cluster._world.proc.syscalls import syscall
 from cluster._world.proc.tracing.calls import Call
 
-IO_URING_ENTER = 426
+IO_URING_ENTER, IO_SUBMIT, _MSYNC = 426, 209, 26
 _OPENAT2, _RESOLVE_IN_ROOT, _AT_FDCWD = 437, 0x10, -100
 
 _Operand = tuple[str, int | None, int | None]
@@ -31,6 +32,7 @@ CALLS: Mapping[int, tuple[_Operand, ...]] = {
     **_each((40,), ("write", 0, None), ("read", 1, None)),  # sendfile
     **_each((275, 326), ("read", 0, None), ("write", 2, None)),  # splice, copy_file_range
     **_each((74, 75, 277, 306), ("sync", 0, None)),  # fsync, fdatasync, sync_file_range, syncfs
+    **_each((_MSYNC,), ("sync", None, None)),  # its file is the one that is mapped at its address
     **_each((4, 6, 21), ("stat", None, 0)),  # stat, lstat, access
     **_each((5,), ("stat", 0, None)),  # fstat
     **_each((262, 269, 332, 439), ("stat", 0, 1)),  # newfstatat, faccessat, statx, faccessat2
@@ -68,11 +70,12 @@ class Volumes:
     def match(self, rule: VolumeFault, call: Call) -> str:
         """Returns the kind of the call if the rule applies to it, and else ""."""
         for kind, descriptor, path in CALLS[call.number]:
-            if kind in rule.calls:
-                with suppress(OSError, OverflowError):  # a bad descriptor, address or path, which the kernel reports
+            with suppress(OSError, OverflowError):  # a bad descriptor, address or path, which the kernel reports
+                is_sync = kind == "write" and kind not in rule.calls and "sync" in rule.calls
+                if kind in rule.calls or (is_sync and _syncs_each_write(call, descriptor)):
                     mount, inside = next(self._find(call.thread, _file_of(call, descriptor, path)), ("", ""))
                     if mount and rule.covers(mount, inside):
-                        return kind
+                        return "sync" if is_sync else kind
         return ""
 
     def _find(self, thread: int, file: str) -> Iterator[tuple[str, str]]:
@@ -84,7 +87,25 @@ class Volumes:
                 yield mount, file[len(self._folders[mount]) + 1 :]
 
 
+def _syncs_each_write(call: Call, descriptor: int | None) -> bool:
+    """Returns whether the file was opened with O_DSYNC, which O_SYNC includes."""
+    lines = Path(f"/proc/{call.thread}/fdinfo/{call.arguments[descriptor or 0]}").read_bytes().splitlines()
+    return any(line.startswith(b"flags:") and int(line.split()[1], 8) & os.O_DSYNC for line in lines)
+
+
+def _mapped_file(call: Call) -> str:
+    """Returns the file at the address that is the call's first argument, or "" if none is mapped there."""
+    for line in Path(f"/proc/{call.thread}/maps").read_bytes().splitlines():
+        fields = line.split(maxsplit=5)
+        start, end = (int(each, 16) for each in fields[0].split(b"-"))
+        if start <= call.arguments[0] < end:
+            return os.fsdecode(b"".join(fields[5:])).removesuffix(" (deleted)")
+    return ""
+
+
 def _file_of(call: Call, descriptor: int | None, path: int | None) -> str:
+    if call.number == _MSYNC:
+        return _mapped_file(call)
     number = (
         _AT_FDCWD if descriptor is None else struct.unpack_from("i", struct.pack("q", call.arguments[descriptor]))[0]
     )
