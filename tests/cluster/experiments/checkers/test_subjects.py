@@ -252,15 +252,15 @@ def test_after_a_cut_that_spared_a_volume_a_check_of_data_says_what_would_allow_
     assert remedy in reason
 
 
-def test_a_cut_of_tracked_volumes_may_hold_and_its_losses_are_told_by_file():
+def test_a_cut_of_tracked_volumes_may_hold_and_its_losses_are_listed_by_file():
     cut = power_cut(bytes=40, names=1, files=(FileLoss("/data/wal", 40, 1),))
     assert outcomes(shop(cut)) == outcomes(shop(power_cut())) == ["ok", "ok"]
     verdict = evaluate(case := shop(cut, found=7), [LINEARIZABLE])
     data = to_data(verdict)
     assert data["losses"][0]["files"] == [{"path": "/data/wal", "bytes": 40, "names": 1}]
     assert from_data(data).losses == verdict.losses
-    told = [sentence for section in explain(case, verdict) for sentence in section.sentences]
-    assert any("/data/wal of default/db-0: 40 bytes and 1 name" in sentence for sentence in told)
+    sentences = [sentence for section in explain(case, verdict) for sentence in section.sentences]
+    assert any("/data/wal of default/db-0: 40 bytes and 1 name" in sentence for sentence in sentences)
 
 
 def test_a_power_cut_without_volumes_and_the_wipe_of_a_kubelet_are_what_they_say():
