@@ -36,10 +36,15 @@ def with_runtime(flags: dict[str, Any], given: Collection[str]) -> dict[str, Any
 
 
 def check_runtime(spec: ClusterSpec) -> None:
-    """Raises UsageError if this machine or the other options rule out the runtime."""
+    """Raises UsageError if this machine or the other options rule out the runtime, and warns of what it lacks."""
     if spec.runtime == "container" and (why := support.unavailable()):
         remedy = f"{support.remedy()}; or give --runtime process: {LOST}"
         raise UsageError(f"namespaces are forbidden ({why})", place="--runtime container", remedy=remedy, status=1)
     if spec.pull and spec.runtime != "container":
         remedy = "--runtime container, or --no-pull"
         raise UsageError(f"the runtime {spec.runtime} runs no real images", place="--pull", remedy=remedy)
+    if spec.track_volumes:
+        from cluster._world.proc.volumes.servers import unavailable  # other clusters start without this import
+
+        if why := unavailable() if spec.runtime == "container" else f"the runtime is {spec.runtime}":
+            notice(f"warning: volumes cannot be tracked ({why}), so a power cut loses nothing in them")
