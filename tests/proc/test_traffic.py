@@ -212,6 +212,15 @@ def test_connect_itself_is_refused(cluster):
     assert cluster.do("a", "connect", cluster.ip["empty"]) == "ConnectionRefusedError"
 
 
+def test_a_connect_that_outlasts_a_cut_is_refused_if_no_server_listens(cluster):
+    id = cluster.fault(faults.Partition(**ACROSS))
+    with ThreadPoolExecutor() as pool:
+        waiting = pool.submit(cluster.do, "a", "connect", cluster.ip["c"], 81, timeout=None)
+        until(lambda: cluster.control("evidence").get(id))
+        cluster.control("heal")
+        assert waiting.result() == "ConnectionRefusedError"
+
+
 @pytest.mark.parametrize("rule", [faults.Partition(**ACROSS), faults.Loss(**ACROSS)], ids=["cut", "loss"])
 def test_a_cut_holds_open_and_new_connections_until_it_heals(cluster, rule):
     cluster.do("a", "connect", cluster.ip["c"])

@@ -185,8 +185,8 @@ class Streams:
             self._wait(attempt)
         elif attempt.gate is None:
             self._establish(attempt)
-        elif isinstance(attempt.route, NoRoute):
-            self._give_up(attempt)
+        elif not isinstance(attempt.route, Route) or _is_vacant(attempt.route):
+            self._give_up(attempt)  # an open gate would let its connect succeed
         else:
             with suppress(OSError):
                 attempt.gate.accept()[0].close()
@@ -253,6 +253,15 @@ class Streams:
         if attempt.gate is not None:
             self._readers.remove(attempt.gate)
             attempt.gate.close()
+
+
+def _is_vacant(route: Route) -> bool:
+    """Returns True if no server listens at the route's end. It does not dial, since the client may have left."""
+    with suppress(OSError), socket.socket() as sock:
+        sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        sock.bind((route.hops[-1].ip, local_port(route.port)))
+        return True
+    return False
 
 
 def _has_left(client: socket.socket) -> bool:
