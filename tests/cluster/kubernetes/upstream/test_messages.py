@@ -12,9 +12,8 @@ from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import backup, options
 from cluster._entrances.admin.doctor.examine import examine
-from cluster._entrances.admin.doctor.running import _more_space
+from cluster._entrances.admin.doctor.running import _more_space, stopped_hosts
 from cluster._entrances.admin.session import save_spec
-from cluster._entrances.cli import faults
 from cluster._entrances.cli.store import commands
 from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.execution.injector import read
@@ -111,11 +110,11 @@ def test_a_snapshot_of_etcd_is_recognized(tmp_path):
         pass
 
 
-def test_faults_and_heal_name_the_hosts_that_stay_down(tmp_path):
+def test_doctor_names_the_hosts_that_stay_down(tmp_path):
     hosts = {"store-0": ("master-0", "dead"), "kubelet-0": ("worker-0", "dead"), "proxy-0": ("worker-0", "stopped")}
     status = {"hosts": {name: {"machine": machine, "state": state} for name, (machine, state) in hosts.items()}}
-    off, killed, paused = faults._stopped_lines(tmp_path / ".capstan" / "dev", status)
-    assert off.startswith("powered off: master-0")
-    assert "poweron master-0" in off
-    assert "restart kubelet-0" in killed
-    assert "resume proxy-0" in paused
+    off, killed, paused = stopped_hosts(tmp_path / ".capstan" / "dev", status)
+    assert off.problem == "powered off: master-0"
+    assert "poweron master-0" in off.remedy
+    assert "restart kubelet-0" in killed.remedy
+    assert "resume proxy-0" in paused.remedy

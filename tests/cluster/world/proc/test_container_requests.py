@@ -29,6 +29,7 @@ REQUESTS = [
     protocol.ClientRequest(["client"], {"A": "1"}, "u/main/0", "/srv", ORIGIN),
     protocol.SignalRequest("u/main/0", 15),
     protocol.LimitRequest("u/main/0", 9),
+    protocol.ResizeRequest("/disks/a", 1 << 30),
     protocol.ForgetRequest("u/main/0"),
     protocol.FlushRequest("u/main/0"),
     protocol.ListRequest("worker-0", processes=True),
