@@ -4,7 +4,8 @@
 The answer is yes, no or None. None means unknown: the object does not exist, or no store member answers. An unknown
 condition does not hold, and its negation does not hold either. A count of nothing is 0, not unknown. A condition on
 objects is unknown while the observer has not yet seen what the run itself has written. In a run, so is a
-condition that names nothing which the run has ever seen.
+condition that names nothing which the run has ever seen, and one on readiness while the API still describes containers
+that a fault has ended.
 
 In a federation each cluster has an evaluator of its own, and the hub's asks those that a condition names.
 """
@@ -12,12 +13,13 @@ In a federation each cluster has an evaluator of its own, and the hub's asks tho
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from cluster._base.cluster_names import HUB, MEMBERS
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution import federation_conditions, pod_answers
+from cluster._experiments.execution.ended_containers import is_ready, node_of
 from cluster._experiments.execution.kinds import kind_named
 from cluster._experiments.execution.observer import POLL_INTERVAL, PROBE_TIMEOUT, Observer, leader_of
 from cluster._experiments.execution.readiness import unready
@@ -30,8 +32,18 @@ from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.api.federation.names import BINDING, CLUSTER, CLUSTER_BINDING, is_available
 from cluster._kubernetes.api.kinds import lookup
 from cluster._kubernetes.api.meta import condition as condition_of
-from cluster._kubernetes.api.meta import deleting, generation_of, key_of, labels_of, name_of, parse_time, revision_of
+from cluster._kubernetes.api.meta import (
+    deleting,
+    generation_of,
+    key_of,
+    labels_of,
+    name_of,
+    namespace_of,
+    parse_time,
+    revision_of,
+)
 from cluster._kubernetes.api.pod_selectors import parse_pods
+from cluster._kubernetes.api.selectors import from_label_selector
 
 Object = Mapping[str, Any]
 ConditionValue = bool | float | str | None
@@ -59,6 +71,7 @@ _QUERY_INTERVAL = 0.5
 """Seconds between two rounds of a condition's command. Each round starts a process in every selected pod."""
 _POWER_INTERVAL = 0.25
 """Seconds between two looks at whether a member is off, which no watch reports."""
+_OF_READINESS = ("ready", "are Ready", "is Ready", "available", "is rolled out")
 HASH_TIMEOUT = 1.0
 """Timeout, in seconds, of a request for a store member's hash."""
 
@@ -75,6 +88,8 @@ class ConditionEvaluator:
         """The pods that each condition `pods ... are Ready` last found missing, by its text."""
         self.printed: dict[str, str] = {}
         """The latest answers of the pods to each condition with `prints`, by its text."""
+        self.outdated: dict[str, str] = {}
+        """The object whose status each condition last found to be from before a fault, by its text."""
         self._streaks: dict[int, tuple[int, float | None]] = {}
         """By a condition's id: how many ended operations have been read, and the length of the row that they end with.
         The operations before its wait count as read."""
@@ -113,6 +128,7 @@ class ConditionEvaluator:
                 return federation_conditions.in_the_dark(condition, hosts)
         if condition.subject in CACHED_KINDS and not self.observer.is_current():
             return None
+        self.outdated.pop(condition.text, None)
         return await SUBJECT[condition.subject](self, condition)
 
     def lacks(self, condition: Condition) -> bool:
@@ -242,6 +258,8 @@ class ConditionEvaluator:
             return f"; the observer has not seen {f'revision {missing}' if missing else 'any objects'} yet"
         if outcome == "ok":
             return ""
+        if names := [name for part in self.parts(condition) if (name := part.outdated.get(condition.text))]:
+            return f"; the status of {names[0]} still describes containers that a fault has ended"
         if seen := self.unseen(condition) or self._unmatched(condition) or printed:
             return f"; {seen}"
         if missing_pods:
@@ -259,6 +277,21 @@ class ConditionEvaluator:
                     part.before["lease", condition.name] = holder_of(part.lease_object(condition.name))
 
     # ── objects ──────────────────────────────────────────────────────────────────────────────────────────────
+
+    async def _is_outdated(self, c: Condition, pods: Iterable[Object], name: str = "", claimed: int = 0) -> bool:
+        """Returns whether the readiness of these pods is from before a fault that ended their containers. So is that of
+        the object `name` if it has `claimed` more ready pods than there are.
+
+        Pods on a machine that is off are left as they are: how long Kubernetes believes in them is worth testing."""
+        ended = self.observer.ended
+        pods = list(pods) if ended else []
+        lags = claimed > sum(map(is_ready, pods))
+        suspects = [pod for pod in pods if ended.is_stale(pod) or (lags and pod in ended)]
+        hosts = (await self.observer.context.world.host_statuses()).values() if suspects else ()
+        up = {host.machine for host in hosts if host.state != "down"}
+        if pod := next((pod for pod in suspects if node_of(pod) in up), None):
+            self.outdated[c.text] = f"pod {key_of(pod)}" if ended.is_stale(pod) else name
+        return pod is not None
 
     async def node(self, c: Condition) -> ConditionValue:
         name = await self.resolver.resolve_one(c.name) if ":" in c.name else c.name
@@ -308,6 +341,8 @@ class ConditionEvaluator:
             if not node:
                 return None
             pods = [pod for pod in pods if _spec(pod).get("nodeName") == node]
+        if c.predicate in _OF_READINESS and await self._is_outdated(c, pods):
+            return None
         if c.predicate == "are Ready":
             events = self.observer.context.log.events.with_keys(("Pod",))
             seen = [*(e.object for e in events if wanted.matches(e.object)), *pods]
@@ -347,7 +382,7 @@ class ConditionEvaluator:
             return answers[0].prints if answers else None
         match c.predicate:
             case "is Ready":
-                return _pod_ready(pod)
+                return None if await self._is_outdated(c, [pod]) else is_ready(pod)
             case "is Terminating":
                 return deleting(pod)
             case "is bound":
@@ -365,11 +400,16 @@ class ConditionEvaluator:
             return obj is not None
         if obj is None:
             return None
+        fields = DAEMON_FIELDS if kind == "DaemonSet" else SET_FIELDS
+        if self.observer.ended and c.predicate in _OF_READINESS:
+            selector = from_label_selector(_spec(obj).get("selector"))
+            pods = (pod for pod in self.observer.objects("Pod", namespace_of(obj)) if selector.matches(labels_of(pod)))
+            if await self._is_outdated(c, pods, f"{c.subject} {key_of(obj)}", _status(obj).get(fields["ready"]) or 0):
+                return None
         if c.predicate == "is rolled out":
             return is_rolled_out(obj)
         if c.predicate == "updated" and _status(obj).get("observedGeneration", 0) < generation_of(obj):
             return None  # the status counts pods of an earlier template
-        fields = DAEMON_FIELDS if kind == "DaemonSet" else SET_FIELDS
         return float(_status(obj).get(fields[c.predicate], 0) or 0)
 
     async def job(self, c: Condition) -> ConditionValue:
@@ -390,6 +430,11 @@ class ConditionEvaluator:
             if labels_of(s).get("kubernetes.io/service-name") == service
         ]
         ready = [e for s in slices for e in s.get("endpoints") or () if (e.get("conditions") or {}).get("ready", True)]
+        if not _spec(self.observer.object("Service", c.name) or {}).get("publishNotReadyAddresses"):
+            names = ((e.get("targetRef") or {}).get("name", "") for e in ready)
+            pods = [pod for name in names if (pod := self.observer.object("Pod", name, where or "default"))]
+            if await self._is_outdated(c, pods, f"the endpoints of {c.name}", len(pods)):
+                return None
         return float(len({a for e in ready for a in e.get("addresses") or ()}))
 
     def lease_object(self, name: str) -> Object | None:
@@ -609,11 +654,6 @@ def _node_condition(node: Object, c: Condition) -> bool:
     return found is not None and found["status"] == "Unknown"
 
 
-def _pod_ready(pod: Object) -> bool:
-    found = condition_of(pod, "Ready")
-    return found is not None and found["status"] == "True"
-
-
 def _in_phase(phase: str) -> Callable[[Sequence[Object]], int]:
     return lambda pods: sum(_status(p).get("phase") == phase and not deleting(p) for p in pods)
 
@@ -624,7 +664,7 @@ def _restarts(pods: Sequence[Object]) -> int:
 
 POD_COUNTS: Mapping[str, Callable[[Sequence[Object]], int]] = {
     "count": len,
-    "ready": lambda pods: sum(_pod_ready(p) and not deleting(p) for p in pods),
+    "ready": lambda pods: sum(is_ready(p) and not deleting(p) for p in pods),
     "running": _in_phase("Running"),
     "pending": _in_phase("Pending"),
     "bound": lambda pods: sum(bool(_spec(p).get("nodeName")) and not deleting(p) for p in pods),

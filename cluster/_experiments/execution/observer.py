@@ -10,10 +10,11 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from cluster._base.cluster_names import HUB
+from cluster._base.cluster_names import HUB, seen_from
 from cluster._base.config import ClusterSpec, labs_in
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.context import OBSERVER, RunContext
+from cluster._experiments.execution.ended_containers import EndedContainers
 from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.execution.store_history import changes
 from cluster._experiments.history.run import Gap
@@ -69,6 +70,7 @@ class Observer:
     def __init__(self, context: RunContext) -> None:
         self.context = context
         self.cache = Cache()
+        self.ended = EndedContainers()
         self.store_revision = 0
         """The newest revision in an answer to a condition's own request."""
         self._informers: dict[str, RecordingInformer] = {}
@@ -195,6 +197,12 @@ class Observer:
     def missing_revision(self) -> int:
         """The oldest revision that is known to exist and is not in the cache; 0 if there is none."""
         return min((self._needed(i.kind) for i in self._informers.values() if not self._is_current(i)), default=0)
+
+    def note_power_cut(self, machines: Sequence[str]) -> None:
+        """Notes that all containers on these machines have ended. A hub's machines include those of its members."""
+        self.ended.add_nodes(self.objects("Pod"), set(machines))
+        for name, member in self._members.items():
+            member.note_power_cut([seen_from(name, machine) for machine in machines])
 
     def saw_revision(self, revision: int) -> None:
         self.store_revision = max(self.store_revision, revision)

@@ -6,7 +6,8 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from cluster._kubernetes.api.meta import condition, controller_of, deleting, key_of, namespace_of
+from cluster._experiments.execution.ended_containers import is_ready
+from cluster._kubernetes.api.meta import controller_of, deleting, key_of, namespace_of
 
 Object = Mapping[str, Any]
 _WORKLOADS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet")
@@ -29,7 +30,7 @@ def unready(seen: Iterable[Object], current: Callable[[str], Iterable[Object]]) 
         return above if above in workloads else found
 
     live = [pod for pod in current("Pod") if not deleting(pod)]
-    ready = Counter(top(pod, "Pod") for pod in live if _is_ready(pod))
+    ready = Counter(top(pod, "Pod") for pod in live if is_ready(pod))
     present = Counter(top(pod, "Pod") for pod in live)
     owners: dict[tuple[str, str], bool] = {}
     for pod in seen:
@@ -58,10 +59,6 @@ def _has_deployment(kind: str, key: str, workloads: Mapping[tuple[str, str], Obj
 def _has_succeeded(key: str, pods: Iterable[Object]) -> bool:
     """Returns whether the pod is still there as succeeded. One that exits with 0 when it is deleted is not."""
     return any(key_of(pod) == key and pod["status"].get("phase") == "Succeeded" for pod in pods)
-
-
-def _is_ready(pod: Object) -> bool:
-    return (condition(pod, "Ready") or {}).get("status") == "True"
 
 
 def _replicas(workload: Object) -> int:

@@ -14,6 +14,7 @@ from dataclasses import replace
 from typing import Any
 
 from cluster._base.units import format_duration
+from cluster._experiments.execution.ended_containers import node_of
 from cluster._experiments.execution.nemesis.action import (
     ActionContext,
     ActionFunction,
@@ -149,10 +150,22 @@ async def _install(
     """Installs the rule for each chosen pod. The fault is named by its containers between the texts `before` and
     `after`, as in "clock of pod/default/web off by +5 s"."""
     name = f"{before} {_describe(act, chosen)}{after}"
+    doomed = await _within_reach(act, chosen) if isinstance(rule, KillContainer) else ()
     rules = await act.install_rules([replace(rule, src=(pod,), kinds=names) for pod, names in chosen.items()])
+    for pod, names in doomed:
+        act.observer.ended.add(pod, names)
     return ActionResult(
         name, tuple(chosen), (), act.plain_args(), rules, _finished(act, chosen), undo=act.undo_rules(rules)
     )
+
+
+async def _within_reach(act: ActionContext, chosen: Chosen) -> list[tuple[Mapping[str, Any], tuple[str, ...]]]:
+    """Returns the pods that a kill is sure to reach, with their chosen containers. Simulated containers are out of
+    reach while their kubelet does not run."""
+    hosts = () if act.has_real_containers else (await act.context.world.host_statuses()).values()
+    stopped = {host.machine for host in hosts if host.state != "running"}
+    pods = ((act.observer.object("Pod", pod.removeprefix(POD)), names) for pod, names in chosen.items())
+    return [(pod, names) for pod, names in pods if pod and node_of(pod) not in stopped]
 
 
 async def _in_force(act: ActionContext, chosen: Chosen, kind: type[ContainerRule]) -> Sequence[ContainerRule]:

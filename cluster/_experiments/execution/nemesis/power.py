@@ -7,12 +7,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from cluster._experiments.execution.ended_containers import is_ready
 from cluster._experiments.execution.nemesis import containers
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, join_names
 from cluster._experiments.execution.nemesis.process import restart_stopped
 from cluster._experiments.execution.nemesis.workers import end_pauses
 from cluster._experiments.scenario.actions import CRASH_CALLS, CRASH_POINT_TIMEOUT
-from cluster._kubernetes.api.meta import uid_of
 from cluster._world.container_rules import CrashPoint, why_out_of_reach
 from cluster._world.faults import POD
 from cluster._world.power import CrashProgress, PowerCut
@@ -50,6 +50,7 @@ async def cut_power(act: ActionContext, machines: Sequence[str], cut: PowerCut) 
     else:
         for machine in machines:
             await world.poweroff(machine)
+    act.observer.note_power_cut(machines)
 
     async def undo() -> None:
         holds.release(hold)
@@ -95,7 +96,6 @@ async def crash_point(act: ActionContext) -> ActionResult:
             return ActionResult(name, pods, (), act.plain_args(), hits=hits, evidence="done")
         pod = next((each for each in pods if each == POD + progress.pod), pods[0])
         await act.observer.load("Pod")
-        before = _incarnation(_pod(act, pod))
         off = act.half_done = await cut_power(act, (progress.machine,), _power_cut(act))
     finally:
         await act.undo_rules(rules)()
@@ -103,7 +103,7 @@ async def crash_point(act: ActionContext) -> ActionResult:
     assert off.undo is not None
     await off.undo()
     act.half_done = None
-    await _wait_until_back(act, pod, before)
+    await _wait_until_back(act, pod)
     name = f"{off.name} at crash point {n}, after {progress.call} of {progress.path} by {pod}"
     return replace(off, name=name, undo=None)
 
@@ -124,19 +124,13 @@ def _pod(act: ActionContext, name: str) -> Mapping[str, Any]:
     return act.observer.object("Pod", name.removeprefix(POD)) or {}
 
 
-def _incarnation(pod: Mapping[str, Any]) -> tuple[str, int]:
-    statuses = pod.get("status", {}).get("containerStatuses") or ()
-    return uid_of(pod) if pod else "", sum(each.get("restartCount", 0) for each in statuses)
-
-
-async def _wait_until_back(act: ActionContext, name: str, before: tuple[str, int]) -> None:
+async def _wait_until_back(act: ActionContext, name: str) -> None:
     """The pod's status still says Ready when the power returns, so only new containers count."""
     loop = asyncio.get_running_loop()
     end = loop.time() + act.time_limit(CRASH_POINT_TIMEOUT)
     while loop.time() < end and (pod := _pod(act, name)):
-        status = pod.get("status", {})
-        is_ready = all(each.get("ready") for each in status.get("containerStatuses") or [{}])
-        if status.get("phase") in ("Succeeded", "Failed") or (is_ready and _incarnation(pod) != before):
+        has_ended = pod.get("status", {}).get("phase") in ("Succeeded", "Failed")
+        if has_ended or (is_ready(pod) and not act.observer.ended.is_stale(pod)):
             return
         await act.observer.wait_change(0.1)
         await act.observer.load("Pod")

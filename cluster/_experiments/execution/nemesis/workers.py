@@ -89,6 +89,7 @@ async def _end_containers(act: ActionContext, result: ActionResult, workers: Seq
     """Ends the containers of workers, and treats their volumes as the field `disk` says."""
     cut = PowerCut("lost" if act.arg("disk") == "synced" else "kept")
     losses = [loss for worker in workers for loss in await act.context.world.poweroff(worker, cut)]
+    act.observer.note_power_cut(workers)
     result.losses = losses if cut.unsynced == "lost" else []
     await end_pauses(act, workers)
     if act.arg("disk") == "wipe":
