@@ -26,6 +26,7 @@ from cluster._experiments.scenario.condition_subjects import CLUSTER_ONLY
 from cluster._experiments.scenario.model import Condition, Scenario, Step, Target, Workload, WorldName
 from cluster._experiments.scenario.parse_context import ParseContext
 from cluster._experiments.scenario.sections import CHECK_WORKLOADS, WORKLOADS
+from cluster._experiments.scenario.target_kinds import void_without_tracking
 from cluster._experiments.scenario.upstream import programs_of
 from cluster._experiments.scenario.yaml_source import YamlPart, suggest
 
@@ -212,6 +213,9 @@ def _steps(scenario: Scenario, reading: ParseContext) -> None:
             reading.problems.add(part, f"{step.action} in a cluster of the store alone", "cluster.only: cluster")
         if scenario.shape.engine != "raft" and action.group in RAFT_GROUPS:
             reading.problems.add(part, f"{step.action} is not for engine {scenario.shape.engine}", "engine: raft")
+        if scenario.shape.track_volumes is False and (asked := void_without_tracking(step)):
+            text = f"{asked} needs tracked volumes, and the cluster has `trackVolumes: false`"
+            reading.problems.add(part, text, "leave out `cluster.trackVolumes`")
 
 
 def _names(scenario: Scenario, reading: ParseContext) -> None:

@@ -13,7 +13,7 @@ from cluster._base.cluster_names import HUB, split
 from cluster._experiments.scenario.actions import ACTIONS, DISK_FAULTS
 from cluster._experiments.scenario.model import Step, Target, TargetTerm
 from cluster._experiments.scenario.target import COMPONENTS, ROLES, describe, is_pod
-from cluster._world.container_rules import DAMAGES
+from cluster._world.container_rules import DAMAGES, SYNC_WAYS
 
 ON_WORKERS = ("leave", "cordon", "drain")
 ON_MEMBERS = {"shrink": "targets", "replaceMember": "targets", "moveLeader": "to", "loseDisk": "targets"}
@@ -75,6 +75,16 @@ def needs_tracked_volumes(step: Step) -> bool:
         is_cut = step.action in ("poweroff", "loseUnsynced") and args.get("unsynced") != "kept"
         is_of_volumes = is_cut or step.action == "crashPoint" or args.get("disk") == "synced"
     return is_of_volumes and any(map(_may_have_containers, _terms(args.get("targets") or ())))
+
+
+def void_without_tracking(step: Step) -> str:
+    """Returns what an entry asks for that only tracked volumes can do, or "". A plain power cut still ends programs."""
+    if not needs_tracked_volumes(step):
+        return ""
+    if step.action in ("crashPoint", "loseUnsynced"):
+        return step.action
+    asked = {"way": SYNC_WAYS, "disk": ("synced",), "unsynced": ("prefix", "pages", "any"), "order": ("ext4",)}
+    return next((f"`{name}: {step.args[name]}`" for name in asked if step.args.get(name) in asked[name]), "")
 
 
 def _may_have_containers(term: TargetTerm) -> bool:

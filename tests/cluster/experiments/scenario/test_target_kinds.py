@@ -124,3 +124,34 @@ def test_what_is_accepted_for_a_pod_is_carried_out(monkeypatch):
 )
 def test_volumes_are_tracked_only_for_a_fault_that_needs_it(entry, tracks):
     assert cluster_spec(reader.entry(entry, SHAPE), RunEnvironment("proc")).track_volumes == tracks
+
+
+def scenario_with(entry, cluster):
+    text = f"capstan: 1\nworlds: [proc]\ncluster: {{{cluster}}}\ntimeline: [{entry}]\nchecks: [faults-hit]"
+    return reader.read(text, "s.yaml")
+
+
+@pytest.mark.parametrize(
+    "entry",
+    [
+        "{crashPoint: 'pod:db-0', n: 1}",
+        "{sequence: [{loseUnsynced: 'pod:db-0'}]}",
+        "{disk: 'pod:db-0', way: lie}",
+        "{disk: worker-0, way: sync-drop}",
+        "{kill: worker-0, disk: synced}",
+        "{poweroff: worker-0, unsynced: pages}",
+        "{poweroff: worker-0, order: ext4}",
+    ],
+)
+def test_what_only_tracked_volumes_can_do_is_refused_without_them(entry):
+    with pytest.raises(UsageError, match="needs tracked volumes") as caught:
+        scenario_with(entry, "trackVolumes: false")
+    assert caught.value.problems[0].remedy == "leave out `cluster.trackVolumes`"
+    assert cluster_spec(scenario_with(entry, ""), RunEnvironment("proc")).track_volumes
+
+
+@pytest.mark.parametrize(
+    "entry", ["{poweroff: worker-0}", "{disk: 'pod:db-0', way: full}", "{disk: store-0, way: lie}"]
+)
+def test_other_faults_are_accepted_without_tracked_volumes(entry):
+    assert not cluster_spec(scenario_with(entry, "trackVolumes: false"), RunEnvironment("proc")).track_volumes
