@@ -136,6 +136,22 @@ def test_the_cordon_of_a_strike_that_was_killed_can_be_healed(shell, api):
     assert not is_cordoned(api)
 
 
+@pytest.mark.parametrize("entry", ["cordon: worker-0", "alarm: {}"])
+def test_the_fault_of_a_killed_strike_is_listed_until_it_is_undone_by_hand(shell, api, entry):
+    with shell.start("strike", entry, "--for", "2h") as strike:
+        strike.stdout.readline()
+        strike.send_signal(signal.SIGKILL)
+    until(lambda: [each for each in shell.control("status")["held"] if not each["attended"]])
+    assert len(api.faults()) == 1
+    if entry.startswith("alarm"):
+        shell.run("store", "alarm", "clear")
+    else:
+        api.apply(
+            {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "worker-0"}, "spec": {"unschedulable": False}}
+        )
+    assert shell.data("faults") == []
+
+
 def test_a_round_of_the_gym_gives_no_fault_away(shell, api):
     [id] = api.kill("proxy-0").ids
     round_file = shell.home / "gym.json"

@@ -18,6 +18,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._base.name_ranges import listed
 from cluster._base.units import format_duration
 from cluster._entrances.admin.context import LiveContext
+from cluster._entrances.admin.fault_list import UNDONE_LIKE
 from cluster._entrances.admin.session import Session, hides_faults
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.injector import Injector, undo
@@ -28,8 +29,6 @@ from cluster._world.proc.world import ProcWorld, as_fault, faults_in
 
 HELD = ("kill", "pause", "poweroff", "crashLoop", "clockJump", "clockDrift", "clockStrobe", "cordon", "drain", "alarm")
 """The actions whose faults may consist of more than rules."""
-UNDONE_LIKE = {"cordon": "cordon", "drain": "cordon", "alarm": "alarm"}
-"""For a fault that the supervisor cannot undo, the action whose undo ends it."""
 
 Row = Mapping[str, Any]
 """A fault in the list, as `faults -o json` prints it."""

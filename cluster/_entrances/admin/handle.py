@@ -14,6 +14,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin import boot, changes, faults, options, startup, waiting
 from cluster._entrances.admin.certificates import KUBECONFIG
 from cluster._entrances.admin.context import LiveContext
+from cluster._entrances.admin.fault_list import current_status
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.objects import access
 from cluster._entrances.admin.results import FaultInForce, Result, Status
@@ -286,7 +287,7 @@ class AsyncCluster:
         if not isinstance(self._running.live, LiveContext):
             return await self._simulated.in_force()
         faults.refuse_in_gym(self._running.session)
-        return [FaultInForce.of(row) for row in faults_in(await self._running.session.world.status())]
+        return [FaultInForce.of(row) for row in faults_in(await current_status(self._running.session))]
 
     async def heal(self, id: str = "") -> None:
         """Heals the fault with this ID, whatever has injected it.

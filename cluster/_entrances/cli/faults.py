@@ -20,6 +20,7 @@ from cluster._base.errors import UsageError
 from cluster._base.name_ranges import FEW, expanded, listed, summary
 from cluster._base.units import format_duration, parse_duration, parse_share
 from cluster._entrances.admin import faults
+from cluster._entrances.admin.fault_list import current_status
 from cluster._entrances.admin.running_cluster import RunningCluster, opened
 from cluster._entrances.admin.session import Session, hides_faults, suggest
 from cluster._entrances.admin.startup import wait_started
@@ -451,7 +452,7 @@ async def faults_command(output: str, cluster: str) -> None:
     connections it hit, out of all that it met."""
     async with Session(cluster) as session:
         faults.refuse_in_gym(session)
-        status = await session.world.status()
+        status = await current_status(session)
         evidence = await session.world.call("evidence")
         rows = faults_in(status)
         if status["rules"]:
@@ -542,7 +543,7 @@ async def heal_command(ids: tuple[str, ...], everything: bool, cluster: str) -> 
             await session.world.heal()
         print(f"healed: {', '.join(healed) or 'nothing to heal'}")
         if not hides_faults(session.folder):
-            _print_left(session.folder, (await session.world.status()).get("held", ()))
+            _print_left(session.folder, (await current_status(session)).get("held", ()))
 
 
 def _print_left(where: Path, rows: Sequence[faults.Row]) -> None:

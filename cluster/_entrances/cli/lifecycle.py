@@ -17,6 +17,7 @@ from cluster._entrances.admin.boot import STATUS_TIMEOUT
 from cluster._entrances.admin.certificates import KUBECONFIG
 from cluster._entrances.admin.doctor import running
 from cluster._entrances.admin.doctor.finding import summed_up
+from cluster._entrances.admin.fault_list import current_status
 from cluster._entrances.admin.options import given_in, up_options
 from cluster._entrances.admin.replacements import check_labs
 from cluster._entrances.admin.session import Session, folder, hides_faults
@@ -101,7 +102,7 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
 
     Beyond 50 workers it shows the masters, a row for each pack or kind of host, and the hosts that do not run."""
     async with Session(cluster) as session:
-        status = dict(await session.world.status())
+        status = dict(await current_status(session))
         await session.rpc()
         status["leader"], unreadable = await asyncio.gather(
             running.store_leader(session, status, STATUS_TIMEOUT),
