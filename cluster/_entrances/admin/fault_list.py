@@ -22,8 +22,8 @@ _TIMEOUT = 3.0
 
 
 async def current_status(session: Session) -> Mapping[str, Any]:
-    """Returns the supervisor's status, after it has forgotten the faults whose program has ended and which somebody
-    has undone by hand."""
+    """Returns the supervisor's status, after it has forgotten the faults whose program has ended and which were
+    undone by hand."""
     status = await session.world.status()
     orphans = [row for row in status.get("held", ()) if row["type"] in UNDONE_LIKE and not row["attended"]]
     for row in orphans:

@@ -13,6 +13,7 @@ from typing import Any
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin import faults as listing
 from cluster._entrances.admin.context import LiveContext
+from cluster._entrances.admin.fault_list import UNDONE_LIKE
 from cluster._entrances.ui.draft import Click
 from cluster._entrances.ui.network import EFFECTS, Fault
 from cluster._experiments.execution.injector import describe_missed, out_of_reach, undo
@@ -134,7 +135,7 @@ class Strikes:
                 faults.append(fault)
             else:
                 self._end(id)
-        self._through_the_api = {f"held:{id}" for id, row in rows.items() if row["type"] in listing.UNDONE_LIKE}
+        self._through_the_api = {f"held:{id}" for id, row in rows.items() if row["type"] in UNDONE_LIKE}
         faults += [_held(row) if "parts" in row else _of_rule(row) for row in rows.values()]
         faults += _unheld(status, [name for strike in self.active.values() for name in _stopped_by(strike)])
         return [replace(fault, since=self._began.get(fault.id, fault.since)) for fault in faults]
