@@ -216,6 +216,8 @@ def _steps(scenario: Scenario, reading: ParseContext) -> None:
         if scenario.shape.track_volumes is False and (asked := void_without_tracking(step)):
             text = f"{asked} needs tracked volumes, and the cluster has `trackVolumes: false`"
             reading.problems.add(part, text, "leave out `cluster.trackVolumes`")
+        if scenario.shape.pack and step.action == "crashPoint":
+            reading.problems.add(part, "the pods of packed workers write no files", "cluster.pack: 0")
 
 
 def _names(scenario: Scenario, reading: ParseContext) -> None:

@@ -155,3 +155,9 @@ def test_what_only_tracked_volumes_can_do_is_refused_without_them(entry):
 )
 def test_other_faults_are_accepted_without_tracked_volumes(entry):
     assert not cluster_spec(scenario_with(entry, "trackVolumes: false"), RunEnvironment("proc")).track_volumes
+
+
+def test_a_crash_point_is_refused_on_packed_workers():
+    with pytest.raises(UsageError, match=r"write no files; cluster\.pack: 0"):
+        scenario_with("{crashPoint: 'pod:db-0', n: 1}", "pack: 2")
+    scenario_with("{crashPoint: 'pod:db-0', n: 1}", "pack: 0")
