@@ -1,4 +1,4 @@
-"""What a power cut does to the volumes of containers, and what it has done, as values."""
+"""These values say what a power cut is to do to the volumes of containers, and what it has done."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ Spared = Literal["", "untracked", "shared", "forgotten"]
 
 @dataclass(frozen=True, slots=True)
 class PowerCut:
-    """`unsynced` says what becomes of the changes that were not synced:
+    """Describes one power cut. `unsynced` says what becomes of the changes that were not synced:
 
         lost    All are undone.
         prefix  Those up to a seeded moment stay, and the last write among them is torn.
@@ -31,7 +31,7 @@ class PowerCut:
 
 @dataclass(frozen=True, slots=True)
 class FileLoss:
-    """Of the file at `path` in its container, so many written bytes were lost, and so many changes of its name."""
+    """Counts the written `bytes`, and the changes of its name, that the file at `path` in a container has lost."""
 
     path: str
     bytes: int = 0
@@ -40,8 +40,8 @@ class FileLoss:
 
 @dataclass(frozen=True, slots=True)
 class VolumeLoss:
-    """What a power cut has done to the volume that `pod` ("namespace/name") mounts at `mount`. `bytes` and `names`
-    are totals, and `files` has the files that lost most. With `spared`, nothing could be lost:
+    """Says what a power cut has done to the volume that `pod` ("namespace/name") mounts at `mount`. `bytes` and
+    `names` are totals, and `files` has the files that lost most. With `spared`, nothing could be lost:
 
         untracked  The cluster does not track its volumes. If it was asked to, `obstacle` says why it cannot.
         shared     A container on another machine uses the same disk.
@@ -63,8 +63,8 @@ class VolumeLoss:
 
 @dataclass(frozen=True, slots=True)
 class CrashProgress:
-    """How far a `CrashPoint` has counted. `call` ("write", "sync" or "rename") and `path` are those of the last call
-    that it has counted, which `pod` made on `machine`. Once it `is_reached`, the disk takes no further change."""
+    """Says how far a `CrashPoint` has counted. `call` ("write", "sync" or "rename") and `path` are those of the last
+    counted call, which `pod` made on `machine`. Once it `is_reached`, the disk takes no further change."""
 
     count: int = 0
     is_reached: bool = False

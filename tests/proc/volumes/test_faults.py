@@ -85,6 +85,17 @@ def test_a_synchronous_write_to_a_file_that_is_only_written_is_a_sync(disk, open
     assert (disk.mount / "f").read_bytes() == b"kept" + DATA[4:]
 
 
+@pytest.mark.parametrize("call", ["open", "sync"])
+def test_enosys_does_not_make_the_kernel_leave_a_call_out_for_good(disk, call):
+    disk.strike(calls=(call,), error=errno.ENOSYS)
+    with pytest.raises(OSError, match="not supported"):
+        sync(disk.mount / "f")
+    disk.heal()
+    save(disk.mount / "f", b"synced")
+    disk.cut()
+    assert (disk.mount / "f").read_bytes() == b"synced"
+
+
 def test_a_fault_for_some_files_spares_the_others(disk):
     disk.strike(calls=("write",), error=errno.EROFS, files=("*.wal",))
     (disk.mount / "other").write_bytes(b"x")

@@ -119,6 +119,15 @@ def test_a_file_that_the_user_has_changed_in_the_folder_is_left_alone(disk):
     assert [data for _, (_, data) in sorted(contents(disk.folder).items())] == [b"the user's", b"the user's too"]
 
 
+def test_a_new_file_that_the_user_has_changed_keeps_its_name(disk):
+    for name in ("edited", "untouched"):
+        (disk.mount / name).write_bytes(b"the program's")
+    disk.until(lambda: not open_files(disk))
+    (disk.folder / "edited").write_bytes(b"the user's")
+    disk.cut()
+    assert {name: data for name, (_, data) in contents(disk.folder).items()} == {"edited": b"the user's"}
+
+
 def open_files(disk):
     """The kernel tells the server of a closed file a moment later."""
     (pid,) = disk.servers.pids

@@ -9,7 +9,7 @@ from contextlib import contextmanager, suppress
 from random import Random
 
 from cluster._world.power import FileLoss, PowerCut
-from cluster._world.proc.volumes.inodes import Inode, stamp_of
+from cluster._world.proc.volumes.inodes import Inode
 from cluster._world.proc.volumes.mounted import as_text
 from cluster._world.proc.volumes.names import NameChange, NameJournal
 from cluster._world.proc.volumes.undo_log import UndoLog, covered
@@ -110,8 +110,9 @@ class Durability:
         self.names.commit_until(max(moment, self._last_sync * is_ext4))
         touched = [*self._logs, *(inode for each in self.names.pending.values() for inode in each.inodes)]
         before = {inode: _name(inode) for inode in touched}
+        spared = {inode for inode in before if inode.was_changed_outside()}  # first, since undoing changes the times
         lost = self._undo_writes(way, moment, rng, is_ext4=is_ext4)
-        undone = list(self.names.undo_all())
+        undone = list(self.names.undo_all(spared))
         # A file that came and went without a sync was there neither for the program nor for the disk.
         paths = {inode: path for inode in touched if (path := before[inode] or _name(inode))}
         return _by_file(paths, lost, undone)
@@ -152,11 +153,11 @@ def _name(inode: Inode) -> bytes:
 @contextmanager
 def _opened(inode: Inode) -> Iterator[int]:
     """Raises OSError for a file that was changed from outside of the mount, which must stay as it is."""
-    found = inode.stat()
+    inode.stat()  # raises if another file has taken its place
     if inode.fd >= 0:
         yield inode.fd
         return
-    if stamp_of(found) != inode.stamp:
+    if inode.was_changed_outside():
         raise OSError("it was changed from outside")
     fd = os.open(inode.path, os.O_RDWR | os.O_NOFOLLOW)
     try:

@@ -78,6 +78,13 @@ class Inode:
             raise OSError(errno.ESTALE, "it was replaced")
         return found
 
+    def was_changed_outside(self) -> bool:
+        """Returns whether the real file was written to since the last program has closed it."""
+        try:
+            return self.kind == stat.S_IFREG and self.fd < 0 and stamp_of(self.stat()) != self.stamp
+        except OSError:
+            return False
+
     def move(self, source: Entry | None, target: Entry | None) -> None:
         if source in self.links:
             self.links.remove(source)

@@ -10,7 +10,7 @@ from __future__ import annotations
 import os
 import stat
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -135,13 +135,13 @@ class NameJournal:
         self.release(change.displaced)
         return [(folder, change.step) for folder in change.folders]
 
-    def undo_all(self) -> Iterator[tuple[NameChange, bytes]]:
+    def undo_all(self, spared: Container[Inode | None]) -> Iterator[tuple[NameChange, bytes]]:
         """Undoes what is pending, and yields each change with the path of its target. One that meets a change from
-        outside of the mount is left as it is."""
+        outside of the mount is left as it is, and so is one that has given a `spared` file a name."""
         for change in reversed(self.pending.values()):
             with suppress(OSError):
                 path = change.target.path
-                if _undo(change):
+                if change.inode not in spared and _undo(change):
                     yield change, path
 
 

@@ -104,7 +104,8 @@ class Requests:
                 if effect is not None and (effect.error or effect.lies):
                     if effect.drops and files.durability.is_dirty(inode):
                         files.durability.drop(inode)
-                    return self._reply(unique, b"", effect.error)
+                    # After ENOSYS the kernel would never send such a request again, and later syncs would do nothing.
+                    return self._reply(unique, b"", errno.EOPNOTSUPP if effect.error == errno.ENOSYS else effect.error)
                 body = handler(inode, request)
             if op == protocol.FSYNC or op == protocol.FSYNCDIR:
                 (os.fdatasync if request[BODY + 8] & 1 else os.fsync)(inode.fd)
@@ -113,8 +114,8 @@ class Requests:
         except OverflowError:
             return self._reply(unique, b"", errno.EINVAL)
         except Exception:  # a mistake here must fail one call, and not leave it waiting for ever
-            traceback.print_exc()
-            return self._reply(unique, b"", errno.EIO)
+            self._reply(unique, b"", errno.EIO)
+            return traceback.print_exc()
         if op == protocol.WRITE and (sync := protocol.sync_after(request, body)):
             return self._answer(sync)
         return self._reply(unique, body)

@@ -273,8 +273,10 @@ def _in_thread(work: Callable[[], None]) -> threading.Thread:
         try:
             work()
         except BaseException:
-            traceback.print_exc()
-            os._exit(1)
+            try:
+                traceback.print_exc()
+            finally:  # also if the log cannot be written, or callers would wait for this thread for ever
+                os._exit(1)
 
     thread = threading.Thread(target=guarded, daemon=True)
     thread.start()
