@@ -4,8 +4,8 @@
 The answer is yes, no or None. None means unknown: the object does not exist, or no store member answers. An unknown
 condition does not hold, and its negation does not hold either. A count of nothing is 0, not unknown. A condition on
 objects is unknown while the observer has not yet seen what the run itself has written. In a run, so is a
-condition that names nothing which the run has ever seen, and one on readiness while the API still describes containers
-that a fault has ended.
+condition that names nothing which the run has ever seen, and one that would hold by the readiness of containers that
+a fault has ended.
 
 In a federation each cluster has an evaluator of its own, and the hub's asks those that a condition names.
 """
@@ -121,6 +121,7 @@ class ConditionEvaluator:
 
     async def own_value(self, condition: Condition) -> ConditionValue:
         context = self.observer.context
+        self.outdated.pop(condition.text, None)
         if context.hub is not context and condition.subject in (*CACHED_KINDS, "object"):
             hosts = await context.world.host_statuses()
             self.dark = federation_conditions.is_dark(hosts)
@@ -128,7 +129,6 @@ class ConditionEvaluator:
                 return federation_conditions.in_the_dark(condition, hosts)
         if condition.subject in CACHED_KINDS and not self.observer.is_current():
             return None
-        self.outdated.pop(condition.text, None)
         return await SUBJECT[condition.subject](self, condition)
 
     def lacks(self, condition: Condition) -> bool:
@@ -157,7 +157,11 @@ class ConditionEvaluator:
             return None
         if _compares(condition):
             value = COMPARE[condition.operator](value, condition.value)
-        return bool(value) is not condition.negated
+        held = bool(value) is not condition.negated
+        return None if held and self._outdated(condition) else held
+
+    def _outdated(self, condition: Condition) -> str:
+        return next((name for part in self.parts(condition) if (name := part.outdated.get(condition.text))), "")
 
     async def wait(self, condition: Condition, within: float) -> bool | None:
         """True as soon as the condition holds. After `within` seconds False, or None if it is unknown."""
@@ -258,8 +262,8 @@ class ConditionEvaluator:
             return f"; the observer has not seen {f'revision {missing}' if missing else 'any objects'} yet"
         if outcome == "ok":
             return ""
-        if names := [name for part in self.parts(condition) if (name := part.outdated.get(condition.text))]:
-            return f"; the status of {names[0]} still describes containers that a fault has ended"
+        if outcome == "unknown" and (name := self._outdated(condition)):
+            return f"; the status of {name} still describes containers that a fault has ended"
         if seen := self.unseen(condition) or self._unmatched(condition) or printed:
             return f"; {seen}"
         if missing_pods:
@@ -278,8 +282,8 @@ class ConditionEvaluator:
 
     # ── objects ──────────────────────────────────────────────────────────────────────────────────────────────
 
-    async def _is_outdated(self, c: Condition, pods: Iterable[Object], name: str = "", claimed: int = 0) -> bool:
-        """Returns whether the readiness of these pods is from before a fault that ended their containers. So is that of
+    async def _note_outdated(self, c: Condition, pods: Iterable[Object], name: str = "", claimed: int = 0) -> None:
+        """Notes it if the readiness of these pods is from before a fault that ended their containers. So is that of
         the object `name` if it has `claimed` more ready pods than there are.
 
         Pods on a machine that is off are left as they are: how long Kubernetes believes in them is worth testing."""
@@ -291,7 +295,6 @@ class ConditionEvaluator:
         up = {host.machine for host in hosts if host.state != "down"}
         if pod := next((pod for pod in suspects if node_of(pod) in up), None):
             self.outdated[c.text] = f"pod {key_of(pod)}" if ended.is_stale(pod) else name
-        return pod is not None
 
     async def node(self, c: Condition) -> ConditionValue:
         name = await self.resolver.resolve_one(c.name) if ":" in c.name else c.name
@@ -341,8 +344,8 @@ class ConditionEvaluator:
             if not node:
                 return None
             pods = [pod for pod in pods if _spec(pod).get("nodeName") == node]
-        if c.predicate in _OF_READINESS and await self._is_outdated(c, pods):
-            return None
+        if c.predicate in _OF_READINESS:
+            await self._note_outdated(c, pods)
         if c.predicate == "are Ready":
             events = self.observer.context.log.events.with_keys(("Pod",))
             seen = [*(e.object for e in events if wanted.matches(e.object)), *pods]
@@ -382,7 +385,8 @@ class ConditionEvaluator:
             return answers[0].prints if answers else None
         match c.predicate:
             case "is Ready":
-                return None if await self._is_outdated(c, [pod]) else is_ready(pod)
+                await self._note_outdated(c, [pod])
+                return is_ready(pod)
             case "is Terminating":
                 return deleting(pod)
             case "is bound":
@@ -404,8 +408,7 @@ class ConditionEvaluator:
         if self.observer.ended and c.predicate in _OF_READINESS:
             selector = from_label_selector(_spec(obj).get("selector"))
             pods = (pod for pod in self.observer.objects("Pod", namespace_of(obj)) if selector.matches(labels_of(pod)))
-            if await self._is_outdated(c, pods, f"{c.subject} {key_of(obj)}", _status(obj).get(fields["ready"]) or 0):
-                return None
+            await self._note_outdated(c, pods, f"{c.subject} {key_of(obj)}", _status(obj).get(fields["ready"]) or 0)
         if c.predicate == "is rolled out":
             return is_rolled_out(obj)
         if c.predicate == "updated" and _status(obj).get("observedGeneration", 0) < generation_of(obj):
@@ -433,8 +436,7 @@ class ConditionEvaluator:
         if not _spec(self.observer.object("Service", c.name) or {}).get("publishNotReadyAddresses"):
             names = ((e.get("targetRef") or {}).get("name", "") for e in ready)
             pods = [pod for name in names if (pod := self.observer.object("Pod", name, where or "default"))]
-            if await self._is_outdated(c, pods, f"the endpoints of {c.name}", len(pods)):
-                return None
+            await self._note_outdated(c, pods, f"the endpoints of {c.name}", len(pods))
         return float(len({a for e in ready for a in e.get("addresses") or ()}))
 
     def lease_object(self, name: str) -> Object | None:
