@@ -1,4 +1,4 @@
-"""A tracked volume beside a plain folder: PostgreSQL, Redis, cached reads and large writes.
+"""Compares a tracked volume with a plain folder under PostgreSQL, Redis, cached reads and large writes.
 
 One pod runs this machine's programs, and has both on the same disk: an emptyDir with the medium Memory is a folder
 that no file server stands before. `--only` takes postgres, redis, read and write.
@@ -14,6 +14,7 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 from shutil import which
+from statistics import median
 
 from bench.boot import LAUNCH, NAME, launch
 from bench.rows import Options, Row, against, missing, row
@@ -68,14 +69,24 @@ def _megabytes_per_second(said: str) -> float:
     return sum(int(count) for count, _ in copied) / sum(float(seconds) for _, seconds in copied) / 1e6
 
 
-def _read(place: str) -> float:
-    fill = f"dd if=/dev/zero of=read bs=1M count={_READ_MB} conv=fsync 2>/dev/null; cat read read >/dev/null"
-    read = "for _ in $(seq 10); do dd if=read of=/dev/null bs=128k 2>&1; done"
-    return _megabytes_per_second(_in_pod(place, f"{fill}; {read}; rm read"))
+def _read() -> list[float]:
+    """Returns the rates for a tracked file, a plain one, and a plain one that was written page by page.
+
+    Linux caches the files of FUSE in single pages. It does so for the third file too, while it may give the second
+    larger folios, which it copies faster. The files take turns, so that other load slows them alike."""
+    blocks = {f"{_TRACKED}/read": 1 << 20, f"{_PLAIN}/read": 1 << 20, f"{_PLAIN}/pages": 4096}
+    fill = "".join(
+        f"dd if=/dev/zero of={file} bs={size} count={(_READ_MB << 20) // size} conv=fsync 2>/dev/null; "
+        for file, size in blocks.items()
+    )
+    files = " ".join(blocks)
+    read = f"for _ in $(seq 10); do for f in {files}; do dd if=$f of=/dev/null bs=128k 2>&1 | tail -1; done; done"
+    lines = _in_pod("/", f"{fill} cat {files} {files} >/dev/null; {read}; rm {files}").splitlines()
+    return [median(map(_megabytes_per_second, lines[at :: len(blocks)])) for at in range(len(blocks))]
 
 
 def _write(place: str, *, keeps: bool) -> float:
-    """The file that it `keeps` is overwritten next, which is what a file server has most to remember of."""
+    """Returns the rate of writing a large file. One that it `keeps` is overwritten next, which costs a server most."""
     write = f"dd if=/dev/zero of=large bs=1M count={_WRITTEN_MB} conv=notrunc 2>&1"
     return _megabytes_per_second(_in_pod(place, f"{write}; {'sync large' if keeps else 'rm large; sync .'}"))
 
@@ -118,6 +129,14 @@ def _compared(what: str, load: Callable[[str], float], rounds: int, unit: str) -
     return [_beside(what, [(load(_TRACKED), load(_PLAIN)) for _ in range(rounds)], unit)]
 
 
+def _reads(rounds: int) -> list[Row]:
+    rates = [_read() for _ in range(rounds)]
+    return [
+        _beside("reading a cached file", [(ours, plain) for ours, plain, _ in rates], "MB/s"),
+        _beside("the same beside a file in single pages", [(ours, paged) for ours, _, paged in rates], "MB/s"),
+    ]
+
+
 def _writes(rounds: int) -> list[Row]:
     new, over = [], []
     for _ in range(rounds):
@@ -142,7 +161,7 @@ def _measure(part: str, options: Options) -> list[Row]:
         if not which("redis-server"):
             return [missing("Redis", "Redis is not installed: apt-get install redis-server")]
         return _compared("SETs of Redis with appendfsync always", _redis, rounds, "per s")
-    return _compared("reading a cached file", _read, rounds, "MB/s") if part == "read" else _writes(rounds)
+    return _reads(rounds) if part == "read" else _writes(rounds)
 
 
 def run(options: Options) -> list[Row]:
