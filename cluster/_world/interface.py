@@ -83,7 +83,7 @@ class World(Protocol):
         Returns what `cut` has done to each volume that a real container has mounted there since the last power cut."""
 
     async def crash_points(self) -> Mapping[str, CrashProgress]:
-        """How far each `CrashPoint` has counted, by its id, healed rules included."""
+        """Returns how far each `CrashPoint` has counted, by its id, healed rules included."""
 
     async def poweron(self, machine: str) -> None:
         """Boot all hosts of the machine that are down, with their disks."""

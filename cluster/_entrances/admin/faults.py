@@ -1,4 +1,4 @@
-"""The one rule for faults on a running cluster: each has an ID, is listed, and ends when its time is over or on `heal`.
+"""Faults on a running cluster follow one rule: each has an ID, is listed, and ends when its time is over or on `heal`.
 
 The supervisor keeps the list (`supervisor/held_faults.py`). Every entrance puts its faults there through `carry_out`.
 """
@@ -37,7 +37,7 @@ _attending: set[asyncio.Task[None]] = set()
 
 
 class ListingInjector(Injector):
-    """An injector whose faults the supervisor lists. `attends` is as for `carry_out`."""
+    """The supervisor lists the faults of this injector. `attends` is as for `carry_out`."""
 
     def __init__(self, context: RunContext, *, attends: bool = True) -> None:
         super().__init__(context)

@@ -27,7 +27,7 @@ class Status:
 
 @dataclass(frozen=True, slots=True)
 class FaultInForce:
-    """A fault that `heal(id)` ends. `until` is the cluster's time at which it ends by itself, or None."""
+    """Describes a fault that `heal(id)` ends. `until` is the cluster's time at which it ends by itself, or None."""
 
     id: str
     type: str

@@ -1,4 +1,4 @@
-"""The list of faults in a simulated cluster, which has no supervisor and only one user."""
+"""Lists the faults of a simulated cluster, which has no supervisor and only one user."""
 
 from __future__ import annotations
 

@@ -32,8 +32,8 @@ _EXAMPLE_POD = "pod:web-0"
 
 @dataclass(frozen=True, slots=True)
 class Advice:
-    """A change after which an entry is accepted: another `action`, new `fields`, and fields to do `without`. `lead`
-    begins the sentence if there are new fields."""
+    """Describes a change after which an entry is accepted: another `action`, new `fields`, and fields to do `without`.
+    `lead` begins the sentence if there are new fields."""
 
     lead: str = ""
     action: str = ""

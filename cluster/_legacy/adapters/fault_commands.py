@@ -1,3 +1,3 @@
-"""A sentence of the help of `kill` and `pause`, from the time before they took `--for`."""
+"""Keeps a sentence of the help of `kill` and `pause`, from the time before they took `--for`."""
 
 UNDONE = '`strike "{}: TARGET" --for 5s` undoes it after a while.'

@@ -1,4 +1,5 @@
-"""A disk behind a real file server, without a cluster. The test process plays the fork server and the container."""
+"""Puts a disk behind a real file server, without a cluster. The test process plays the fork server and the
+container."""
 
 import os
 import selectors

@@ -1,4 +1,4 @@
-"""The faults of a tracked volume, as a program feels them, whichever way it writes."""
+"""A program feels the faults of a tracked volume, whichever way it writes."""
 
 import ctypes
 import errno

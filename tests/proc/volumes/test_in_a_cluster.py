@@ -1,4 +1,4 @@
-"""Tracked volumes as the pods of a cluster have them: only a fault loses what a program has written."""
+"""In the tracked volumes of a cluster, only a fault loses what a program has written."""
 
 import os
 import signal

@@ -1,4 +1,4 @@
-"""What a power cut keeps and loses, case by case, and what its evidence says."""
+"""These cases show what a power cut keeps and loses, and what its evidence says."""
 
 import mmap
 import os

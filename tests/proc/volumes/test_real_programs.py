@@ -1,4 +1,4 @@
-"""The shipped power cuts on real programs: each unsafe setting loses acknowledged writes, and its safe twin none."""
+"""In the shipped power cuts on real programs, each unsafe setting loses acknowledged writes, and its safe twin none."""
 
 import re
 

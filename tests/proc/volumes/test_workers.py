@@ -1,4 +1,4 @@
-"""The faults of a worker, and shapes of partitions, as the programs in its pods feel them."""
+"""The programs in pods feel the faults of their worker, and the shapes of partitions."""
 
 import json
 import socket
@@ -50,7 +50,7 @@ def cluster(tmp_path_factory):
 
 
 class Probe:
-    """A pod that answers with the value of a line of Python."""
+    """This pod answers with the value of a line of Python."""
 
     def __init__(self, cluster, name, app="probe"):
         self.cluster, self.name = cluster, name

@@ -1,4 +1,4 @@
-"""How a starting container gets a volume from a file server: as a mount that is passed over a socket."""
+"""A starting container gets a volume from a file server as a mount that is passed over a socket."""
 
 from __future__ import annotations
 

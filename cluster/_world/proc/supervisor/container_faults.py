@@ -52,7 +52,7 @@ class Container(Protocol):
 
     @property
     def tracked(self) -> list[str]:
-        """The mountPaths of its volumes that a file server has."""
+        """Returns the mountPaths of its volumes that a file server has."""
 
     @property
     def contained(self) -> bool: ...

@@ -1,4 +1,4 @@
-"""The faults that are no rules: hosts that are down or paused, wrong clocks, and what a client keeps going.
+"""Keeps the faults that are no rules: hosts that are down or paused, wrong clocks, and what a client keeps going.
 
 Each has an ID such as h1, and holds the hosts and clocks that it has changed. A host comes back when the last fault
 that holds it ends.

@@ -1,4 +1,4 @@
-"""Volumes that know what is durable. A file server stands between containers and each disk, as a FUSE file system.
+"""These volumes know what is durable. A file server stands between containers and each disk, as a FUSE file system.
 
 A disk is the folder of one machine, with its claims, hostPath and emptyDir volumes, or one claim that travels. The
 server writes every change through to that folder at once, and keeps what would undo it until it is synced. So only a

@@ -20,7 +20,7 @@ _MOST_FILES, _MOST_BUFFERED = 20_000, 16 << 20
 
 
 class Durability:
-    """`scratch` is an empty folder outside of the disk, on the same file system."""
+    """Keeps the unsynced changes of a disk. `scratch` is an empty folder outside of it, on the same file system."""
 
     def __init__(self, scratch: bytes) -> None:
         self.names = NameJournal(scratch)
@@ -36,7 +36,7 @@ class Durability:
         return self._step
 
     def before_change(self, inode: Inode, offset: int, length: int, size: int, shrinks: bool = False) -> None:
-        """Call it before so many bytes of an open file of this `size` are replaced, added or cut off."""
+        """Notes that `length` bytes of an open file of this `size` are about to be replaced, added or cut off."""
         self._step += 1
         log = self._logs.get(inode)
         if log is None:
@@ -55,7 +55,7 @@ class Durability:
             self._forget_all()
 
     def renamed(self, change: NameChange) -> None:
-        """Call it after any change of a folder."""
+        """Notes a change of a folder that has been made."""
         change.step, change.since = self.next_step(), time.monotonic()
         self.names.add(change)
         if change.inode in self._logs and change.inode and change.displaced:

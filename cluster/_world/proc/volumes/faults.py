@@ -75,7 +75,7 @@ class DiskFaults:
             source = source.rpartition(b"/")[0]
 
     def meet(self, call: str, paths: Sequence[bytes], thread: int, *, is_dirty: bool = False) -> Effect:
-        """`thread` is 0 if the kernel itself writes the pages of a mapping."""
+        """Returns what the rules do to a call. `thread` is 0 if the kernel itself writes the pages of a mapping."""
         views = [view for path in paths for view in self.views(path)]
         if thread and len({each.label for each, _ in views}) > 1 and (caller := self._caller(thread)):
             views = [view for view in views if (view[0].pod, view[0].container) == caller]

@@ -249,7 +249,7 @@ class FileSystem:
         return NUMBER.pack(os.lseek(inode.fd, offset, whence))
 
     def _sync(self, inode: Inode, request: memoryview) -> bytes:
-        """The caller syncs the real file, while other requests go on."""
+        """Lets a file or folder count as durable. The caller syncs the real one, while other requests go on."""
         self.durability.sync(inode)
         return bytes(request[protocol.SYNCED :])
 

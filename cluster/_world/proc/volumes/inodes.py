@@ -1,4 +1,5 @@
-"""The files of a disk that the kernel or an unsynced change knows. Paths begin at the working directory, the disk."""
+"""Keeps the files of a disk that the kernel or an unsynced change knows. Paths begin at the working directory, the
+disk."""
 
 from __future__ import annotations
 
@@ -13,7 +14,7 @@ from cluster._world.proc.volumes.protocol import ROOT
 
 
 class Entry(NamedTuple):
-    """A name in a folder."""
+    """An entry is a name in a folder."""
 
     folder: Inode
     name: bytes
@@ -40,7 +41,7 @@ class Entry(NamedTuple):
 
 
 class Inode:
-    """One file or folder. `node` is the kernel's number for it, and `ino` that of the real file.
+    """An inode is one file or folder. `node` is the kernel's number for it, and `ino` that of the real file.
 
     `links` are its names that are known. `hidden` has the paths outside of the disk that keep it after it has lost a
     name, until that is durable. `fd` is open while `handles` are. `stamp` is its size and time when the last was
@@ -62,7 +63,7 @@ class Inode:
 
     @property
     def path(self) -> bytes:
-        """A path that leads to it. Raises OSError if none is left."""
+        """Returns a path that leads to it. Raises OSError if none is left."""
         if self.links:
             return self.links[0].path
         if self.node == ROOT:

@@ -1,4 +1,4 @@
-"""One volume of one container, as the kubelet describes it to the fork server."""
+"""The kubelet describes each volume of a container to the fork server with this value."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The changes of folders that are not durable yet, and their undoing.
+"""Keeps the changes of folders that are not durable yet, and undoes them.
 
 A sync of a folder makes its changes durable, and with them all that they rest on: the earlier changes of the other
 folder of a rename, and the folder's own name, as on every file system of Linux. What is left can therefore be undone
@@ -23,7 +23,7 @@ _MOST_CHANGES, _MOST_HIDDEN_BYTES = 20_000, 4 << 30
 
 @dataclass(slots=True, eq=False)
 class Displaced:
-    """A file that has lost a name. It is kept at `path`; a folder was empty, and is made anew."""
+    """Describes a file that has lost a name and is kept at `path`. A folder was empty, and is made anew."""
 
     inode: Inode
     mode: int

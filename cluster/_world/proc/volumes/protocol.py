@@ -1,4 +1,4 @@
-"""The messages of FUSE, in version 7.33 of the kernel's protocol. See fuse(4)."""
+"""Reads and builds the messages of FUSE, in version 7.33 of the kernel's protocol. See fuse(4)."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def sync_after(write: memoryview, answer: bytes) -> memoryview | None:
 
 
 def _attributes(found: os.stat_result, hidden_links: int) -> bytes:
-    """Every file belongs to the one user that the server's namespace has."""
+    """Packs the attributes of a file. Every file belongs to the one user that the server's namespace has."""
     read, written, changed = (divmod(each, 10**9) for each in (found.st_atime_ns, found.st_mtime_ns, found.st_ctime_ns))
     return _ATTRIBUTES.pack(
         *(found.st_ino, found.st_size, found.st_blocks, read[0], written[0], changed[0]),

@@ -43,7 +43,7 @@ _PENDING_SIGNALS = re.compile(rb"^(?:Sig|Shd)Pnd:\s+(\w+)", re.MULTILINE)
 
 @dataclass(slots=True)
 class _Held:
-    """A request that waits until `due`. Without an `effect` it waits for the end of a stall, and has met no rule."""
+    """This request waits until `due`. Without an `effect` it waits for the end of a stall, and has met no rule."""
 
     request: memoryview
     due: float
@@ -51,7 +51,7 @@ class _Held:
 
 
 class Requests:
-    """`wake` is called when a request has begun to wait, or a crash point was reached."""
+    """Answers the kernel. `wake` is called when a request has begun to wait, or a crash point was reached."""
 
     def __init__(self, files: FileSystem, faults: DiskFaults, wake: Callable[[], None]) -> None:
         self.lock = threading.Lock()

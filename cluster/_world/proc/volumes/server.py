@@ -1,4 +1,4 @@
-"""The process that serves one disk. It mounts the disk in a namespace of its own, when the first container asks.
+"""This process serves one disk. It mounts the disk in a namespace of its own, when the first container asks.
 
 The fork server's orders come over a socket, in the frames of `control_protocol.py`:
 
@@ -68,7 +68,7 @@ def mount(target: str) -> int:
 
 
 class Server:
-    """The working directory is the disk. `folder` is the server's own, which it removes in the end."""
+    """Serves the working directory, which is the disk. `folder` is the server's own, which it removes in the end."""
 
     def __init__(self, folder: str, link: socket.socket, listener: socket.socket) -> None:
         self._folder, self._mount = folder, f"{folder}/mount"

@@ -65,8 +65,9 @@ class _Process:
 
 @dataclass(slots=True)
 class _Disk:
-    """`mounts` are by source. `users` are the running containers, each with its machine. `machines` are those that
-    may have written since the last power cut. With `has_forgotten`, its server has ended by itself since then."""
+    """Describes one disk. `mounts` are by source. `users` are the running containers, each with its machine. `machines`
+    are those that may have written since the last power cut. With `has_forgotten`, its server has ended by itself since
+    then."""
 
     path: str
     scratch: str
@@ -84,7 +85,8 @@ class _Disk:
 
 
 class VolumeServers:
-    """`count` takes the evidence of rules. `on_loss` gets the ids of the containers whose server has ended."""
+    """Runs the file servers of a cluster. `count` takes the evidence of rules. `on_loss` gets the ids of the containers
+    whose server has ended."""
 
     def __init__(
         self, selector: selectors.BaseSelector, count: Counter, on_loss: Callable[[list[str]], None], *, tracks: bool
@@ -184,7 +186,7 @@ class VolumeServers:
     # ── faults ───────────────────────────────────────────────────────────────────────────────────────────────
 
     def update(self, version: int, rules: Iterable[Rule], added: Iterable[Rule]) -> None:
-        """`rules` are all that are in force, and `added` those among them that were not before."""
+        """Passes the rules on. `rules` are all that are in force, and `added` those among them that were not before."""
         self._version, self._rules = version, [rule for rule in _of_volumes(rules) if rule.way not in DAMAGES]
         new = _of_volumes(added)
         for disk in self._disks.values():
@@ -216,7 +218,7 @@ class VolumeServers:
                 self._count(rule.id, volume.label, out_of_reach_effect(why), 0, 1)
 
     def cut_power(self, machine: str, cut: PowerCut, done: Callable[[list[VolumeLoss]], None]) -> None:
-        """Call it when the machine's containers have been killed."""
+        """Lets a machine's disks lose what was not synced. Call it when its containers have been killed."""
         self._tidy(at_once=True)
         disks = [each for each in self._disks.values() if machine in each.machines]
         outlooks = [_switch_off(disk, machine) for disk in disks]
@@ -304,7 +306,7 @@ class VolumeServers:
 
 @dataclass(frozen=True, slots=True)
 class _Outlook:
-    """What a power cut can do to the `volumes` that one machine has on a disk. If the disk `is_served`, its server
+    """Says what a power cut can do to the `volumes` that one machine has on a disk. If the disk `is_served`, its server
     carries the cut out."""
 
     volumes: list[MountedVolume]
@@ -343,7 +345,8 @@ def _loss_in(volume: MountedVolume, files: Iterable[FileLoss]) -> VolumeLoss:
 
 
 def _become_server(disk: str, folder: str, link: socket.socket, listener: socket.socket) -> None:
-    """It does not die with its parent, because the containers that do still have pages to write."""
+    """Turns a forked child into a file server. It does not die with its parent, because the containers that do still
+    have pages to write."""
     try:
         from cluster._world.proc.volumes import server  # a cluster without volumes does without this import
 

@@ -1,4 +1,4 @@
-"""How full one volume is."""
+"""Knows how full one volume is."""
 
 from __future__ import annotations
 

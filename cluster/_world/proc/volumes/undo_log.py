@@ -38,7 +38,8 @@ class Record(NamedTuple):
 
 
 class UndoLog:
-    """`spill` is the file into which it moves its records when memory is short. `since` is the time of its first."""
+    """Undoes the changes of one file. `spill` is the file into which it moves its records when memory is short. `since`
+    is the time of its first."""
 
     __slots__ = ("_blocks", "_coarse", "_count", "_spill", "_spilled", "buffer", "since")
 

@@ -1,4 +1,5 @@
-"""Every action against every kind of target. What is accepted can be carried out, and advice leads to acceptance."""
+"""Every action is tried on every kind of target. What is accepted can be carried out, and advice leads to
+acceptance."""
 
 import json
 
