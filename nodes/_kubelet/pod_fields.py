@@ -219,7 +219,11 @@ GAPS = (
     Gap("VolumeMount.mountPropagation", BOTH, _PLAIN_MOUNTS, _other_than("None"), "unless it is None"),
     Gap("VolumeMount.recursiveReadOnly", BOTH, _PLAIN_MOUNTS, _other_than("Disabled", "IfPossible"), "for Enabled"),
     Gap("VolumeMount.bindMountOptions", BOTH, _PLAIN_MOUNTS),
-    Gap("EmptyDirVolumeSource.medium EmptyDirVolumeSource.mode", BOTH, "an emptyDir is an ordinary folder on disk"),
+    Gap(
+        "EmptyDirVolumeSource.medium EmptyDirVolumeSource.mode",
+        BOTH,
+        "an emptyDir is an ordinary folder on disk, which a reboot empties if the medium is Memory",
+    ),
     Gap("VolumeProjection.podCertificate VolumeProjection.clusterTrustBundle", BOTH, "no certificate file appears"),
     Gap(
         "Container.volumeDevices PodSpec.resourceClaims ResourceRequirements.claims",

@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 import shutil
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from pathlib import Path
 
 from cluster._world.proc.remove_tree import remove_tree
@@ -110,11 +111,12 @@ class ContainerFiles:
         volumes, found = {volume.name: volume for volume in spec.volumes}, []
         for mount, source in sources:
             volume = volumes.get(mount.volume) or Volume(mount.volume)
-            if volume.files is None and not volume.in_memory:
+            if volume.files is None:
                 place, scratch = self.folder_of(spec.key.pod, volume), self.root.parent / UNSYNCED
-                disk = place if volume.disk else os.path.realpath(self.root)
+                disk = place if volume.disk or volume.in_memory else os.path.realpath(self.root)
                 paths = os.path.realpath(source), place, disk, os.path.realpath(scratch)
-                found.append(MountedVolume(target_of(mount), *paths, volume.capacity, bool(volume.disk)))
+                mounted = MountedVolume(target_of(mount), *paths, volume.capacity, bool(volume.disk))
+                found.append(replace(mounted, in_memory=volume.in_memory))
         return tuple(found)
 
     def _source(self, key: ContainerKey, volume: Volume, mount: Mount) -> Path:

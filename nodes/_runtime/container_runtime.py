@@ -25,7 +25,7 @@ from cluster._world.proc.network.interceptor import Origin
 from cluster._world.proc.network.ports import CONTAINED
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.sandbox.launch import Keeper, open_terminal
-from cluster._world.proc.sandbox.spec import CAPABILITIES, Bind, Sandbox
+from cluster._world.proc.sandbox.spec import CAPABILITIES, SHARED_MEMORY, Bind, Sandbox
 from cluster._world.proc.supervisor.container_protocol import SignalRequest, StartRequest
 from cluster._world.proc.supervisor.strays import MARK
 from cluster._world.proc.volumes.mounted import MountedVolume
@@ -165,7 +165,7 @@ class ContainerRuntime(ForkedRuntime):
             (folder / MESSAGE).touch()
             binds.append(Bind(str(folder / MESSAGE), os.path.join("/", isolation.message_path)))
         (shared := self._files.root / spec.key.pod / ".shm").mkdir(exist_ok=True)
-        return [*binds, Bind(str(shared), "/dev/shm")]
+        return [*binds, Bind(str(shared), SHARED_MEMORY)]
 
     async def _pids_of(self, spec: ContainerSpec) -> str:
         """Returns the id of the container whose PID namespace this one joins, if any."""

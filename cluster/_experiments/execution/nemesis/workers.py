@@ -90,7 +90,7 @@ async def _end_containers(act: ActionContext, result: ActionResult, workers: Seq
     cut = PowerCut("lost" if act.arg("disk") == "synced" else "kept")
     losses = [loss for worker in workers for loss in await act.context.world.poweroff(worker, cut)]
     act.observer.note_power_cut(workers)
-    result.losses = losses if cut.unsynced == "lost" else []
+    result.losses = [each for each in losses if cut.unsynced == "lost" or each.bytes or each.names]
     await end_pauses(act, workers)
     if act.arg("disk") == "wipe":
         result.container_rules = await act.install_rules([replace(containers.WIPE, src=tuple(workers))])

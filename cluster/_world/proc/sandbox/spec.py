@@ -12,6 +12,9 @@ CAPABILITIES = {
 }
 """What root may do in a container by default, with the numbers of capabilities(7)."""
 
+SHARED_MEMORY = "/dev/shm"
+"""The first bind with this target is the folder that the containers of a pod share as their memory."""
+
 
 @dataclass(frozen=True, slots=True)
 class Served:

@@ -89,7 +89,7 @@ class StartRequest(Request):
     transient: bool = False
     """Whether the fork server forgets the container as soon as it has ended."""
     volumes: tuple[MountedVolume, ...] = ()
-    """Its volumes that are folders on a disk, unlike those of ConfigMaps and the like."""
+    """Its volumes that are folders on a disk or in memory, unlike those of ConfigMaps and the like."""
 
     @property
     def names(self) -> tuple[str, str]:

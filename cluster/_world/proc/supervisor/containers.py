@@ -25,7 +25,7 @@ from cluster._world.proc.network.interceptor import Interceptor, Origin
 from cluster._world.proc.network.seccomp import SystemCall
 from cluster._world.proc.sandbox.identity import Identities
 from cluster._world.proc.sandbox.launch import SYNC, SYNCFS, Launch, Place, Program, describe
-from cluster._world.proc.sandbox.spec import Sandbox
+from cluster._world.proc.sandbox.spec import SHARED_MEMORY, Sandbox
 from cluster._world.proc.supervisor.container_faults import ContainerFaults
 from cluster._world.proc.supervisor.container_logs import ContainerLog
 from cluster._world.proc.supervisor.container_memory import GLANCE, MemoryWatch
@@ -48,6 +48,7 @@ from cluster._world.proc.supervisor.control_protocol import Message, SelectorCon
 from cluster._world.proc.supervisor.log_timestamps import LogTimestamps
 from cluster._world.proc.supervisor.os_process import descendants
 from cluster._world.proc.supervisor.strays import MARK, end_strays_of_container
+from cluster._world.proc.volumes.memory import empty
 
 _HANDLED_SIGNALS = re.compile(rb"^Sig(?:Blk|Ign|Cgt):\s+(\w+)", re.MULTILINE)
 
@@ -498,6 +499,13 @@ class Containers:
             if forget:
                 del self._by_id[container.id]
         return len(running)
+
+    def empty_shared_memory(self, machine: str) -> None:
+        """Empties the /dev/shm of a machine's pods. Call it when their containers have been killed."""
+        sandboxes = (each.sandbox for each in self._by_id.values() if each.machine == machine and each.sandbox)
+        firsts = (next((b.source for b in each.binds if b.target == SHARED_MEMORY), "") for each in sandboxes)
+        for folder in set(filter(None, firsts)):
+            empty(folder)
 
     def reaped(self, pid: int, code: int, number: int, hosts: Collection[int] = ()) -> None:
         """Its leader has ended and its group is killed: report it to the machine's kubelet and to the supervisor.

@@ -192,6 +192,7 @@ class ForkServer:
         """Answers when the volumes have lost what they lose."""
         self._interceptor.poweroff(message["machine"])
         self._containers.kill(message["machine"], forget=message["forget"])
+        self._containers.empty_shared_memory(message["machine"])
         self._containers.volumes.cut_power(
             message["machine"],
             PowerCut(**message["cut"]) if "cut" in message else PowerCut("kept"),

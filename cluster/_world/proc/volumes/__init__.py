@@ -16,5 +16,6 @@ power cut loses anything: whatever else ends, the folder has all that programs h
     durability  what is unsynced on a disk, and what a power cut makes of it
     space       how full a volume is
     faults      what the rules in force do to one call
+    memory      empties the volumes in memory when their machine goes off
     damage      flips, truncates, tears and removes files
 """

@@ -12,18 +12,20 @@ from cluster._world.container_rules import VolumeFault
 from cluster._world.proc.volumes.mounted import MountedVolume, as_text
 from cluster._world.proc.volumes.undo_log import PAGE, SECTOR
 
-EFFECTS = {
-    "flip": "had a bit of a file flipped",
-    "truncate": "had a file truncated",
-    "tear": "had a file torn",
-    "wipe": "had a file removed",
+_EFFECTS = {
+    "flip": "had a bit of {} flipped",
+    "truncate": "had {} truncated",
+    "tear": "had {} torn",
+    "wipe": "had {} removed",
 }
+_MOST_NAMED = 5
+"""The evidence names so many files of a volume, and only counts the others."""
 
 
-def damage(rule: VolumeFault, volume: MountedVolume, done: set[int]) -> Iterator[tuple[os.stat_result, bool]]:
-    """Yields each file that the rule covers, and whether it was hit. `done` has the files that another mount has led
-    to already. No link is followed."""
-    source = volume.on_disk(volume.source)
+def damage(rule: VolumeFault, volume: MountedVolume, done: set[int]) -> Iterator[tuple[os.stat_result, str, bool]]:
+    """Yields each file that the rule covers, the effect for the evidence, and whether it was hit. `done` has the files
+    that another mount has led to already. No link is followed."""
+    source, hits = volume.on_disk(volume.source), 0
     for path in _below(source):
         inside = as_text(path[len(source) + 1 :])
         with suppress(OSError):
@@ -36,7 +38,9 @@ def damage(rule: VolumeFault, volume: MountedVolume, done: set[int]) -> Iterator
                 _remove(path, found, is_mount=not inside) if rule.way == "wipe" else _spoil(path, rule.way, rng)
             if rule.way != "wipe" or not is_hit:
                 done.add(found.st_ino)
-            yield found, is_hit
+            hits += is_hit
+            name = f"{volume.target}/{inside}".rstrip("/") if hits <= _MOST_NAMED else "another file"
+            yield found, _EFFECTS[rule.way].format(name) if is_hit else "had a file spared", is_hit
 
 
 def _below(source: bytes) -> Iterator[bytes]:

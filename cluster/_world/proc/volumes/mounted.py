@@ -12,7 +12,8 @@ class MountedVolume:
     """The container sees `source` at `target`. `source` lies in the `volume`, and that on the `disk`. All are absolute
     paths. The disk's server may keep files of its own below `scratch`, on the same file system.
 
-    A volume holds at most `capacity` bytes, unless that is 0. One that `travels` is not on its machine's own disk."""
+    A volume holds at most `capacity` bytes, unless that is 0. One that `travels` is not on its machine's own disk. One
+    that is `in_memory` is a disk of its own, which is never tracked."""
 
     target: str
     source: str
@@ -24,6 +25,7 @@ class MountedVolume:
     pod: str = ""
     container: str = ""
     machine: str = ""
+    in_memory: bool = False
 
     @property
     def label(self) -> str:

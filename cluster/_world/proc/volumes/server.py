@@ -34,7 +34,7 @@ from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.sandbox import kernel, namespaces
 from cluster._world.proc.supervisor.control_protocol import FrameReader, Message, encode_frame
 from cluster._world.proc.volumes import protocol
-from cluster._world.proc.volumes.damage import EFFECTS, damage
+from cluster._world.proc.volumes.damage import damage
 from cluster._world.proc.volumes.faults import DiskFaults
 from cluster._world.proc.volumes.filesystem import FileSystem
 from cluster._world.proc.volumes.mounted import MountedVolume
@@ -212,8 +212,8 @@ class Server:
             for volume in (each for mounts in self._faults.mounts.values() for each in mounts if each.is_met_by(rule)):
                 if rule.way == "wipe":  # or a power cut would bring back what was removed before
                     self._files.durability.names.commit_below(volume.on_disk(volume.source))
-                for found, is_hit in damage(rule, volume, done):
-                    self._faults.count(rule, volume, EFFECTS[rule.way] if is_hit else "had a file spared", is_hit)
+                for found, effect, is_hit in damage(rule, volume, done):
+                    self._faults.count(rule, volume, effect, is_hit)
                     if is_hit:
                         self._stale += self._files.changed_outside(found, is_removed=rule.way == "wipe")
 

@@ -17,7 +17,7 @@ from functools import cache, partial
 from pathlib import Path
 
 from cluster._world.container_rules import DAMAGES, SYNC_WAYS, CrashPoint, VolumeFault, out_of_reach_effect
-from cluster._world.faults import Rule, to_data
+from cluster._world.faults import POD, Rule, to_data
 from cluster._world.power import CrashProgress, FileLoss, PowerCut, Spared, VolumeLoss
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.sandbox.served import listen_in
@@ -26,6 +26,7 @@ from cluster._world.proc.supervisor.control_protocol import Message, SelectorCon
 from cluster._world.proc.supervisor.os_process import default_signals, set_process_name
 from cluster._world.proc.syscalls import close_all_but
 from cluster._world.proc.trial import try_in_child
+from cluster._world.proc.volumes.memory import empty
 from cluster._world.proc.volumes.mounted import MountedVolume, as_text
 
 Counter = Callable[[str, str, str, int, int], None]
@@ -125,7 +126,7 @@ class VolumeServers:
         served = {}
         for volume in volumes:
             disk = self._disks.setdefault(volume.disk, _Disk(volume.disk, volume.scratch))
-            if not self._tracks:
+            if not self._tracks or volume.in_memory:
                 disk.obstacle = ""
             elif why := unavailable() if has_namespaces else "its containers have no namespaces":
                 disk.obstacle = why
@@ -189,6 +190,7 @@ class VolumeServers:
         """Passes the rules on. `rules` are all that are in force, and `added` those among them that were not before."""
         self._version, self._rules = version, [rule for rule in _of_volumes(rules) if rule.way not in DAMAGES]
         new = _of_volumes(added)
+        self._note_only_memory(new)
         for disk in self._disks.values():
             self._note_unreached(disk, disk.volumes(), new)
             for rule in (each for each in new if each.way in DAMAGES):
@@ -206,7 +208,7 @@ class VolumeServers:
         process.link.send({"op": "rules", "version": self._version, "rules": list(map(to_data, rules))})
 
     def _note_unreached(self, disk: _Disk, volumes: Iterable[MountedVolume], rules: Iterable[VolumeFault]) -> None:
-        needing = [rule for rule in rules if rule.way in SYNC_WAYS or isinstance(rule, CrashPoint)]
+        needing = list(filter(_needs_tracking, rules))
         remedy = "start the cluster with `up --track-volumes`, or give the scenario `trackVolumes: true`"
         why = (
             f"its volumes cannot be tracked: {disk.obstacle}"
@@ -214,12 +216,31 @@ class VolumeServers:
             else f"its volumes are not tracked; {remedy}"
         )
         for volume in volumes if disk.obstacle is not None else ():
-            for rule in (each for each in needing if volume.is_met_by(each)):
+            for rule in (each for each in needing if volume.is_met_by(each) and not volume.in_memory):
                 self._count(rule.id, volume.label, out_of_reach_effect(why), 0, 1)
 
+    def _note_only_memory(self, rules: Iterable[VolumeFault]) -> None:
+        """A volume in memory keeps a fault out of reach only if that meets no other, and names the volume's pod."""
+        for rule in filter(_needs_tracking, rules):
+            met = [each for disk in self._disks.values() for each in disk.volumes() if each.is_met_by(rule)]
+            if all(each.in_memory for each in met):
+                for volume in (each for each in met if POD + each.pod in rule.src):
+                    why = f"{volume.target} is in memory, where a sync means nothing; `poweroff` empties it"
+                    self._count(rule.id, volume.label, out_of_reach_effect(why), 0, 1)
+
+    def _empty_memory(self, machine: str) -> list[VolumeLoss]:
+        losses: list[VolumeLoss] = []
+        for disk in self._disks.values():
+            if own := [each for each in disk.volumes() if each.in_memory and each.machine == machine]:
+                files = empty(disk.path)
+                losses += (_loss_in(each, files) for each in own)
+        return losses
+
     def cut_power(self, machine: str, cut: PowerCut, done: Callable[[list[VolumeLoss]], None]) -> None:
-        """Lets a machine's disks lose what was not synced. Call it when its containers have been killed."""
+        """Lets a machine's disks lose what was not synced, and its memory everything. Call it when its containers have
+        been killed."""
         self._tidy(at_once=True)
+        of_memory = self._empty_memory(machine)
         disks = [each for each in self._disks.values() if machine in each.machines]
         outlooks = [_switch_off(disk, machine) for disk in disks]
         struck = [disk for disk, each in zip(disks, outlooks, strict=True) if each.is_served]
@@ -227,7 +248,7 @@ class VolumeServers:
         def answered(answers: list[Message | None]) -> None:
             left = iter(answers)
             losses = [loss for each in outlooks for loss in each.losses(next(left) if each.is_served else None)]
-            done(list({(each.pod, each.mount): each for each in losses}.values()))
+            done(list({(each.pod, each.mount): each for each in (*losses, *of_memory)}.values()))
 
         self._ask(struck, {"op": "cut", "cut": asdict(cut)}, answered)
         for disk in struck:
@@ -323,13 +344,17 @@ class _Outlook:
 def _switch_off(disk: _Disk, machine: str) -> _Outlook:
     disk.machines.discard(machine)
     disk.users = {id: each for id, each in disk.users.items() if each.machine != machine}
-    own = [each for each in disk.volumes() if each.machine == machine]
+    own = [each for each in disk.volumes() if each.machine == machine and not each.in_memory]
     if disk.obstacle is not None:
         return _Outlook(own, "untracked", disk.obstacle)
     if disk.machines:
         return _Outlook(own, "shared")
     has_forgotten, disk.has_forgotten = disk.has_forgotten, False
     return _Outlook(own, "forgotten" if has_forgotten else "", is_served=disk.process is not None)
+
+
+def _needs_tracking(rule: VolumeFault) -> bool:
+    return rule.way in SYNC_WAYS or isinstance(rule, CrashPoint)
 
 
 def _of_volumes(rules: Iterable[Rule]) -> list[VolumeFault]:

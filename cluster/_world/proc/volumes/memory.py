@@ -1,0 +1,27 @@
+"""A volume in memory is an ordinary folder, which this module empties when its machine loses power or reboots."""
+
+from __future__ import annotations
+
+import os
+import stat
+from contextlib import suppress
+from pathlib import Path
+
+from cluster._world.power import FileLoss
+from cluster._world.proc.remove_tree import remove_tree
+from cluster._world.proc.volumes.mounted import as_text
+
+
+def empty(folder: str) -> list[FileLoss]:
+    """Removes all that is in a folder, and follows no link. Returns what was lost, with paths that begin at "./"."""
+    top, lost = os.fsencode(folder), []
+    for parent, folders, files in os.walk(top):
+        for path in (os.path.join(parent, name) for name in (*folders, *files)):
+            with suppress(OSError):
+                found = os.lstat(path)
+                size = found.st_size if stat.S_ISREG(found.st_mode) else 0
+                lost.append(FileLoss(f".{as_text(path.removeprefix(top))}", size, 1))
+    with suppress(OSError):  # its pod has just been removed
+        for name in os.listdir(folder):
+            remove_tree(Path(folder, name))
+    return lost
