@@ -72,6 +72,7 @@ _QUERY_INTERVAL = 0.5
 _POWER_INTERVAL = 0.25
 """Seconds between two looks at whether a member is off, which no watch reports."""
 _OF_READINESS = ("ready", "are Ready", "is Ready", "available", "is rolled out")
+_OF_NODE_READINESS = ("ready", "notready", "are Ready", "is Ready", "is NotReady", "are NotReady")
 HASH_TIMEOUT = 1.0
 """Timeout, in seconds, of a request for a store member's hash."""
 
@@ -263,7 +264,8 @@ class ConditionEvaluator:
         if outcome == "ok":
             return ""
         if outcome == "unknown" and (name := self._outdated(condition)):
-            return f"; the status of {name} still describes containers that a fault has ended"
+            ended = "a boot" if condition.subject in ("node", "nodes") else "containers"
+            return f"; the status of {name} still describes {ended} that a fault has ended"
         if seen := self.unseen(condition) or self._unmatched(condition) or printed:
             return f"; {seen}"
         if missing_pods:
@@ -291,16 +293,26 @@ class ConditionEvaluator:
         pods = list(pods) if ended else []
         lags = claimed > sum(map(is_ready, pods))
         suspects = [pod for pod in pods if ended.is_stale(pod) or (lags and pod in ended)]
-        hosts = (await self.observer.context.world.host_statuses()).values() if suspects else ()
-        up = {host.machine for host in hosts if host.state != "down"}
+        up = await self._machines_up() if suspects else set()
         if pod := next((pod for pod in suspects if node_of(pod) in up), None):
             self.outdated[c.text] = f"pod {key_of(pod)}" if ended.is_stale(pod) else name
+
+    async def _note_outdated_nodes(self, c: Condition, nodes: Iterable[Object]) -> None:
+        """Notes it if a node whose machine is on again is Ready by a status from before it lost power."""
+        suspects = {name_of(node) for node in nodes if self.observer.ended.is_stale_node(node)}
+        if suspects and c.predicate in _OF_NODE_READINESS and (stale := suspects & await self._machines_up()):
+            self.outdated[c.text] = f"node {min(stale)}"
+
+    async def _machines_up(self) -> set[str]:
+        hosts = await self.observer.context.world.host_statuses()
+        return {host.machine for host in hosts.values() if host.state != "down"}
 
     async def node(self, c: Condition) -> ConditionValue:
         name = await self.resolver.resolve_one(c.name) if ":" in c.name else c.name
         node = self.observer.object("Node", name, "")
         if c.predicate == "exists":
             return node is not None
+        await self._note_outdated_nodes(c, [node] if node else [])
         return None if node is None else _node_condition(node, c)
 
     async def cluster(self, c: Condition) -> ConditionValue:
@@ -323,6 +335,7 @@ class ConditionEvaluator:
             except UsageError:  # no machine has this role or name now
                 return None
             nodes = [node for node in nodes if name_of(node) in named]
+        await self._note_outdated_nodes(c, nodes)
         ready = sum(_ready(node) for node in nodes)
         match c.predicate:
             case "count":

@@ -1,11 +1,11 @@
-"""Remembers the containers that faults have ended, because the API shows them as ready until their kubelet reports."""
+"""Remembers the containers and boots that faults have ended. The API shows them as ready until a kubelet reports."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
-from cluster._kubernetes.api.meta import condition, uid_of
+from cluster._kubernetes.api.meta import condition, name_of, uid_of
 
 Object = Mapping[str, Any]
 _Attempt = tuple[str, str]
@@ -15,6 +15,7 @@ _Attempt = tuple[str, str]
 class EndedContainers:
     def __init__(self) -> None:
         self._by_pod: dict[str, set[_Attempt]] = {}
+        self._boots: set[tuple[str, str]] = set()
 
     def __bool__(self) -> bool:
         return bool(self._by_pod)
@@ -31,6 +32,13 @@ class EndedContainers:
             if node_of(pod) in nodes:
                 self.add(pod)
 
+    def add_boots(self, nodes: Iterable[Object], names: Collection[str]) -> None:
+        self._boots.update(_boot(node) for node in nodes if name_of(node) in names)
+
+    def is_stale_node(self, node: Object) -> bool:
+        """Returns whether the node is Ready by a status from before its machine lost power."""
+        return bool(self._boots) and _boot(node) in self._boots and is_ready(node)
+
     def is_stale(self, pod: Object) -> bool:
         """Returns whether the pod is Ready by the status of a container that has ended."""
         return is_ready(pod) and not self._by_pod.get(uid_of(pod), set()).isdisjoint(_running(pod))
@@ -42,6 +50,10 @@ def node_of(pod: Object) -> str:
 
 def is_ready(pod: Object) -> bool:
     return (condition(pod, "Ready") or {}).get("status") == "True"
+
+
+def _boot(node: Object) -> tuple[str, str]:
+    return name_of(node), ((node.get("status") or {}).get("nodeInfo") or {}).get("bootID", "")
 
 
 def _running(pod: Object, names: Collection[str] = ()) -> list[_Attempt]:

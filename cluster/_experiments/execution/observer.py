@@ -201,6 +201,7 @@ class Observer:
     def note_power_cut(self, machines: Sequence[str]) -> None:
         """Notes that all containers on these machines have ended. A hub's machines include those of its members."""
         self.ended.add_nodes(self.objects("Pod"), set(machines))
+        self.ended.add_boots(self.objects("Node"), set(machines))
         for name, member in self._members.items():
             member.note_power_cut([seen_from(name, machine) for machine in machines])
 

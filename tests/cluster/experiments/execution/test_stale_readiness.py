@@ -66,3 +66,12 @@ def test_a_kubelet_that_cannot_report_leaves_the_condition_unknown():
 def test_while_the_machine_is_off_conditions_show_what_kubernetes_believes():
     run, _ = play("{poweroff: worker-0}", awaits(within="1s"))
     assert [moment.outcome for moment in run.moments if moment.role == "await"] == ["ok"] * len(CONDITIONS)
+
+
+@pytest.mark.parametrize("condition", ["node worker-0 is Ready", "all nodes are Ready"])
+def test_a_node_is_ready_again_only_when_its_new_boot_has_reported(condition):
+    wait = f"{{await: {condition}, within: 5s}}"
+    run, _ = play("{isolate: worker-0, for: 7s}", CUT, wait, wait.replace("5s", "30s"))
+    cut_off, back = (moment for moment in run.moments if moment.role == "await")
+    assert (cut_off.outcome, back.outcome) == ("unknown", "ok")
+    assert "node worker-0 still describes a boot that a fault has ended" in cut_off.text
