@@ -154,6 +154,7 @@ def untested(run: Run, subjects: Subjects, applications: Sequence[Application], 
         found.append(f"no fault touched {STORE}")
     found += _unjudged(run, subjects, applications)
     found += _weaker(run, applications)
+    found += _unrevealed_lies(run)
     found += [f"it is not known which pods the clients used ({a.unseen})" for a in applications if a.unseen]
     return tuple(dict.fromkeys(found))
 
@@ -163,6 +164,30 @@ def _weaker(run: Run, applications: Sequence[Application]) -> Iterator[str]:
     yield from (each.sentence for each in weak)
     if brief := [f for f in _hitting(run) if f.healed_at_once and all(each.fault is not f for each in weak)]:
         yield f"{_listed(brief)} was healed at once"
+
+
+def _unrevealed_lies(run: Run) -> Iterator[str]:
+    """A volume that lies about its syncs behaves like any other until its machine loses power."""
+    faults = _hitting(run)
+    cuts = [each for each in faults if each.losses and _loses_unsynced(each)]
+    for lie in (each for each in faults if each.action == "disk" and each.args.get("way") == "lie"):
+        pods = {name.removeprefix(POD) for name in lie.targets if name.startswith(POD)}
+        later = (cut for cut in cuts if _time_of_cut(run, cut) >= lie.since)
+        reveals = (
+            any(loss.pod in pods for loss in cut.losses or ()) or machines_of(run, cut) & machines_of(run, lie)
+            for cut in later
+        )
+        if (pods or lie.on_containers) and not any(reveals):
+            yield f"no power cut followed `{lie.name}`, and only that would show what the lie loses"
+
+
+def _time_of_cut(run: Run, cut: InjectedFault) -> float:
+    return fault_end(cut, run) if cut.action in ("loseUnsynced", "crashPoint") else cut.since
+
+
+def _loses_unsynced(fault: InjectedFault) -> bool:
+    is_cut = fault.action in ("poweroff", "crashPoint", "loseUnsynced") and fault.args.get("unsynced") != "kept"
+    return is_cut or fault.args.get("disk") == "synced"
 
 
 def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[str]:

@@ -92,6 +92,7 @@ def _missing_for_pods(shape: ClusterShape, spec: ClusterSpec) -> list[str]:
     lacks = {
         "`up --dns`": shape.dns and not spec.dns and "dns" not in shape.addons,
         "`up --track-volumes`": shape.track_volumes and not spec.track_volumes,
+        "untracked volumes (`trackVolumes: false`)": shape.track_volumes is False and spec.track_volumes,
     }
     return [option for option, is_lacking in lacks.items() if is_lacking and spec.runtime != "simulated"]
 

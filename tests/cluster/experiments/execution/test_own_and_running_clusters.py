@@ -99,3 +99,10 @@ def test_your_own_image_under_a_built_in_name_could_look_one_up(has_names, tmp_p
 def test_shipped_scenarios_have_names_only_as_an_add_on(has_names):
     shipped = [files.load(file) for file in files.shipped()]
     assert [each.name for each in shipped if has_names(each)] == ["names-of-yesterday"]
+
+
+def test_a_scenario_without_tracking_is_refused_on_a_cluster_that_tracks():
+    untracked = scenario(cluster={"trackVolumes": False}, duration="1s")
+    check_supported(untracked, "proc", SMALL)
+    with pytest.raises(UsageError, match="needs untracked volumes"):
+        check_supported(untracked, "proc", ClusterSpec(masters=1, workers=1, track_volumes=True))
