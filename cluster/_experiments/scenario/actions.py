@@ -24,6 +24,7 @@ FieldType = Literal[
     "number",
     "cores",
     "integer",
+    "errno",
     "flag",
     "word",
     "words",
@@ -466,7 +467,9 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "containers": _CONTAINERS,
             "volume": FieldSpec("text", "of pods: only the volume with this mountPath or name", ""),
             "calls": FieldSpec("words", "of pods: these calls instead of the way's own", (), choices=VOLUME_CALLS),
-            "errno": FieldSpec("integer", "of pods: this error instead of the way's own", 0, least=0, most=133),
+            "errno": FieldSpec(
+                "errno", "of pods: this error instead of the way's own, as 28 or ENOSPC", 0, least=0, most=133
+            ),
             "mode": FieldSpec("word", "permissions: those that `stat` reports, in octal", ""),
         },
         reversible=True,

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import errno
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import replace
@@ -161,6 +162,15 @@ def _integer(_: FieldSpec, part: YamlPart, __: ParseContext) -> int:
     if not _INTEGER.fullmatch(text):
         raise UsageError(f"{text!r} is not a whole number", remedy="such as 3")
     return int(text)
+
+
+def _errno(spec: FieldSpec, part: YamlPart, context: ParseContext) -> int:
+    text = _text(part, "the number or the name of an error")
+    if not text[:1].isalpha():
+        return _integer(spec, part, context)
+    if not (text.startswith("E") and hasattr(errno, text)):
+        raise UsageError(f"{text!r} is not the name of an error", remedy="such as EIO, ENOSPC or 28")
+    return int(getattr(errno, text))
 
 
 def _flag(_: FieldSpec, part: YamlPart, __: ParseContext) -> bool:
@@ -323,6 +333,7 @@ _READERS: Mapping[str, Callable[[FieldSpec, YamlPart, ParseContext], Any]] = {
     "number": _number,
     "cores": _cores,
     "integer": _integer,
+    "errno": _errno,
     "flag": _flag,
     "word": _word,
     "words": _words,

@@ -106,7 +106,7 @@ def _field(name: str, spec: FieldSpec) -> Schema:
     found = dict(_special(name, spec) or _TYPES[spec.type](spec))
     if spec.doc:
         found["description"] = spec.doc
-    if spec.most is not None and spec.type in ("integer", "number", "cores"):
+    if spec.most is not None and spec.type in ("integer", "errno", "number", "cores"):
         found["maximum"] = spec.most
     if isinstance(spec.default, str | int | float) and spec.default != "" and spec.type not in ("duration", "share"):
         found["default"] = spec.default
@@ -163,6 +163,7 @@ _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "number": lambda _: {"type": "number"},
     "cores": lambda _: {"type": ["number", "string"], "pattern": r"^\d+(\.\d+)?m?$"},
     "integer": lambda _: {"type": "integer"},
+    "errno": lambda _: {"type": ["integer", "string"], "pattern": r"^E[A-Z0-9]+$"},
     "flag": lambda _: {"type": "boolean"},
     "word": _word,
     "words": _words,

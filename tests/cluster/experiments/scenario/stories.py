@@ -88,6 +88,7 @@ def _value(action: str, name: str, spec: FieldSpec) -> st.SearchStrategy[Any]:
         "number": st.floats(0.01, min(spec.most or 100, 100) if spec.type == "number" else 100, allow_nan=False),
         "cores": st.floats(0.01, 64),
         "integer": st.integers(1, 9),
+        "errno": st.integers(1, 9),
         "flag": st.booleans(),
         "word": st.sampled_from(spec.choices) if spec.choices else WORDS,
         "words": st.lists(

@@ -162,3 +162,12 @@ def test_a_crash_point_is_refused_on_packed_workers():
     with pytest.raises(UsageError, match=r"write no files; cluster\.pack: 0"):
         scenario_with("{crashPoint: 'pod:db-0', n: 1}", "pack: 2")
     scenario_with("{crashPoint: 'pod:db-0', n: 1}", "pack: 0")
+
+
+def test_an_error_is_given_by_its_number_or_its_name():
+    def error(given):
+        return read("disk", {"targets": "pod:web-0", "way": "error", "errno": given}).timeline[0].args["errno"]
+
+    assert error("ENOSPC") == error(28) == 28
+    with pytest.raises(UsageError, match="'ENOPE' is not the name of an error"):
+        error("ENOPE")
