@@ -97,6 +97,30 @@ def test_a_host_comes_back_when_the_last_of_its_faults_ends(shell, api, of_host,
     endings.pop()()
 
 
+def test_a_worker_whose_hosts_were_killed_can_lose_power_once(shell):
+    shell.run("kill", "worker-0")
+    assert shell.run("poweroff", "worker-0").startswith("worker-0 is off")
+    assert "worker-0 is dead" in shell.run("poweroff", "worker-0", status=1)
+    shell.run("poweron", "worker-0")
+
+
+def test_the_rules_of_one_action_are_one_fault(shell, api):
+    [id] = api.fault("disk", "worker-0", way="slow", by="1ms").ids
+    assert [fault.id for fault in api.faults()] == [id]
+    assert "faults in force: 1" in shell.run("status")
+    header, first, second = shell.run("faults").splitlines()
+    assert ("LINKS" in header, first.split()[0], second.split()[0]) == (False, id, "disk")
+    assert shell.run("heal", id) == f"healed: {id}\n"
+
+
+def test_a_rule_can_still_be_healed_by_its_own_id(shell, api):
+    [id] = api.fault("disk", "worker-0", way="slow", by="1ms").ids
+    first, second = shell.data("faults")
+    assert first["partOf"] == second["partOf"] == id
+    assert f"still in force: the rest of {id}; " in shell.run("heal", first["id"])
+    assert shell.run("heal") == f"healed: {id}\n"
+
+
 def test_the_end_of_a_clock_jump_brings_back_the_earlier_one(shell, api):
     first, second = (api.fault("clockJump", "worker-0", by=by) for by in ("2s", "5s"))
     assert f"{second.ids[0]} clock +5s worker-0" in " ".join(shell.run("faults").split())

@@ -25,7 +25,7 @@ from cluster._experiments.execution.injector import Injector, undo
 from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.scenario.model import Step
 from cluster._world.interface import World
-from cluster._world.proc.world import ProcWorld, as_fault, faults_in
+from cluster._world.proc.world import ProcWorld, as_fault, by_fault, faults_in
 
 HELD = ("kill", "pause", "poweroff", "crashLoop", "clockJump", "clockDrift", "clockStrobe", "cordon", "drain", "alarm")
 """The actions whose faults may consist of more than rules."""
@@ -54,8 +54,29 @@ async def carry_out(
 
     With `attends`, this process undoes the fault as soon as another one heals it. A command that returns at once
     leaves that out."""
-    if step.action not in HELD or not isinstance(world, ProcWorld) or not await _keeps_list(world):
+    if not isinstance(world, ProcWorld) or not await _keeps_list(world):
         return await act()
+    result = await (_hold(world, step, act, attends=attends) if step.action in HELD else act())
+    if id := joint_id(result):
+        try:
+            await world.call("unite", id=id, parts=result.rules)
+        except BaseException:
+            with suppress(StatusError, UsageError, OSError):
+                await undo(result)
+            raise
+        result.joint_id = id
+    return result
+
+
+def joint_id(result: ActionResult) -> str:
+    """Returns the ID for a lasting fault that is just several rules, such as f1-f5, or "" for any other."""
+    is_several = len(result.rules) > 1 and result.undo is not None and not result.id
+    return f"{result.rules[0]}-{result.rules[-1]}" if is_several else ""
+
+
+async def _hold(
+    world: ProcWorld, step: Step, act: Callable[[], Awaitable[ActionResult]], *, attends: bool
+) -> ActionResult:
     named, result = {"key": uuid.uuid4().hex, "type": step.action}, ActionResult("")
     try:
         with as_fault(named):
@@ -84,6 +105,17 @@ async def check_can_expire(world: World) -> None:
     """Raises UsageError if nothing would end a fault of hosts after the command has returned."""
     if isinstance(world, ProcWorld) and not await _keeps_list(world):
         raise UsageError("an earlier release has started this cluster", place="--for", remedy="run `down`, then `up`")
+
+
+def lasts_no_time(option: str) -> UsageError:
+    return UsageError(
+        "a fault must last longer than 0s", place=option, remedy="such as 5s; without it, it lasts until healed"
+    )
+
+
+def new_seed() -> int:
+    """Draws the seed of one strike. With the same one, a second `flip` would repair the first."""
+    return Random().randrange(1_000_000)
 
 
 def _details(step: Step, result: ActionResult) -> dict[str, Any]:
@@ -128,7 +160,8 @@ async def _attend(world: ProcWorld, key: str, result: ActionResult) -> None:
 
 def ids_of(result: ActionResult) -> tuple[str, ...]:
     """Returns the IDs under which the fault of an action is listed."""
-    return (result.id,) if result.id else result.rules
+    whole = result.id or result.joint_id
+    return (whole,) if whole else result.rules
 
 
 def describe(row: Row) -> str:
@@ -146,12 +179,12 @@ def refuse_in_gym(session: Session) -> None:
 async def heal_by_id(session: Session, ids: Sequence[str]) -> None:
     """Ends the faults with these IDs. Raises UsageError, and ends none, if one of them is not in force."""
     status = await session.world.status()
-    rows = {row["id"]: row for row in status["rules"]}
+    rows = {row["id"]: row for row in status["rules"]} | {id: {"id": id} for id in by_fault(status["rules"])}
     if any(id not in rows for id in ids):
         refuse_in_gym(session)
         rows |= {row["id"]: row for row in status.get("held", ())}
     if missing := [id for id in ids if id not in rows]:
-        raise not_in_force(missing[0], [row["id"] for row in faults_in(status)])
+        raise not_in_force(missing[0], list(by_fault(faults_in(status))))
     for id in ids:
         await heal_row(session, rows[id])
 
@@ -199,4 +232,4 @@ async def heal_everything(session: Session) -> Sequence[str]:
             await attempt(heal_row(session, row))
     if errors:
         raise errors[0]
-    return [*(row["id"] for row in rows), *ended]
+    return [*by_fault(rows), *ended]

@@ -29,7 +29,7 @@ from cluster._experiments.scenario.actions import ACTIONS
 from cluster._kubernetes.api.kinds import kind_key
 from cluster._kubernetes.api.meta import Object
 from cluster._world.faults import to_data
-from cluster._world.proc.world import faults_in
+from cluster._world.proc.world import by_fault, faults_in
 
 if TYPE_CHECKING:
     from cluster._entrances.admin.doctor.finding import Finding
@@ -267,6 +267,8 @@ class AsyncCluster:
 
         With `lasting="5s"` it ends by itself, as with `--for`."""
         lasting = waiting.seconds(given, "lasting") if (given := fields.pop("lasting", 0)) else 0.0
+        if given and not lasting:
+            raise faults.lasts_no_time("lasting")
         possible = [name for name, spec in ACTIONS.items() if spec.reversible]
         if action not in possible:
             remedy = "it cannot be undone, so use `strike`" if action in ACTIONS else f"one of {', '.join(possible)}"
@@ -287,7 +289,8 @@ class AsyncCluster:
         if not isinstance(self._running.live, LiveContext):
             return await self._simulated.in_force()
         faults.refuse_in_gym(self._running.session)
-        return [FaultInForce.of(row) for row in faults_in(await current_status(self._running.session))]
+        listed = by_fault(faults_in(await current_status(self._running.session)))
+        return [FaultInForce.of_parts(id, rows) for id, rows in listed.items()]
 
     async def heal(self, id: str = "") -> None:
         """Heals the fault with this ID, whatever has injected it.
@@ -337,10 +340,15 @@ class AsyncCluster:
         """Lets apiservers be slow, overloaded or stale, answer with an error, or leave out events ("missed")."""
         return await self.fault("api", way, **fields)
 
-    async def strike(self, entry: Entry, lasting: float | str = 0, *, seed: int = 0) -> Sequence[InjectedFault]:
+    async def strike(
+        self, entry: Entry, lasting: float | str = 0, *, seed: int | None = None
+    ) -> Sequence[InjectedFault]:
         """Carries out any entry of a timeline to its end, as `capstan strike` does, and returns its evidence.
 
-        Raises UsageError if an action could not be carried out, and AssertionError if an `await` did not hold."""
+        Without a `seed`, a cluster of processes draws one for each call, and a simulated one takes 0. Raises UsageError
+        if an action could not be carried out, and AssertionError if an `await` did not hold."""
+        if seed is None:
+            seed = faults.new_seed() if isinstance(self._running.live, LiveContext) else 0
         log = await self._running.strike(await self._running.read(entry, lasting, "lasting"), seed)
         for fault in log.faults:
             if fault.error:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
@@ -38,6 +38,13 @@ class FaultInForce:
     def of(cls, row: Mapping[str, Any]) -> FaultInForce:
         """Reads a rule, or a fault that the supervisor holds."""
         return cls(row["id"], row["type"], tuple(dict.fromkeys((*row["src"], *row["dst"]))), row["expires"] or None)
+
+    @classmethod
+    def of_parts(cls, id: str, rows: Sequence[Mapping[str, Any]]) -> FaultInForce:
+        """Reads the rules that one action has installed. The last one gives the type."""
+        parts = [cls.of(row) for row in rows]
+        targets = tuple(dict.fromkeys(name for each in parts for name in each.targets))
+        return cls(id, parts[-1].type, targets, parts[-1].until)
 
 
 @dataclass(frozen=True, slots=True)

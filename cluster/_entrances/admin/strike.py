@@ -13,7 +13,8 @@ from cluster._base.errors import UsageError
 from cluster._base.units import parse_duration
 from cluster._entrances.admin.faults import carry_out
 from cluster._experiments.execution.context import RunContext
-from cluster._experiments.execution.evidence import confirm_faults
+from cluster._experiments.execution.evidence import confirm_faults, rule_links
+from cluster._experiments.execution.injector import out_of_reach, undo
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.run_log import RunLog
@@ -21,6 +22,8 @@ from cluster._experiments.execution.timeline import ActiveFault, Timeline
 from cluster._experiments.scenario import semantics
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Condition, Scenario
+from cluster._experiments.scenario.target_kinds import damages_once
+from cluster._world.container_rules import SYNC_WAYS
 
 MARGIN = 120.0
 """Seconds over what the entry may take, after which its rules end by themselves even if this process is gone."""
@@ -39,9 +42,16 @@ class _SharedTimeline(Timeline):
 
     async def _act(self, act: ActionContext) -> ActionResult:
         result = await carry_out(self.context.world, act.step, partial(super()._act, act))
-        if self._on_fault is not None and result.undo is not None:
+        if result.undo is not None and act.step.args.get("way") in SYNC_WAYS and await self._is_out_of_reach(result):
+            await undo(result)  # waiting would not change its evidence
+        if self._on_fault is not None and result.undo is not None and act.step.lasting:
             self._on_fault(result, act.step.lasting)
         return result
+
+    async def _is_out_of_reach(self, result: ActionResult) -> bool:
+        with suppress(UsageError, OSError):  # the fault is in force, and must get onto the timeline
+            return bool(out_of_reach(rule_links(result, await self.context.world.fault_counts())))
+        return False
 
     async def _is_healed(self, result: ActionResult) -> bool:
         if result.id or not result.rules:
@@ -69,7 +79,7 @@ def with_duration(scenario: Scenario, lasting: float | str, option: str) -> Scen
             raise UsageError(f"{step.action} {text}", place=option, remedy="leave it out")
         step = replace(step, lasting=parse_duration(lasting, place=option))
     for inner in semantics.walk_steps((step,)):
-        if ACTIONS[inner.action].reversible and not inner.lasting:
+        if ACTIONS[inner.action].reversible and not inner.lasting and not damages_once(inner):
             remedy = f"for: 5s in the entry, or {option} 5s; it is undone then"
             raise UsageError(f"how long does {inner.action} last?", place=inner.place, remedy=remedy)
     return replace(scenario, timeline=(step,))

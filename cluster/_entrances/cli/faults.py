@@ -7,7 +7,7 @@ import errno
 import sys
 import time
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -32,7 +32,7 @@ from cluster._experiments.checkers.volume_losses import describe_losses
 from cluster._experiments.execution.evidence import describe_changes, rule_links
 from cluster._experiments.execution.injector import read, undo
 from cluster._experiments.execution.nemesis.action import ActionResult
-from cluster._experiments.execution.targets import TargetResolver, select_amount
+from cluster._experiments.execution.targets import select_amount
 from cluster._experiments.scenario.actions import ACTIONS, DISTRIBUTIONS, VOLUME_CALLS
 from cluster._experiments.scenario.model import ClusterShape, Target
 from cluster._experiments.scenario.pod_query import split
@@ -44,9 +44,9 @@ from cluster._world.container_rules import (
     VolumeFault,
     describe_stress,
 )
-from cluster._world.faults import POD, Partition, to_data
+from cluster._world.faults import POD, DiskFault, Partition, to_data
 from cluster._world.power import ORDERS, UNSYNCED
-from cluster._world.proc.world import faults_in
+from cluster._world.proc.world import by_fault, faults_in
 from cluster._world.ruleset import Count, is_traffic
 
 TARGETS = """
@@ -112,7 +112,7 @@ class HostCommand:
         more = {**fields, **({"for": lasting} if lasting else {})}
         async with _opened(cluster) as running:
             hosts = await running.session.world.call("hosts")
-            found = [await self._resolve(running.injector.resolver, t, hosts) for t in targets if t not in of_pods]
+            found = [await self._resolve(running, t, hosts) for t in targets if t not in of_pods]
             if lasting and found:
                 await faults.check_can_expire(running.session.world)
             if of_pods:
@@ -189,17 +189,17 @@ class HostCommand:
             _print_ids(running, result, more.get("for", 0.0))
 
     async def _resolve(
-        self, resolver: TargetResolver, target: Target, hosts: Mapping[str, Any]
+        self, running: RunningCluster, target: Target, hosts: Mapping[str, Any]
     ) -> tuple[list[str], str]:
         """The names that the target means, and its text where that says more than they do. "one of" and "2 of" choose
         among those on which the command has an effect."""
         self._reject_host_names(target, hosts)
-        choose = target.amount in ("one", "count")
+        resolver, choose = running.injector.resolver, target.amount in ("one", "count")
         wanted = replace(target, amount="all") if choose else target
         names = await resolver.resolve((wanted,), Random(), "ends" if self.power else "any")
         names = tuple(dict.fromkeys(map(resolver.machine, names))) if self.power else names
         states = {name: {hosts[host]["state"] for host in _hosts_of(name, hosts)} for name in names}
-        usable = [name for name in names if not self.states or states[name] & set(self.states)]
+        usable = await self._usable(running, states)
         if not usable:
             found = ", ".join(sorted(set().union(*states.values())))
             text = f"{listed(names)} {'is' if len(names) == 1 else 'are'} {found}"
@@ -211,6 +211,13 @@ class HostCommand:
         by_role = by_role or names_pods((target,))
         says_more = (by_role or target.amount != "all") and len(target.included) + len(target.excluded) <= FEW
         return chosen, target.text if says_more else ""
+
+    async def _usable(self, running: RunningCluster, states: Mapping[str, set[str]]) -> list[str]:
+        """Returns the names on which the command has an effect. `states` has those of each name's hosts."""
+        usable = [name for name, own in states.items() if not self.states or own & set(self.states)]
+        if self.action == "poweroff" and len(usable) < len(states):
+            return await _still_on(running, list(states), usable)
+        return usable
 
     def _reject_host_names(self, target: Target, hosts: Mapping[str, Any]) -> None:
         name = next((t.arg for t in target.included if t.role == "name" and t.arg in hosts and not t.machine), "")
@@ -224,6 +231,15 @@ class HostCommand:
     ) -> ActionResult:
         step = read({self.action: list(names), **more}, shape, self.action).timeline[0]
         return await running.injector.act(step, Random())
+
+
+async def _still_on(running: RunningCluster, machines: Sequence[str], alive: Sequence[str]) -> list[str]:
+    """Returns the machines that have power. One whose hosts were all killed still runs its containers."""
+    status = await running.session.world.call("status")
+    if "held" not in status:  # an earlier release has started the cluster
+        return list(alive)
+    off = {name for row in status["held"] if row["type"] == "poweroff" for name in row["src"]}
+    return [name for name in machines if name in alive or name not in off]
 
 
 def _print_ids(running: RunningCluster, result: ActionResult, seconds: float) -> None:
@@ -240,7 +256,10 @@ def _hosts_of(name: str, hosts: Mapping[str, Any]) -> list[str]:
 
 
 def _duration(context: click.Context, parameter: click.Parameter, text: str) -> float:
-    return parse_duration(text, place="--for") if text else 0.0
+    seconds = parse_duration(text, place="--for") if text else 0.0
+    if text and not seconds:
+        raise faults.lasts_no_time("--for")
+    return seconds
 
 
 _for_option = click.option(
@@ -446,7 +465,8 @@ async def loss_command(share: str, **flags: Any) -> None:
 async def faults_command(output: str, cluster: str) -> None:
     """List the faults in force, with the number of messages, connections or calls that each hit and let through.
 
-    Faults on containers have a table of their own, and so have those on hosts, machines and their clocks.
+    Faults on containers have a table of their own, and so have those on hosts, machines and their clocks. A fault of
+    several rules has a line for each. In JSON each of these has its own `id`, and the fault's as `partOf`.
 
     KINDS are the kinds of messages, files or objects to which a fault is limited. CONNECTIONS says how many TCP and UDP
     connections it hit, out of all that it met."""
@@ -474,27 +494,36 @@ def _add_counts(rule: dict[str, Any], counts: Sequence[Count]) -> None:
         rule["hit"] = len({count[0] for count in counts if count[2]})  # the evidence also has each refused start
 
 
-def _tables(rules: Sequence[Mapping[str, Any]], now: float) -> str:
+def _lines(rules: Sequence[dict[str, Any]]) -> Iterator[tuple[str, faults.Row, Sequence[faults.Row]]]:
+    """Yields each rule with all parts of its fault. Only the first of these comes with the fault's ID."""
+    for id, parts in by_fault(rules).items():
+        yield from (("" if at else id, rule, parts) for at, rule in enumerate(parts))
+
+
+def _tables(rules: Sequence[dict[str, Any]], now: float) -> str:
     links, containers, machines = [], [], []
-    for r in rules:
+    for id, r, parts in _lines(rules):
         left = f"{r['expires'] - now:.1f} s" if r["expires"] else "until healed"
         if "parts" in r:
-            machines.append([r["id"], faults.describe(r), listed(r["src"], ","), left])
+            machines.append([id, faults.describe(r), listed(r["src"], ","), left])
         elif r["type"] in CONTAINER_RULES:
             hit = f"{r['hit']} {_COUNTED.get(r['type'], 'container')}{'s' * (r['hit'] != 1)}"
             pod, names = _links(r).removeprefix(POD), ",".join(r["kinds"]) or "all"
-            containers.append([r["id"], _container_fault(r), pod, names, left, hit, str(r["passed"])])
+            containers.append([id, _container_fault(r), pod, names, left, hit, str(r["passed"])])
+        elif r["type"] == DiskFault.TYPE and any(each["type"] in CONTAINER_RULES for each in parts):
+            counts = [counted(r["hit"], "sync"), str(r["passed"])]
+            containers.append([id, f"disk {r['way']} on the worker's hosts", listed(r["src"], ","), "-", left, *counts])
         else:
             totals = [str(r["hit"]), str(r["passed"]), f"{r['connections']['hit']}/{sum(r['connections'].values())}"]
             fault = f"{r['type']}:{r['way']}" if "way" in r else r["type"]
-            links.append([r["id"], fault, _links(r), ",".join(r["kinds"]) or "any", left, *totals])
+            links.append([id, fault, _links(r), ",".join(r["kinds"]) or "any", left, *totals])
     tables = (
         (["ID", "FAULT", "LINKS", "KINDS", "LASTS", "HIT", "PASSED", "CONNECTIONS"], links),
         (["ID", "FAULT", "POD", "CONTAINERS", "LASTS", "HIT", "PASSED"], containers),
         (["ID", "FAULT", "TARGETS", "LASTS"], machines),
     )
     text = "\n\n".join(out.render_table(header, rows) for header, rows in tables if rows)
-    return text + "".join(f"\n{r['id']}: {line}" for r in rules for line in r.get("outOfReach", ()))
+    return text + "".join(f"\n{r.get('partOf', r['id'])}: {line}" for r in rules for line in r.get("outOfReach", ()))
 
 
 def _container_fault(r: Mapping[str, Any]) -> str:
@@ -534,16 +563,21 @@ async def heal_command(ids: tuple[str, ...], everything: bool, cluster: str) -> 
     if ids and everything:
         raise UsageError("it ends every fault", place="--all", remedy="give either IDs or --all")
     async with Session(cluster, observer=True) as session:
+        before = faults_in(await session.world.status())
         if everything:
             healed = await faults.heal_everything(session)
         elif ids:
             await faults.heal_by_id(session, healed := list(dict.fromkeys(ids)))
         else:
-            healed = [row["id"] for row in faults_in(await session.world.status()) if "parts" not in row]
+            healed = list(by_fault(row for row in before if "parts" not in row))
             await session.world.heal()
         print(f"healed: {', '.join(healed) or 'nothing to heal'}")
         if not hides_faults(session.folder):
-            _print_left(session.folder, (await current_status(session)).get("held", ()))
+            status = await current_status(session)
+            halved = {row["partOf"] for row in before if row["id"] in ids and "partOf" in row}
+            for id in (each for each in by_fault(status["rules"]) if each in halved):
+                print(f"still in force: the rest of {id}; to end it, run {suggest(session.folder, f'heal {id}')}")
+            _print_left(session.folder, status.get("held", ()))
 
 
 def _print_left(where: Path, rows: Sequence[faults.Row]) -> None:

@@ -26,7 +26,7 @@ from cluster._entrances.cli.host_table import host_table
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.up_down import take_down, ui_option
 from cluster._experiments.checkers.numbers import counted
-from cluster._world.proc.world import faults_in
+from cluster._world.proc.world import by_fault, faults_in
 
 
 @click.command("up")
@@ -117,7 +117,7 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
         print(out.to_json(status))
         return 0
     print(host_table(status["hosts"], status.get("daemons", {}), every_row=every_row))
-    faults = "?" if hidden else len(faults_in(status))
+    faults = "?" if hidden else len(by_fault(faults_in(status)))
     print(f"\nstore leader: {status['leader'] or 'none'}; faults in force: {faults}")
     if session.spec.federation is not None:
         print("the store is the hub's; `federation status` shows what the hub believes of its members")

@@ -12,7 +12,7 @@ import click
 
 from cluster._base.name_ranges import listed
 from cluster._base.units import format_duration
-from cluster._entrances.admin.faults import ids_of
+from cluster._entrances.admin.faults import ids_of, new_seed
 from cluster._entrances.admin.running_cluster import opened
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.traffic import warn_of_unreached
@@ -21,7 +21,9 @@ from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.scenario import semantics
 from cluster._experiments.scenario.actions import ACTIONS, FieldSpec
+from cluster._experiments.scenario.model import Step, Target
 from cluster._experiments.scenario.notes import fields_without_effect
+from cluster._world.container_rules import DAMAGES
 
 
 class _Strike(click.Command):
@@ -51,9 +53,9 @@ def _describe(field: FieldSpec) -> str:
 @click.command("strike", cls=_Strike)
 @click.argument("text", metavar="ENTRY")
 @click.option("--for", "lasting", default="", metavar="DURATION", help="How long it lasts, if ENTRY does not say it.")
-@click.option("--seed", default=0, show_default=True, help="Seed of all random choices.")
+@click.option("--seed", type=int, help="Seed of all random choices. Without it, each strike draws a new one.")
 @command
-async def strike_command(text: str, lasting: str, seed: int, cluster: str) -> int:
+async def strike_command(text: str, lasting: str, seed: int | None, cluster: str) -> int:
     """Carry out one ENTRY of a scenario's timeline, and undo it when it is over.
 
     \b
@@ -71,7 +73,23 @@ async def strike_command(text: str, lasting: str, seed: int, cluster: str) -> in
             print(f"warning: {note}", file=sys.stderr)
         if any(ACTIONS[step.action].group == "network" for step in semantics.walk_steps(scenario.timeline)):
             await warn_of_unreached(running.session)
-        return _print_result(await running.strike(scenario, seed, _print_beginning))
+        used = new_seed() if seed is None else seed
+        log = await running.strike(scenario, used, _print_beginning)
+        status = _print_result(log)
+        if seed is None and any(map(_chooses, semantics.walk_steps(scenario.timeline))):
+            print(f"to make the same random choices again, give --seed {used}", file=sys.stderr)
+        return status
+
+
+def _chooses(step: Step) -> bool:
+    """Returns whether the seed decides what an entry strikes."""
+    args, way = step.args, step.args.get("way") if step.action == "disk" else ""
+    values = (each for value in args.values() for each in (value if isinstance(value, tuple) else (value,)))
+    if step.chance < 1 or args.get("shape") or any(isinstance(v, Target) and v.amount != "all" for v in values):
+        return True
+    if way in DAMAGES:
+        return way != "wipe" or args.get("probability", 1) < 1
+    return args.get("unsynced") in ("prefix", "pages", "any")
 
 
 def _print_beginning(result: ActionResult, seconds: float) -> None:
@@ -93,6 +111,8 @@ def _print_result(log: RunLog) -> int:
             if fault.effect and fault.proof != "confirmed":
                 status = 2
                 print(f"{fault.proof}: {fault.effect}", file=sys.stderr)
+            elif fault.action == "disk" and fault.args.get("way") in DAMAGES:
+                print(fault.effect)
             elif losses := describe_losses(fault.losses or ()):
                 print(losses)
     if log.problem:

@@ -174,7 +174,7 @@ def _still_held(strike: Strike, status: Status) -> str:
 def _own(id: str, strike: Strike, status: Status, rows: dict[str, dict[str, Any]]) -> Fault | None:
     """Returns the fault of a click if it is still in force, and takes it out of `rows`."""
     result, ids = strike.result, listing.ids_of(strike.result)
-    own = [rows.pop(each) for each in ids if each in rows]
+    own = [rows.pop(each) for each in (result.rules if result.joint_id else ids) if each in rows]
     if ids and not own:
         return None
     hit = _hits(own) if result.rules and not result.id else _still_held(strike, status)
@@ -222,7 +222,8 @@ def _unheld(status: Status, clicked: Sequence[str]) -> list[Fault]:
 
 
 def _rule(data: Mapping[str, Any]) -> Rule:
-    return any_rule_from_data({key: value for key, value in data.items() if key not in ("hit", "passed", "outOfReach")})
+    added = ("hit", "passed", "outOfReach", "partOf")
+    return any_rule_from_data({key: value for key, value in data.items() if key not in added})
 
 
 def _hits(rules: Sequence[Mapping[str, Any]]) -> str:

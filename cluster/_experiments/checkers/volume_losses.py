@@ -32,10 +32,18 @@ def describe_losses(losses: Sequence[VolumeLoss]) -> str:
         parts.append(f"volumes lost {total} ({', '.join(named)}{', ...' * (len(files) > _MOST_NAMED)})")
     elif tracked:
         parts.append(f"{counted(len(tracked), 'volume')} lost nothing")
-    for each in [each for each in losses if each.spared][:1]:
-        why, remedy = why_spared(each)
-        parts.append(f"{each.mount} of {each.pod} kept what was not synced, because {why} ({remedy})")
+    spared: dict[tuple[str, str], list[str]] = {}
+    for each in (each for each in losses if each.spared):
+        spared.setdefault(why_spared(each), []).append(f"{each.mount} of {each.pod}")
+    parts += [f"{_kept(names)} because {why} ({remedy})" for (why, remedy), names in spared.items()]
     return "; ".join(parts)
+
+
+def _kept(volumes: Sequence[str]) -> str:
+    if len(volumes) == 1:
+        return f"{volumes[0]} kept what was not synced,"
+    named = ", ".join(volumes[:_MOST_NAMED]) + ", ..." * (len(volumes) > _MOST_NAMED)
+    return f"{len(volumes)} volumes ({named}) kept what was not synced, each"
 
 
 def _amount(size: int, names: int) -> str:

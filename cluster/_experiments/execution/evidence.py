@@ -22,7 +22,7 @@ from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.execution.run_log import with_broken_disks
 from cluster._experiments.history.run import InjectedFault, LinkCount, Proof, TimelineEvent
 from cluster._experiments.scenario.actions import ACTIONS
-from cluster._world.container_rules import why_out_of_reach
+from cluster._world.container_rules import DAMAGES, why_out_of_reach
 from cluster._world.faults import POD
 from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, Record
 from cluster._world.ruleset import Count, is_traffic
@@ -146,6 +146,8 @@ def _with_containers(
     links = (*fault.links, *more, *lost)
     # That the hosts had nothing to hit is not worth a word if their containers had.
     own = "" if not fault.links and (more or lost) else fault.effect
+    if fault.action == "disk" and result.container_rules and not links:
+        own = _why_no_container(fault)
     effect = "; ".join(filter(None, (own, describe_changes(more), describe_losses(losses or ()))))
     reached = bool(result.container_rules) or losses is not None
     return replace(fault, links=links, proof=proof_of(links), effect=effect, losses=losses, on_containers=reached)
@@ -199,9 +201,16 @@ def _is_observer(name: str) -> bool:
     return split(name)[1].partition("-")[0] == OBSERVER
 
 
+def _why_no_container(fault: InjectedFault) -> str:
+    if fault.action == "disk" and (way := fault.args.get("way")) in DAMAGES:
+        matching = f" that matches {' or '.join(files)}" if (files := fault.args.get("files")) else ""
+        return f"the volumes had no file{'' if way == 'wipe' else ' with data'}{matching}"
+    return _NO_CONTAINER_HIT.get(ACTIONS[fault.action].group, "no container was running")
+
+
 def _describe_counts(fault: InjectedFault, links: Sequence[LinkCount]) -> str:
     if _out_of_reach(links) or (_names_pods(fault) and ACTIONS[fault.action].group != "network"):
-        return describe_changes(links) or _NO_CONTAINER_HIT.get(ACTIONS[fault.action].group, "no container was running")
+        return describe_changes(links) or _why_no_container(fault)
     what = "watch event" if fault.args.get("way") == "missed" else COUNTED.get(fault.action, "message")
     hit, passed = sum(link.hit for link in links), sum(link.passed for link in links)
     if not links and _names_pods(fault) and what == "message":

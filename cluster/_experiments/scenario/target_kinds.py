@@ -87,6 +87,13 @@ def void_without_tracking(step: Step) -> str:
     return next((f"`{name}: {step.args[name]}`" for name in asked if step.args.get(name) in asked[name]), "")
 
 
+def damages_once(step: Step) -> bool:
+    """Returns whether the entry only damages files of volumes, so that nothing of it lasts or is undone."""
+    if step.action != "disk" or (way := step.args.get("way")) not in DAMAGES:
+        return False
+    return way not in DISK_FAULTS or all(map(is_pod, _terms(step.args.get("targets") or ())))
+
+
 def _may_have_containers(term: TargetTerm) -> bool:
     if term.role in ("all", "cluster") or (term.machine and not kind_of(term)):
         return term.arg != HUB

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import socket
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import asdict, replace
@@ -56,6 +56,14 @@ def faults_in(status: Mapping[str, Any]) -> list[dict[str, Any]]:
     held = status.get("held", ())
     parts = {part for fault in held for part in fault["parts"]}
     return [*(rule for rule in status["rules"] if rule["id"] not in parts), *held]
+
+
+def by_fault(rows: Iterable[dict[str, Any]]) -> dict[str, list[dict[str, Any]]]:
+    """Returns the rows of `faults_in` by the ID of their fault, which the rules of one action share."""
+    found: dict[str, list[dict[str, Any]]] = {}
+    for row in rows:
+        found.setdefault(row.get("partOf", row["id"]), []).append(row)
+    return found
 
 
 class ProcWorld:

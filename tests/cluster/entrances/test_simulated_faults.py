@@ -26,3 +26,14 @@ def test_faults_end_by_id_by_time_in_the_old_way_or_all_at_once():
         cluster.kill("proxy-0")
         cluster.heal_all()
         assert (stopped(), cluster.faults()) == (set(), [])
+
+
+def test_a_ring_is_one_fault_whose_rules_keep_their_ids():
+    with capstan.Cluster.simulated(masters=1, workers=4) as cluster:
+        [id] = cluster.fault("partition", shape="majorities-ring", of="all").ids
+        cluster.heal("f1")
+        assert [fault.id for fault in cluster.faults()] == [id] == ["f1-f5"]
+        cluster.heal(id)
+        assert cluster.faults() == []
+        with pytest.raises(capstan.UsageError, match="lasting: a fault must last longer than 0s"):
+            cluster.kill("proxy-0", lasting="0s")

@@ -39,24 +39,29 @@ while True:
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
+def shell(tmp_path_factory):
     if why := unavailable():
         pytest.skip(why)
-    with (
-        running(tmp_path_factory.mktemp("workers"), "--track-volumes") as shell,
-        capstan.Cluster.connect(directory=shell.folder) as cluster,
-    ):
+    with running(tmp_path_factory.mktemp("workers"), "--track-volumes") as shell:
+        yield shell
+
+
+@pytest.fixture(scope="module")
+def cluster(shell):
+    with capstan.Cluster.connect(directory=shell.folder) as cluster:
         yield cluster
 
 
 class Probe:
     """This pod answers with the value of a line of Python."""
 
-    def __init__(self, cluster, name, app="probe"):
+    def __init__(self, cluster, name, app="probe", in_memory=False):
         self.cluster, self.name = cluster, name
         container = {"name": "app", "image": "busybox", "command": ["python3", "-c", PROBE]}
         container["volumeMounts"] = [{"name": "data", "mountPath": "/data"}]
         spec = {"containers": [container], "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": name}}]}
+        if in_memory:
+            spec["volumes"] = [{"name": "data", "emptyDir": {"medium": "Memory"}}]
         claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
         for kind, part in (("PersistentVolumeClaim", claim), ("Pod", spec | {"terminationGracePeriodSeconds": 0})):
             meta = {"name": name, "labels": {"app": app}}
@@ -105,6 +110,36 @@ def test_a_cut_loses_what_was_not_synced_and_a_wipe_the_rest(cluster):
         probe.ask("write('synced', True)")
         [fault] = cluster.strike(entry)
         assert (fault.proof, probe.ask("os.listdir('/data')")) == ("confirmed", "[]")
+
+
+def test_a_volume_in_memory_outlasts_its_container_but_not_its_machine(cluster, shell):
+    probe = Probe(cluster, "memory", in_memory=True)
+    probe.ask("write('f', True), write('../dev/shm/f')")
+    cluster.strike("restart: pod:memory")
+    assert probe.ask("os.listdir('/data'), os.listdir('/dev/shm')") == "(['f'], ['f'])"
+    for entry in ({"poweroff": "pod:memory", "for": "100ms"}, {"restart": "worker-0"}):
+        [fault] = cluster.strike(entry)
+        assert "/data/f of default/memory: 5 bytes and 1 name" in fault.effect
+        assert probe.ask("os.listdir('/data'), os.listdir('/dev/shm')") == "([], [])"
+        probe.ask("write('f', True)")
+    said = shell.run("strike", "{disk: 'pod:memory', way: lie}", "--for", "2h", status=2)
+    assert ("in force" in said, "/data is in memory" in said) == (False, True)
+    assert "had /data/f removed" in shell.run("strike", "{disk: 'pod:memory', way: wipe}")
+    assert probe.ask("os.listdir('/data')") == "[]"
+
+
+def test_a_flip_names_its_file_and_only_its_seed_repeats_it(cluster, shell):
+    probe, flip = Probe(cluster, "flipped"), "{disk: 'pod:flipped', way: flip, files: %s}"
+    probe.ask("write('f', True)")
+    said = shell.run("strike", flip % "f")
+    assert "had a bit of /data/f flipped" in said
+    assert probe.ask("open('/data/f', 'rb').read()") != "b'12345'"
+    seed = said.partition("--seed ")[2].split()[0]
+    shell.run("strike", flip % "f", "--seed", seed)
+    assert probe.ask("open('/data/f', 'rb').read()") == "b'12345'"
+    said = shell.run("strike", flip % "nope", status=2)
+    assert "no file with data that matches nope" in said
+    assert said.partition("--seed ")[2].split()[0] != seed
 
 
 def test_a_crash_loop_kills_each_new_container(cluster):

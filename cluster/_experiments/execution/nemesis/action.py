@@ -52,6 +52,8 @@ class ActionResult:
     installed: dict[str, Rule] = field(default_factory=dict, init=False, repr=False, compare=False)
     id: str = field(default="", init=False, compare=False)
     """The ID under which a running cluster lists a fault that is more than its rules."""
+    joint_id: str = field(default="", init=False, compare=False)
+    """The ID under which it lists a fault that consists of several rules."""
 
 
 @dataclass(slots=True)

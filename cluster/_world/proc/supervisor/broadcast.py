@@ -127,6 +127,8 @@ class FaultRegistry:
         """machine -> offset, rate, world time since when the rate applies."""
         self.drifts: dict[str, float] = {}
         """machine -> rate of its processes' monotonic clocks."""
+        self.wholes: dict[str, str] = {}
+        """By rule, the ID of its fault, if one action has installed several rules."""
         self._drifting = drifting
         self._broadcaster = broadcaster
         self._event_log = event_log
@@ -152,9 +154,15 @@ class FaultRegistry:
                 asyncio.get_running_loop().call_later(max(0.0, rule.expires - self._time()), self._expire)
         return {"ids": [rule.id for rule in built], "silent": await self._broadcaster.send(self._message())}
 
+    async def unite(self, id: str, parts: Collection[str]) -> None:
+        """Makes rules the parts of one fault with this ID. Each keeps its own ID too."""
+        wholes = self.wholes | dict.fromkeys(parts, id)
+        self.wholes = {rule.id: wholes[rule.id] for rule in self.rules.rules if rule.id in wholes}
+
     async def heal(self, rule_id: str | None, *, spared: Collection[str] = ()) -> Message:
-        """Removes one rule, or all but those in `spared`. Returns {healed: ids, silent: names}."""
-        removed = self._remove([rule.id for rule in self.rules.rules if rule_id in (None, rule.id)], spared)
+        """Removes one rule, those of one fault, or all but those in `spared`. Returns {healed: ids, silent: names}."""
+        meant = [rule.id for rule in self.rules.rules if rule_id in (None, rule.id, self.wholes.get(rule.id))]
+        removed = self._remove(meant, spared)
         silent = await self._broadcaster.send(self._message()) if removed else []
         return {"healed": removed, "silent": silent}
 

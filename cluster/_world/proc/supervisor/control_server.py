@@ -11,6 +11,7 @@ Operations, each {op, req, ...} -> ok:
     fault {rules: [data], for: seconds} -> {ids, silent}     heal {id: str | None} -> {healed, silent}
     rules {} -> [data], those in force                       revive {name} -> {}: boot it, unless a fault holds it
     keep {fault, targets, parts, wipes, lasting} -> id       end {key} -> {}           (both: see `held_faults.py`)
+    unite {id, parts} -> {}: these rules are one fault, and `status` gives each of them this id as `partOf`
     attend {key, error} -> {}, once the caller is to undo that fault
     join {name, machine} -> settings (this connection is the new host's control socket from now on)   leave {name} -> {}
     leash {end} -> {}: do "down" or "heal" when this connection ends; "": nothing
@@ -108,6 +109,7 @@ class ControlServer:
             "restart": lambda c, m: held.restart(m),
             "revive": lambda c, m: held.revive(m["name"]),
             "keep": lambda c, m: held.keep(m),
+            "unite": lambda c, m: s.faults.unite(m["id"], m["parts"]),
             "attend": lambda c, m: held.attend(c, m["key"], m["error"]),
             "end": lambda c, m: held.end(m["key"]),
             "ended": lambda c, m: s.wait_ended(m["name"]),
@@ -236,12 +238,16 @@ class ControlServer:
             },
             "machines": {r.machine: r.ip for r in s.registry.sorted()},
             "skews": {machine: list(skew) for machine, skew in s.faults.skews.items()},
-            "rules": [{**rule, **s.broadcaster.rule_totals(rule["id"])} for rule in s.faults.data()],
+            "rules": [self._listed(rule) for rule in s.faults.data()],
             "held": self.held.data(),
             "silent": silent,
             "journal_error": s.journal_error,
             "config": asdict(s.config),
         }
+
+    def _listed(self, rule: Message) -> Message:
+        whole = self.supervisor.faults.wholes.get(rule["id"])
+        return {**rule, **self.supervisor.broadcaster.rule_totals(rule["id"]), **({"partOf": whole} if whole else {})}
 
     async def _wait_events(self, connection: Connection, message: Message) -> Message:
         return await self.supervisor.event_log.after(

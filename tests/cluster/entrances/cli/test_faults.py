@@ -168,6 +168,8 @@ def test_a_random_choice_is_named_and_is_one_that_can_be_hit(world: RecordingWor
             "master-0 is on two sides of the partition; name each machine on one side only",
         ),
         (["isolate", "store-1", "--for", "soon"], 2, "--for: 'soon' is not a duration; such as 250ms, 10s, 1m30s"),
+        (["poweroff", "worker-1", "--for", "0s"], 2, "--for: a fault must last longer than 0s; such as 5s"),
+        (["isolate", "store-1", "--for", "0"], 2, "--for: a fault must last longer than 0s; such as 5s"),
         (["delay", "-1s"], 2, "No such option"),
         (["delay", "1s", "--jitter", "x"], 2, "--jitter: 'x' is not a duration"),
         (["delay", "1s", "--distribution", "x"], 2, "distribution: 'x' is not possible here; one of constant, uniform"),
@@ -213,6 +215,12 @@ def test_a_power_cut_takes_its_options_and_says_what_the_volumes_lost(world: Rec
     assert "/data/wal of default/db: 12 bytes" in said
     assert "/cache of default/web kept what was not synced" in said
     assert "up --track-volumes" in said
+
+
+def test_a_power_cut_names_each_volume_that_it_has_spared(world: RecordingWorld, capsys: Capture) -> None:
+    world.losses = [VolumeLoss("default/db", mount, spared="untracked") for mount in ("/data", "/wal")]
+    assert main(["poweroff", "worker-1"]) == 0
+    assert "2 volumes (/data of default/db, /wal of default/db) kept what was not synced" in capsys.readouterr().out
 
 
 def test_a_partition_stays_until_it_is_healed_or_its_time_is_over(world: RecordingWorld, capsys: Capture) -> None:
