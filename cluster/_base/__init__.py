@@ -1,7 +1,8 @@
 """What every other wing may use. Nothing here imports another wing.
 
 errors, program                 the errors of the product, and the command lines that their remedies suggest
-config, addresses               what a cluster consists of, and its plan of addresses
+config                          what a cluster consists of
+addresses, address_plan         its addresses on loopback, and those of its pods on either pod network
 cluster_names, name_ranges      the names of a federation's hosts, and ranges of names such as `worker-0..9`
 units, quantiles, backoff       durations and sizes as people write them; percentiles; pauses between retries
 documents                       reads and writes YAML and JSON, with the place of each value

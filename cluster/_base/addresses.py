@@ -46,6 +46,8 @@ POD_RANGES = 224
 """Third octets 16 to 239 of one second octet."""
 MACHINE_LOCALHOST = "127.255.0.1"
 """Where a pod reaches the 127.0.0.1 of the machine, since its own 127.0.0.1 is another."""
+MACHINE_NAME = "host.capstan.internal"
+"""The name by which pods know the user's machine."""
 API_PORT, ETCD_CLIENT_PORT, ETCD_PEER_PORT = 6443, 2379, 2380
 _HOSTS_WITH_ADDRESSES = ("store", "apiserver", "controller-manager", "scheduler")
 
@@ -70,6 +72,11 @@ def host_at(ip: str) -> str:
 def as_pods_reach(ip: str) -> str:
     """Returns the address at which a pod reaches what the machine's own programs reach at `ip`."""
     return f"127.255.{ip.removeprefix('127.0.')}" if ip.startswith(("127.0.0.", "127.0.1.")) else ip
+
+
+def on_users_machine(ip: str) -> str:
+    """Returns the machine's own name for an address that a pod has used. This undoes `as_pods_reach`."""
+    return f"127.0.{ip.removeprefix('127.255.')}" if ip.startswith(("127.255.0.", "127.255.1.")) else ip
 
 
 def real_port(port: int, unprivileged_start: int, euid: int) -> int:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import Any, TypeVar
 
+from cluster._base.address_plan import LOOPBACK, POD_NETWORKS, PRIVATE, AddressPlan
 from cluster._base.cluster_names import check_member_name
 from cluster._base.errors import UsageError
 
@@ -353,6 +354,10 @@ class ClusterSpec:
     """The members of a federation whose hub this cluster is. A member's spec is that of any other cluster."""
     track_volumes: bool = False
     """Whether the volumes of containers know what was synced, so that a power cut can lose the rest."""
+    pod_network: str = LOOPBACK
+    """Pods have addresses in 127/8 (`loopback`), or network namespaces of their own (`private`)."""
+    member_ranges: bool = False
+    """Whether its private addresses are those of a federation's member, which no other member has."""
 
     def __post_init__(self) -> None:
         checks = (
@@ -376,6 +381,8 @@ class ClusterSpec:
             (self.engine in ENGINES, "engine", f"one of {', '.join(ENGINES)}"),
             (self.profile in PROFILES, "profile", f"one of {', '.join(PROFILES)}"),
             (self.runtime in ("container", "process", "simulated"), "runtime", "container, process or simulated"),
+            (self.pod_network in POD_NETWORKS, "pod_network", " or ".join(POD_NETWORKS)),
+            (self.pod_network == LOOPBACK or self.runtime == "container", "pod_network", "--runtime container"),
             (0 <= self.pack <= 1000, "pack", "0 to 1000"),
             (not self.pack or self.runtime == "simulated", "pack", "--pack 0, or --runtime simulated"),
             (1 <= self.subnet <= 254, "subnet", "1 to 254"),
@@ -407,6 +414,10 @@ class ClusterSpec:
             if applies:
                 raise UsageError(f"a lab's {part} {what}", place="cluster", remedy=remedy)
         check_lab_options(self.replace, self.store_options, "--store-option")
+
+    @property
+    def addresses(self) -> AddressPlan:
+        return AddressPlan(self.subnet, self.pod_network == PRIVATE, self.member_ranges)
 
     @property
     def addons(self) -> tuple[str, ...]:

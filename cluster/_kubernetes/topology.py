@@ -16,12 +16,8 @@ from cluster._base.addresses import (
     CLOUD,
     CLOUD_HOST,
     ETCD_CLIENT_PORT,
-    dns_ip,
     host_ip,
-    load_balancer_cidr,
     machine_ip,
-    pod_cidr,
-    service_cidr,
     split_machine,
 )
 from cluster._base.cluster_names import HUB
@@ -252,7 +248,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
         "store": members(spec) if spec.engine in GLOBAL_REVISION_ENGINES else (prefer,),
         "prefer": prefer,
         "timing": timing,
-        "service_cidr": service_cidr(spec.subnet),
+        "service_cidr": spec.addresses.service_cidr,
         "engine": spec.engine,
         "etcd": None if etcd is None else asdict(etcd),
         "encryption": {"configuration": EXERCISE_KEYS},
@@ -274,7 +270,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
             "encryption": {"file": f"{pki}/encryption.yaml"},
             "access": {"signing_key": f"{pki}/sa.key", "token_file": f"{pki}/tokens.csv"},
             "disable_admission": ("NoCloudHint",) if spec.cloud else (),
-            "advertise": machine_ip(spec.subnet, BALANCER),
+            "advertise": spec.addresses.machine_ip(BALANCER),
             "audit": None if folders.audit is None else dict(folders.audit),
             "https": {
                 "address": machine_ip(spec.subnet, machine),
@@ -284,6 +280,8 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
                 "client_ca": f"{pki}/ca.crt",
             },
         }
+        if spec.addresses.private:
+            server["private_network"] = (folders.container_socket, spec.addresses.machine_ip(machine))
         manager["identity"] = {
             "ca_cert": f"{pki}/ca.crt",
             "ca_key": f"{pki}/ca.key",
@@ -314,6 +312,7 @@ def member_spec(hub: ClusterSpec, member: Member, subnet: int) -> ClusterSpec:
     """Returns the spec of a new member. It takes from its hub what a federation's clusters have in common."""
     names = ("profile", "runtime", "bus_curve", "strict_images", "dns", "dns_upstream", "pull", "track_volumes")
     shared, timing = {name: getattr(hub, name) for name in names}, hub.timing.federated(member.masters)
+    shared |= {"pod_network": hub.pod_network, "member_ranges": hub.addresses.private}
     return ClusterSpec(member.masters, member.workers, subnet=subnet, timing=timing, **shared)
 
 
@@ -336,7 +335,7 @@ def cloud_hosts(spec: ClusterSpec, folders: ClusterPaths | None) -> list[Placeme
     if not spec.cloud:
         return []
     socket = folders.container_socket if folders is not None and spec.runtime != "simulated" else ""
-    config = {"addresses": load_balancer_cidr(spec.subnet), "timing": asdict(spec.timing), "container_socket": socket}
+    config = {"addresses": spec.addresses.load_balancer_cidr, "timing": asdict(spec.timing), "container_socket": socket}
     return _as_chosen(spec, [Placement(CLOUD_HOST, CLOUD, Spec("nodes._cloud.component:run", config))])
 
 
@@ -386,12 +385,12 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
         "apiservers": apiservers(spec, i),
         "timing": timing,
         "node": machine,
-        "node_ip": machine_ip(spec.subnet, machine),
-        "pod_cidr": pod_cidr(spec.subnet, machine),
+        "node_ip": spec.addresses.machine_ip(machine),
+        "pod_cidr": spec.addresses.pod_cidr(machine),
         "runtime": spec.runtime if real else "simulated",
         "zone": spec.zones[i % len(spec.zones)] if spec.zones else "",
         "images": {"registry": folders.registry if folders else "", "strict": spec.strict_images},
-        "cluster_dns": dns_ip(spec.subnet) if real and spec.dns else "",
+        "cluster_dns": spec.addresses.dns_ip if real and spec.dns else "",
     }
     if real and spec.pull:
         kubelet["images"]["pull"] = True
@@ -408,7 +407,7 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
         "apiservers": apiservers(spec, i),
         "timing": timing,
         "node": machine,
-        "node_ip": machine_ip(spec.subnet, machine),
+        "node_ip": spec.addresses.machine_ip(machine),
         "forward": real,
         "container_socket": kubelet.get("container_socket", ""),
     }

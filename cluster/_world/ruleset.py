@@ -18,7 +18,7 @@ faults by user and verb."""
 
 def is_traffic(dst: str) -> bool:
     """Whether a count with this destination is of connections on the data path, and not of messages."""
-    return dst.startswith(("tcp:", "udp:"))
+    return dst.startswith(("tcp:", "udp:", "icmp:"))
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,7 @@ from collections.abc import Coroutine
 from dataclasses import dataclass, field
 from typing import Any
 
+from cluster._base.address_plan import is_private
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.client.client import Client
 from cluster._world.host import Host
@@ -53,7 +54,7 @@ class KubeletContext:
     def of(
         cls, host: Host, config: Config, client: Client, runtime: Runtime, group: asyncio.TaskGroup
     ) -> KubeletContext:
-        pool = Pool(config.pod_cidr, ADDRESS_REST)
+        pool = Pool(config.pod_cidr, ADDRESS_REST, gateway=is_private(config.node_ip))
         return cls(host, config, client, runtime, group, pool, BackoffRules.of(config.timing), new_node(config))
 
     def instant(self) -> Instant:

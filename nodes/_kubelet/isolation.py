@@ -40,4 +40,19 @@ def isolation_of(pod: Object, container: Object, node: str, cluster_dns: str) ->
         stop_signal=(container.get("lifecycle") or {}).get("stopSignal") or "",
         message_path=container.get("terminationMessagePath") or "",
         message_from_log=container.get("terminationMessagePolicy") == "FallbackToLogsOnError",
+        sysctls=tuple(
+            (each["name"], each.get("value", "")) for each in security.get("sysctls") or () if is_of_network(each)
+        ),
+        host_ports=() if spec.get("hostNetwork") else _host_ports(spec),
+        privileged=bool(own.get("privileged")),
     )
+
+
+def is_of_network(sysctl: Object) -> bool:
+    return str(sysctl.get("name")).startswith(("net.", "net/"))
+
+
+def _host_ports(spec: Object) -> tuple[tuple[str, int, int], ...]:
+    containers = (*(spec.get("initContainers") or ()), *(spec.get("containers") or ()))
+    ports = (port for each in containers for port in each.get("ports") or () if port.get("hostPort"))
+    return tuple((port.get("protocol") or "TCP", port["hostPort"], port["containerPort"]) for port in ports)

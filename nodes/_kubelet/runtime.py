@@ -80,6 +80,11 @@ class Isolation:
     message_path: str = ""
     message_from_log: bool = False
     more_servers: tuple[str, ...] = ()
+    sysctls: tuple[tuple[str, str], ...] = ()
+    """The pod's parameters of the network, each with its value."""
+    host_ports: tuple[tuple[str, int, int], ...] = ()
+    """The ports of the node that lead to the pod, each as a protocol, the node's port and the pod's."""
+    privileged: bool = False
 
 
 @dataclass(frozen=True, slots=True)

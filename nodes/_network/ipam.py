@@ -12,17 +12,18 @@ from cluster._base.errors import StatusError
 
 
 class Pool:
-    """The addresses of one CIDR, without the first (network) and the last (broadcast).
+    """The addresses of one CIDR, without the first (network) and the last (broadcast), and with a `gateway` without
+    the second.
 
     An address that was released is not used again for `reuse_after` seconds, because a proxy may not know yet that its
     pod has ended and would send connections to another one. If no other is free, the one that was released first is
     used."""
 
-    def __init__(self, cidr: str, reuse_after: float = 0.0) -> None:
+    def __init__(self, cidr: str, reuse_after: float = 0.0, *, gateway: bool = False) -> None:
         network = IPv4Network(cidr)
         self.cidr = cidr
         self.reuse_after = reuse_after
-        self._first = int(network.network_address) + 1
+        self._first = int(network.network_address) + 1 + gateway
         self._last = int(network.broadcast_address) - 1
         self._next = self._first
         """No address from here on was allocated yet, except those of `restore`."""

@@ -16,16 +16,20 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
-from cluster._base.addresses import MACHINE_LOCALHOST
+from cluster._base.address_plan import AddressPlan, is_private
+from cluster._base.addresses import MACHINE_NAME
 from cluster._containers.images.catalogue import CATALOGUE, PATH
 from cluster._containers.images.registry import StoredImage
+from cluster._world.proc.layout import NETNS_SOCKET
 from cluster._world.proc.leftovers import LAYER, PAUSE_FOLDER, WORK
 from cluster._world.proc.machine_resolver import machine_resolver
+from cluster._world.proc.netns import client as netns
+from cluster._world.proc.netns.client import HostPort, PodNetwork
 from cluster._world.proc.network.interceptor import Origin
 from cluster._world.proc.network.ports import CONTAINED
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.sandbox.launch import Keeper, open_terminal
-from cluster._world.proc.sandbox.spec import CAPABILITIES, SHARED_MEMORY, Bind, Sandbox
+from cluster._world.proc.sandbox.spec import CAPABILITIES, GRANTABLE, SHARED_MEMORY, Bind, Sandbox
 from cluster._world.proc.supervisor.container_protocol import SignalRequest, StartRequest
 from cluster._world.proc.supervisor.strays import MARK
 from cluster._world.proc.volumes.mounted import MountedVolume
@@ -36,11 +40,12 @@ from nodes._runtime.forked import RESOLVER, ForkedRuntime, Plan, console_words
 from nodes._runtime.image_pull import unpack
 from nodes._runtime.images import ImageProgram, built_program, id_of_running, program
 from nodes._runtime.kept import Kept
+from nodes._runtime.network_probes import SocketPipe
 from nodes._runtime.stages import short_name
 
 KEEPER = "nodes._runtime.programs.shim:_keep"
 PAUSE = "nodes._runtime.programs.shim:_pause"
-MACHINE = "host.capstan.internal"
+MACHINE = MACHINE_NAME
 UNNAMED_USER = 65534
 """The user of a built-in image under runAsNonRoot, since the user of the real image is not known."""
 HOSTNAME_BYTES = 64
@@ -78,7 +83,7 @@ class ContainerRuntime(ForkedRuntime):
             cwd=cwd,
             log=str(self._files.log(spec.key)),
             rlimits={resource.RLIMIT_CORE: (0, 0)},
-            origin=Origin(spec.ip, self._machine, self._pod_in_world(spec), contained=True) if spec.ip else None,
+            origin=self._origin(spec),
             memory=kept.memory(spec.limits),
             room=kept.room,
             sandbox=sandbox,
@@ -89,6 +94,22 @@ class ContainerRuntime(ForkedRuntime):
             volumes=volumes,
         )
         return Plan(chosen, request, kept)
+
+    def _origin(self, spec: ContainerSpec) -> Origin | None:
+        ports = spec.isolation.host_ports if self._netns else ()
+        pod = self._pod_in_world(spec)
+        return Origin(spec.ip, self._machine, pod, contained=True, host_ports=ports) if spec.ip else None
+
+    @property
+    def _netns(self) -> Path | None:
+        """The socket of the process that holds the network namespaces, if the pod network is private."""
+        return Path(self._socket).with_name(NETNS_SOCKET) if is_private(self._node_ip) else None
+
+    def _network(self, spec: ContainerSpec) -> PodNetwork | None:
+        if self._netns is None:
+            return None
+        ports, sysctls = tuple(HostPort(*each) for each in spec.isolation.host_ports), spec.isolation.sysctls
+        return PodNetwork(str(self._netns), spec.key.pod, self._machine, spec.ip, self._node_ip, sysctls, ports)
 
     async def _sandbox(
         self, spec: ContainerSpec, built: StoredImage | None
@@ -101,7 +122,8 @@ class ContainerRuntime(ForkedRuntime):
             str(folder / WORK),
             hostname=isolation.hostname or spec.pod_name,
             user=_user(spec, built.config.user if built else "", real=real),
-            capabilities=_capabilities(isolation),
+            capabilities=_capabilities(isolation, own_network=self._netns is not None and spec.ip != self._node_ip),
+            network=self._network(spec),
             read_only=isolation.read_only_root,
         )
         _check_hostname(sandbox.hostname)
@@ -152,10 +174,11 @@ class ContainerRuntime(ForkedRuntime):
 
     def _own_files(self, spec: ContainerSpec, hostname: str) -> list[Bind]:
         folder, isolation = self._files.of(spec.key), spec.isolation
+        plan = AddressPlan.around(self._node_ip or "127.0.0.1")
         texts = {
             "/etc/hostname": f"{hostname}\n",
-            "/etc/hosts": _hosts(isolation, hostname, spec.ip),
-            "/etc/resolv.conf": _resolver(isolation),
+            "/etc/hosts": _hosts(isolation, hostname, spec.ip, plan),
+            "/etc/resolv.conf": _resolver(isolation, plan),
         }
         binds = []
         for path, text in texts.items():
@@ -186,7 +209,7 @@ class ContainerRuntime(ForkedRuntime):
         if any(entry.id == id for entry in await self._client.containers()):
             return id
         await asyncio.to_thread(_make_layer, folder, None)
-        sandbox = Sandbox(str(folder / LAYER), str(folder / WORK), capabilities=())
+        sandbox = Sandbox(str(folder / LAYER), str(folder / WORK), capabilities=(), network=self._network(spec))
         await self._client.send(StartRequest(id, self._machine, [], PAUSE, sandbox=sandbox, transient=True))
         return id
 
@@ -195,6 +218,13 @@ class ContainerRuntime(ForkedRuntime):
             with suppress(RuntimeFailure):
                 await self._client.send(SignalRequest(f"{pod}/pause", int(signal.SIGKILL)))
         await super().remove_pod(pod)
+        if self._netns is not None:
+            netns.tell(self._netns, "release", uid=pod)
+
+    async def dial(self, pod: str, ip: str, port: int) -> SocketPipe:
+        if self._netns is None:
+            return await super().dial(pod, ip, port)
+        return await SocketPipe.dial_inside(self._netns, ip, port)
 
     async def _terminal(self, key: ContainerKey) -> tuple[int, int]:
         """Opens a terminal in the container's /dev/pts. One of the machine would have no name there, and `tty` or `ssh`
@@ -257,11 +287,12 @@ def _user(spec: ContainerSpec, of_image: str, *, real: bool) -> str:
     return f"{user or 0}:{group}" if group else user or "0"
 
 
-def _capabilities(isolation: Isolation) -> tuple[str, ...]:
+def _capabilities(isolation: Isolation, *, own_network: bool) -> tuple[str, ...]:
     kept = () if "ALL" in isolation.drop else CAPABILITIES
-    return tuple(
-        name for name in CAPABILITIES if (name in kept or name in isolation.add) and name not in isolation.drop
-    )
+    possible = GRANTABLE if own_network else CAPABILITIES
+    if own_network and isolation.privileged:
+        return tuple(possible)
+    return tuple(name for name in possible if (name in kept or name in isolation.add) and name not in isolation.drop)
 
 
 def _signal_number(name: str) -> int:
@@ -273,19 +304,19 @@ def _signal_number(name: str) -> int:
         raise RuntimeFailure("CreateContainerError", f"the stop signal {name!r} is unknown") from None
 
 
-def _hosts(isolation: Isolation, hostname: str, ip: str) -> str:
+def _hosts(isolation: Isolation, hostname: str, ip: str, plan: AddressPlan) -> str:
     own = isolation.hosts or (("", (hostname,)),)
     lines = [("127.0.0.1", ("localhost",)), ("::1", ("localhost", "ip6-localhost", "ip6-loopback")), *own]
-    lines.append((MACHINE_LOCALHOST, (MACHINE,)))
+    lines.append((plan.as_pods_reach("127.0.0.1"), (MACHINE,)))
     return "".join("\t".join((address or ip, *names)) + "\n" for address, names in lines)
 
 
-def _resolver(isolation: Isolation) -> str:
+def _resolver(isolation: Isolation, plan: AddressPlan) -> str:
     """Returns a container's resolv.conf. Raises RuntimeFailure for a dnsConfig that would add lines of its own."""
     for field, text in (("searches", isolation.search), ("options", isolation.options)):
         if not text.isprintable():
             raise RuntimeFailure(CONFIG_ERROR, f"dnsConfig.{field} has a control character; remove it from {text!r}")
-    lines = [f"nameserver {server}" for server in isolation.name_servers] or machine_resolver().splitlines()
+    lines = [f"nameserver {server}" for server in isolation.name_servers] or machine_resolver(plan).splitlines()
     lines = list(dict.fromkeys((*lines, *(f"nameserver {server}" for server in isolation.more_servers))))
     if isolation.search:  # only the last such line counts
         inherited = [word for line in lines if line.startswith("search") for word in line.split()[1:]]

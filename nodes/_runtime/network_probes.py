@@ -10,16 +10,18 @@ import asyncio
 import socket
 import ssl
 from collections.abc import Awaitable, Callable, Mapping
-from contextlib import closing
+from contextlib import ExitStack, closing, nullcontext, suppress
 from pathlib import Path
 from typing import Any
 from urllib.parse import urljoin, urlsplit
 
+from cluster._world.proc.netns.client import socket_at
 from cluster._world.proc.network.client import connect
 from nodes._kubelet.runtime import ProbeResult, RuntimeFailure
 from nodes._network.ports import local_port
 
 Dial = Callable[[int], Awaitable[socket.socket]]
+_Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 REDIRECTS = (301, 302, 303, 307, 308)
 MAX_REDIRECTS = 10
 
@@ -97,6 +99,18 @@ CHUNK = 64 * 1024
 DIAL_SECONDS = 10.0
 
 
+async def _open_inside(netns: Path, ip: str, port: int) -> _Streams:
+    """Tries the pod's own address too, as on the pod network `loopback`."""
+    for host in ("127.0.0.1", "::1", ip):
+        with suppress(OSError) if host != ip else nullcontext(), ExitStack() as unless_connected:
+            family = socket.AF_INET6 if ":" in host else socket.AF_INET
+            sock = unless_connected.enter_context(await socket_at(netns, ip, family=family))
+            await asyncio.get_running_loop().sock_connect(sock, (host, port))
+            unless_connected.pop_all()
+            break
+    return await asyncio.open_connection(sock=sock, limit=4 * CHUNK)
+
+
 class SocketPipe:
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._reader = reader
@@ -105,9 +119,18 @@ class SocketPipe:
     @classmethod
     async def dial(cls, ip: str, port: int, *, at: tuple[str, int] | None = None) -> SocketPipe:
         """Connects to a pod's port, which is really `at` that address if given. Raises RuntimeFailure Refused."""
+        return await cls._over(asyncio.open_connection(*at or (ip, local_port(port)), limit=4 * CHUNK), ip, port)
+
+    @classmethod
+    async def dial_inside(cls, netns: Path, ip: str, port: int) -> SocketPipe:
+        """Connects to a port of the localhost of a pod that has a network namespace. Raises RuntimeFailure Refused."""
+        return await cls._over(_open_inside(netns, ip, port), ip, port)
+
+    @classmethod
+    async def _over(cls, opening: Awaitable[_Streams], ip: str, port: int) -> SocketPipe:
         try:
             async with asyncio.timeout(DIAL_SECONDS):
-                return cls(*await asyncio.open_connection(*at or (ip, local_port(port)), limit=4 * CHUNK))
+                return cls(*await opening)
         except ConnectionRefusedError:
             why = "connect: connection refused"
         except TimeoutError:

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import astuple, dataclass, field, replace
 from typing import Any
 
+from cluster._base.address_plan import is_private
 from cluster._kubernetes.api import meta, views
 
 Object = Mapping[str, Any]
@@ -199,7 +200,7 @@ class ServiceTable:
             states = self._endpoints(name, (port.name, port.protocol))
             every = _usable(states)
             addresses = [(False, cluster_ip, port.port), (True, self._node_ip, port.node_port)]
-            for ip in _external_addresses(service):
+            for ip in _external_addresses(service, anywhere=is_private(self._node_ip)):
                 if ip == self._node_ip:
                     addresses.append((True, ip, port.port))
                 else:  # only this node's own clients meet the rule, and no traffic policy holds for them
@@ -236,11 +237,12 @@ class ServiceTable:
         return states
 
 
-def _external_addresses(service: Object) -> list[str]:
+def _external_addresses(service: Object, *, anywhere: bool) -> list[str]:
+    """On loopback the data path can serve only addresses in 127/8."""
     spec, status = service["spec"], service.get("status") or {}
     points = (status.get("loadBalancer") or {}).get("ingress") if spec.get("type") == "LoadBalancer" else ()
     found = [*(spec.get("externalIPs") or ()), *(p.get("ip") or "" for p in points or () if p.get("ipMode") != "Proxy")]
-    return [ip for ip in found if ip.startswith("127.")]
+    return [ip for ip in found if ip.startswith("127.") or (anywhere and "." in ip)]
 
 
 def _usable(states: list[_State]) -> tuple[Endpoint, ...]:

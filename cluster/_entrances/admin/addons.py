@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from cluster._base.addresses import as_pods_reach, name_servers
+from cluster._base.addresses import name_servers
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin.notices import notice
@@ -44,7 +44,7 @@ def upstream_of(spec: ClusterSpec) -> str:
     except UsageError:  # the machine has lost its network since the cluster was made
         notice(f"warning: pods find no names outside of the cluster, because {spec.dns_upstream} names no IPv4 server")
         return ""
-    return ",".join(map(as_pods_reach, upstream.split(","))) if spec.runtime == "container" else upstream
+    return ",".join(map(spec.addresses.as_pods_reach, upstream.split(","))) if spec.runtime == "container" else upstream
 
 
 async def install_dns(client: Client, spec: ClusterSpec) -> None:

@@ -236,6 +236,7 @@ def proc_config(spec: ClusterSpec) -> ProcConfig:
         subnet=spec.subnet,
         curve=spec.bus_curve,
         tracked_volumes=spec.track_volumes,
+        private_network=spec.addresses.private,
         pack=spec.pack,
         batch=bool(spec.pack) and spec.profile == "kubernetes",
     )

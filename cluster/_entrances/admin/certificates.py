@@ -7,7 +7,7 @@ from ipaddress import IPv4Network
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cluster._base.addresses import API_PORT, BALANCER, host_ip, machine_ip, service_cidr
+from cluster._base.addresses import API_PORT, BALANCER, host_ip, machine_ip
 from cluster._base.cluster_names import HUB
 from cluster._base.config import ClusterSpec
 from cluster._base.durable import replace_file
@@ -27,23 +27,28 @@ ADMIN = "admin"
 DAYS = 365
 
 
+def _addresses(spec: ClusterSpec, machine: str) -> tuple[str, ...]:
+    """Returns a machine's address on loopback, and on a private pod network also its address there."""
+    return tuple(dict.fromkeys((machine_ip(spec.subnet, machine), spec.addresses.machine_ip(machine))))
+
+
 def certificate_requests(spec: ClusterSpec) -> dict[str, CertificateRequest]:
     """Every certificate that the cluster needs, but for that of its CA."""
     from cluster._kubernetes.pki.ca import Subject
     from cluster._kubernetes.pki.certificate_store import CertificateRequest
 
-    first = str(IPv4Network(service_cidr(spec.subnet))[1])
+    first = str(IPv4Network(spec.addresses.service_cidr)[1])
     named = ("kubernetes", "kubernetes.default", "kubernetes.default.svc", "localhost", BALANCER)
-    inside = (*named, first, "127.0.0.1", machine_ip(spec.subnet, BALANCER))
+    inside = (*named, first, "127.0.0.1", *_addresses(spec, BALANCER))
     found = {ADMIN: CertificateRequest(Subject("kubernetes-admin", ("system:masters",)))}
     for component in ("kube-controller-manager", "kube-scheduler", "kube-proxy"):
         found[component] = CertificateRequest(Subject(f"system:{component}"))
     for machine in workers(spec):
         kubelet = Subject(f"system:node:{machine}", ("system:nodes",))
-        hosts: tuple[str, ...] = (machine_ip(spec.subnet, machine), machine)
+        hosts: tuple[str, ...] = (*_addresses(spec, machine), machine)
         found[machine.replace("worker", "kubelet")] = CertificateRequest(kubelet, hosts)
     for i, machine in enumerate(masters(spec)):
-        hosts = (machine_ip(spec.subnet, machine), machine, *inside)
+        hosts = (*_addresses(spec, machine), machine, *inside)
         found[f"apiserver-{i}"] = CertificateRequest(Subject("kube-apiserver"), hosts)
     if spec.runs_etcd:
         found["etcd-client"] = CertificateRequest(Subject("etcd-client"), ("etcd",))

@@ -12,6 +12,7 @@ from typing import Any, TypeVar
 import click
 from click.core import ParameterSource
 
+from cluster._base.address_plan import LOOPBACK
 from cluster._base.config import ENGINES, PROFILES, ClusterSpec, labs_in
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import scheduler_config
@@ -98,6 +99,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         dns_upstream=flags.get("dns_upstream", ""),
         strict_images=flags.get("strict_images", False),
         track_volumes=flags.get("track_volumes", False),
+        pod_network=flags.get("pod_network", LOOPBACK),
         pull=flags.get("pull", False),
         bus_curve=flags.get("bus_curve", True),
         stores=flags.get("stores", {}),
@@ -148,6 +150,12 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
 )
 @click.option(
     "--runtime", default="container", help="container, process or simulated.  [default: container, where possible]"
+)
+@click.option(
+    "--pod-network",
+    default=LOOPBACK,
+    show_default=True,
+    help="loopback, or private: each pod has an eth0, an address in 10.244/16 and all ports.",
 )
 @click.option("--track-volumes/--no-track-volumes", help="Let a power cut lose what pods have not synced.")
 @click.option("--strict-images/--no-strict-images", help="Fail to pull what `image ls` does not show.")

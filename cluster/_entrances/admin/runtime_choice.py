@@ -43,6 +43,12 @@ def check_runtime(spec: ClusterSpec) -> None:
     if spec.pull and spec.runtime != "container":
         remedy = "--runtime container, or --no-pull"
         raise UsageError(f"the runtime {spec.runtime} runs no real images", place="--pull", remedy=remedy)
+    if spec.addresses.private:
+        from cluster._world.proc.netns import support as private  # other clusters start without this import
+
+        if why := private.unavailable():
+            remedy = f"{private.remedy()}; or give --pod-network loopback"
+            raise UsageError(why, place="--pod-network private", remedy=remedy, status=1)
     if spec.track_volumes:
         from cluster._world.proc.volumes.servers import unavailable  # other clusters start without this import
 

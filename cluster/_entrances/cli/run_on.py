@@ -11,11 +11,12 @@ from contextlib import suppress
 
 import click
 
-from cluster._base.addresses import SEARCH_LIKE_A_POD, dns_ip
+from cluster._base.addresses import SEARCH_LIKE_A_POD
 from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.session import folder, load_spec, suggest
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.netns.guest import start_on_node
 from cluster._world.proc.network import seccomp
 from cluster._world.proc.network.intercepted import start_intercepted
 from cluster._world.proc.network.interceptor import Interceptor, Origin
@@ -55,7 +56,7 @@ def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dn
         up = "federation up --dns" if spec.federation or layout.member else "up --dns"
         remedy = f"{suggest(hub.root, 'down')}, then {suggest(hub.root, up)}"
         raise UsageError("this cluster has no kube-dns", place="--cluster-dns", remedy=remedy, status=1)
-    nameserver, resolver = (dns_ip(spec.subnet), RESOLVER) if cluster_dns else ("", {})
+    nameserver, resolver = (spec.addresses.dns_ip, RESOLVER) if cluster_dns else ("", {})
     addresses = _machines_that_are_on(layout)
     if machine not in addresses:
         remedy = f"one of {', '.join(seen_from(viewer, each) for each in addresses)}"
@@ -63,9 +64,14 @@ def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dn
     if why := seccomp.unavailable():
         raise UsageError(f"faults cannot reach a command here: {why}", remedy="see docs/faults.md", status=1)
     adopt_orphans()
-    child, listener = start_intercepted(argv, {**os.environ, **resolver, "KUBECONFIG": str(layout.root / "kubeconfig")})
+    env, ip = {**os.environ, **resolver, "KUBECONFIG": str(layout.root / "kubeconfig")}, addresses[machine]
+    listener = None
+    if spec.addresses.private:
+        child = start_on_node(argv, env, layout.netns, spec.addresses.inside(ip), nameserver)
+    else:
+        child, listener = start_intercepted(argv, env)
     try:
-        _serve(layout, Origin(addresses[machine], machine, nameserver=nameserver), child, listener)
+        _serve(layout, Origin(ip, machine, nameserver=nameserver), child, listener)
     finally:
         for pid in descendants(os.getpid()):  # without this process they could not connect any more
             with suppress(ProcessLookupError):
@@ -79,7 +85,7 @@ def _machines_that_are_on(layout: Layout) -> dict[str, str]:
     return dict(sorted((host["machine"], host["ip"]) for host in hosts if host["state"] not in ("dead", "exited")))
 
 
-def _serve(layout: Layout, origin: Origin, child: subprocess.Popen[bytes], listener: int) -> None:
+def _serve(layout: Layout, origin: Origin, child: subprocess.Popen[bytes], listener: int | None) -> None:
     """Answers the command's calls until it ends. Raises UsageError if the machine or the cluster has ended it."""
 
     def on_signal(number: int, frame: object) -> None:

@@ -226,7 +226,13 @@ def _hits_by_unit(links: Sequence[LinkCount], otherwise: str) -> dict[str, int]:
     """Adds up the hits of connections, of datagrams, and of what the fault counts `otherwise`."""
     hits: dict[str, int] = {}
     for link in sorted(links, key=lambda link: (is_traffic(link.dst), link.dst)):
-        unit = "datagram" if link.dst.startswith("udp:") else "connection" if is_traffic(link.dst) else otherwise
+        unit = (
+            "datagram"
+            if link.dst.startswith(("udp:", "icmp:"))
+            else "connection"
+            if is_traffic(link.dst)
+            else otherwise
+        )
         hits[unit] = hits.get(unit, 0) + link.hit
     return hits
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster._base.addresses import DNS_PORT, dns_ip
+from cluster._base.addresses import DNS_PORT
 from cluster._base.config import ClusterSpec
 from cluster._kubernetes.addons.workload import Object, deployment, rights, rules, service
 
@@ -16,6 +16,6 @@ an application lookups that it does not lose in production."""
 def objects(spec: ClusterSpec, upstream: str = "") -> list[Object]:
     return [
         *rights(NAME, rules("list watch", {"": "services", "discovery.k8s.io": "endpointslices"})),
-        service(NAME, PORTS, clusterIP=dns_ip(spec.subnet)),
+        service(NAME, PORTS, clusterIP=spec.addresses.dns_ip),
         deployment(NAME, spec, PORTS, env=[{"name": "DNS_UPSTREAM", "value": upstream}], lifecycle=_LAME_DUCK),
     ]

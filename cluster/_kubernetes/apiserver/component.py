@@ -276,7 +276,7 @@ def _caller(config: Config) -> WebhookCaller:
         return unreachable
     from cluster._kubernetes.apiserver.rest.webhook_client import WebhookClient  # needs sockets
 
-    return WebhookClient().call
+    return WebhookClient(*config.private_network).call
 
 
 async def _no_token(kind: Kind, call: Call) -> Any:

@@ -62,6 +62,8 @@ class Config:
     """Bytes of stored objects in the `window` of one kind."""
     window_seconds: float = 0.0
     """Changes younger than this are kept beyond `window`, within `window_bytes`."""
+    private_network: tuple[str, ...] = ()
+    """On a private pod network, the fork server's socket and this machine's address there."""
 
     def __post_init__(self) -> None:
         try:

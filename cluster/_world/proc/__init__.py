@@ -4,6 +4,7 @@
     ├─ supervisor        starts and ends hosts, distributes faults; listens on run/control.sock
     ├─ host processes    one component each (child.py), with a control socket that no fault affects
     ├─ volume servers    one for each disk whose volumes are tracked (volumes/); each ends with its last container
+    ├─ netns server      holds the namespaces of a private pod network (netns/); the cluster ends with it
     └─ containers        what kubelets run; they survive their kubelet, but not their machine's power-off
 
 If the fork server or the supervisor ends, by whatever signal, all other processes end too: the kernel kills them by

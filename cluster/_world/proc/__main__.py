@@ -42,6 +42,11 @@ def main() -> None:
     with suppress(ImportError):  # no wheel for this platform
         importlib.import_module("uvloop")
     many_files()
+    netns_server = 0
+    if config.private_network:
+        from cluster._world.proc.netns import server  # other clusters start without this import
+
+        netns_server = server.start(layout.netns, config.subnet)
     listener = fork_server.listen(layout)
     to_server, to_supervisor = socket.socketpair()
     gc.freeze()
@@ -55,7 +60,9 @@ def main() -> None:
     to_server.close()
     os.close(ready)
     set_process_name("fork-server")
-    context = fork_server.ForkServerContext(layout, lock, pid, to_supervisor, child.main, config.tracked_volumes)
+    context = fork_server.ForkServerContext(
+        layout, lock, pid, to_supervisor, child.main, config.tracked_volumes, netns_server
+    )
     fork_server.ForkServer(context, listener).run()
 
 

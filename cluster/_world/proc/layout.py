@@ -3,7 +3,7 @@
 Below the folder DIR:
 
     VERSION   lock   log/NAME.log   data/NAME/...   boots/NAME   journal/NAME.BOOT   pki/bus/NAME.key
-    run/{control,containers,network}.sock
+    run/{control,containers,network,netns}.sock
     run/rules.page   run/socket-folder (only if the path of DIR is too long for unix sockets: where they are instead)
 
 The hub of a federation also has members/MEMBER, which is a member's folder or a link to it. Logs, data and boots of the
@@ -38,8 +38,8 @@ MAX_SOCKET_PATH = 100
 """Bytes; Linux allows 107, macOS 103."""
 FOLDERS = ("log", "data", "boots", "journal", "run")
 CONTROL_SOCKET, NETWORK_SOCKET = "control.sock", "network.sock"
-CONTAINER_SOCKET = "containers.sock"
-SOCKETS = (CONTROL_SOCKET, CONTAINER_SOCKET, NETWORK_SOCKET)
+CONTAINER_SOCKET, NETNS_SOCKET = "containers.sock", "netns.sock"
+SOCKETS = (CONTROL_SOCKET, CONTAINER_SOCKET, NETWORK_SOCKET, NETNS_SOCKET)
 _MEMBERS, _HUB = "members", "hub"
 
 
@@ -173,6 +173,10 @@ class Layout:
     @property
     def network(self) -> Path:
         return self.sockets / NETWORK_SOCKET
+
+    @property
+    def netns(self) -> Path:
+        return self.sockets / NETNS_SOCKET
 
     @property
     def containers(self) -> Path:

@@ -6,13 +6,14 @@ import re
 from contextlib import suppress
 from pathlib import Path
 
-from cluster._base.addresses import as_pods_reach
+from cluster._base.address_plan import AddressPlan
 
 NAME_SERVER = re.compile(r"^(nameserver\s+)([\d.]+)(?!\S)", re.MULTILINE)
 
 
-def machine_resolver() -> str:
+def machine_resolver(plan: AddressPlan | None = None) -> str:
     """Returns the file's text. A server on the machine's localhost has the address at which pods reach it."""
+    as_pods_reach = (plan or AddressPlan(0)).as_pods_reach
     with suppress(OSError):
         text = Path("/etc/resolv.conf").read_text(errors="replace")
         return NAME_SERVER.sub(lambda found: found[1] + as_pods_reach(found[2]), text)

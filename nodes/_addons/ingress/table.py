@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 
+from cluster._base.address_plan import is_in_cluster
 from cluster._kubernetes.addons.ingress import NAME
 from cluster._kubernetes.addons.workload import NAMESPACE
 from cluster._kubernetes.api import meta, views
@@ -43,7 +44,7 @@ class IngressTable:
         ports = [p for p in views.service_ports(service) if backend.port in (p.port, p.name) and p.protocol == "TCP"]
         if not ports:
             raise LookupError(f"the Service {backend.service} has no port {backend.port}")
-        if found := [each for each in self._slices.usable(backend.service, ports[0]) if each.ip.startswith("127.")]:
+        if found := [each for each in self._slices.usable(backend.service, ports[0]) if is_in_cluster(each.ip)]:
             return found
         raise LookupError(f"the Service {backend.service} has no ready endpoint")
 

@@ -1,5 +1,6 @@
 """The data path: what the kernels of all nodes and the wires between them do to TCP and UDP. One process per cluster.
 
-`routing.py` and `shaping.py` decide; `streams.py`, `relay.py` and `datagrams.py` have the sockets.
+`routing.py` and `shaping.py` decide; `streams.py`, `relay.py` and `datagrams.py` carry that out.
+Traffic comes in by `listeners.py` and goes out by `wire.py`, or on the pod network `private` by that package.
 `contacts.py` remembers the ways that connections took.
 """

@@ -4,6 +4,7 @@
     balancers {balancers}                                           from the cloud (nodes/_cloud/balancers.py)
     pods {pods: [origin]}   poweroff {machine}   unreached {why}    from the interceptor
     open {protocol, from: ip, to: [ip, port], port?, workload?} -> {port, handshake, ip?} to connect to, or {errno}
+    dials {protocol, from, to, workload}    says, on a private network, that a workload's client is about to connect
     trace {protocol, from, to} -> see trace.py                      status {} -> {connections, unreached, ...}
     member {from: [ip, port], to: ip} -> {member} of a federation in which that recent TCP connection ended
     contacts {} -> see contacts.py                                  forget-contacts {}    when a run begins
@@ -21,11 +22,13 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
+from cluster._base.address_plan import AddressPlan, is_private, to_private
 from cluster._base.addresses import BALANCER, DNS_PORT, PORT_SHIFT, host_ip
 from cluster._base.cluster_names import HUB, cluster_of, split
 from cluster._world.faults import Rule
 from cluster._world.host import Host
 from cluster._world.proc.host import ProcLinks
+from cluster._world.proc.layout import NETNS_SOCKET
 from cluster._world.proc.network import seccomp
 from cluster._world.proc.network.client import has_started
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message, encode_frame, error_body
@@ -33,11 +36,16 @@ from cluster._world.protocol_rules import PROTOCOL_RULES
 from nodes._network.datapath.contacts import ContactBook
 from nodes._network.datapath.datagrams import Datagrams
 from nodes._network.datapath.first_queries import FirstQueries
+from nodes._network.datapath.private.arrivals import Arrivals
+from nodes._network.datapath.private.fabric import Fabric
+from nodes._network.datapath.private.handshakes import Handshakes
+from nodes._network.datapath.private.wire import PrivateWire
 from nodes._network.datapath.relay import Readers
 from nodes._network.datapath.routing import End, LoadBalancer, Route, Router
 from nodes._network.datapath.shaping import TrafficFaults
 from nodes._network.datapath.streams import Streams
 from nodes._network.datapath.trace import describe, trace
+from nodes._network.datapath.wire import Wire
 from nodes._network.ports import local_port
 from nodes.proxy.table import ServiceAddress
 
@@ -59,7 +67,8 @@ class Config:
 
 async def run(host: Host, config: Config) -> None:
     """Runs for ever."""
-    path = DataPath(host)
+    netns = Path(config.socket).with_name(NETNS_SOCKET)
+    path = DataPath(host, netns if has_started(netns) else None)
     if not has_started(Path(config.socket)):  # or an earlier data path had policies, which this one has to wait for
         for cluster in {HUB, *path.clusters}:
             path.begin(cluster)
@@ -76,7 +85,9 @@ async def run(host: Host, config: Config) -> None:
 
 
 class DataPath:
-    def __init__(self, host: Host) -> None:
+    """`netns` is the socket of the process that holds the namespaces, if the pod network is private."""
+
+    def __init__(self, host: Host, netns: Path | None = None) -> None:
         assert isinstance(host.links, ProcLinks)
         self._host = host
         self._network = host.links.network
@@ -87,8 +98,14 @@ class DataPath:
         self._faults.on_hit = self._note_path
         self._noted: dict[str, set[tuple[End, ...]]] = {}
         readers = Readers()
-        self._streams = Streams(readers, self._router, self._faults)
-        self._datagrams = Datagrams(readers, self._router, self._faults)
+        self._fabric = Fabric(netns, readers) if netns else None
+        self._wire = PrivateWire(readers, self._fabric, self._router) if self._fabric else Wire(readers)
+        self._streams = Streams(readers, self._router, self._faults, self._wire)
+        self._datagrams = Datagrams(readers, self._router, self._faults, self._wire)
+        self._arrivals: Arrivals | None = None
+        if self._fabric is not None and isinstance(self._wire, PrivateWire):
+            takers = Handshakes(readers, self._fabric, self._streams), self._datagrams, self._first_queries
+            self._arrivals = Arrivals(self._fabric, self._wire, self._router, *takers)
         self._unreached = {seccomp.unavailable()} - {""}
         self._unpublished: dict[ServiceAddress, str] = {}
         self._verbs: dict[str, Callable[[Message], Message | None]] = {
@@ -98,6 +115,7 @@ class DataPath:
             "poweroff": self._poweroff,
             "unreached": lambda message: self._note_unreached(message["why"]),
             "open": self._open,
+            "dials": self._dials,
             "trace": self._trace,
             "member": lambda message: {"member": self._streams.members.get((*message["from"], message["to"]), "")},
             "status": self._status,
@@ -145,6 +163,8 @@ class DataPath:
     def tidy(self) -> None:
         self._streams.expire()
         self._datagrams.expire()
+        if self._arrivals is not None:
+            self._arrivals.expire()
         self._publish(list(self._unpublished))
 
     def _note_path(self, rule: Rule, route: Route) -> None:
@@ -221,13 +241,18 @@ class DataPath:
         elif member and host.startswith("proxy-"):
             self._follow_member(member)
         if peer is not None and split(peer.machine)[1].startswith(_MACHINES):
-            self._router.machines[peer.ip] = End(peer.ip, peer.machine)
+            for ip in self._addresses(peer.ip):
+                self._router.machines[ip] = End(ip, peer.machine)
             if own := host_ip(int(peer.ip.split(".")[1]), host):
-                self._router.hosts[own] = End(own, peer.machine, host=name)
+                self._router.hosts.update({ip: End(ip, peer.machine, host=name) for ip in self._addresses(own)})
         if name == "observer" and peer is not None:  # a run begins, and reads only what is noted from now on
             self._note_unenforced()
         if host.startswith("apiserver-"):
             self._faults.masters = self._machines_with("apiserver")
+
+    def _addresses(self, ip: str) -> tuple[str, ...]:
+        """Returns an address on loopback, and the private one that stands for it."""
+        return (ip, to_private(ip, self._fabric.subnet)) if self._fabric else (ip,)
 
     def _program(self, message: Message) -> None:
         changed = self._router.program(message)
@@ -255,14 +280,16 @@ class DataPath:
     def _publish(self, addresses: Iterable[ServiceAddress]) -> None:
         """A Service without endpoints has no listener, so that the kernel refuses its clients."""
         for address in addresses:
-            if address.protocol not in ("TCP", "UDP") or not address.ip.startswith("127."):
+            if address.protocol not in ("TCP", "UDP"):
                 continue
             listeners = (self._streams if address.protocol == "TCP" else self._datagrams).listeners
             rules = (node.rules[address] for node in self._router.nodes.values() if address in node.rules)
+            service = next((rule.service for rule in rules if rule.endpoints or rule.all_endpoints), "")
+            is_served = service or address in self._router.host_ports
             failed_before = self._unpublished.pop(address, "")
             try:
-                if any(rule.endpoints or rule.all_endpoints for rule in rules):
-                    listeners.publish(address)
+                if is_served and (door := self._wire.door(address, service)):
+                    listeners.publish(address, door)
                 else:
                     listeners.withdraw(address)
             except OSError as error:
@@ -274,10 +301,25 @@ class DataPath:
         for pod in message["pods"]:
             self._router.pods[pod["ip"]] = End(pod["ip"], pod["machine"], pod["pod"])
             self._note_unreached(pod["unreached"])
+            self._forward_host_ports(self._router.pods[pod["ip"]], pod.get("host_ports", ()))
+        if self._arrivals is not None:
+            self._arrivals.pods_changed()
         early, self._early = self._early or [], None
         for answer in early:
             answer()
         self._first_queries.routes_changed()
+
+    def _forward_host_ports(self, pod: End, ports: Iterable[tuple[str, int, int]]) -> None:
+        """Takes the ports of the pod that now has this address, in place of those of the last one."""
+        known = self._router.host_ports
+        changed = [address for address, (end, _) in known.items() if end.ip == pod.ip]
+        for address in changed:
+            del known[address]
+        for protocol, port, target in ports:
+            node = AddressPlan.around(pod.ip).machine_ip(split(pod.machine)[1])
+            changed.append(ServiceAddress(node, port, protocol))
+            known[changed[-1]] = pod, target
+        self._publish(changed)
 
     def _note_unreached(self, why: str) -> None:
         if why and len(self._unreached) < MAX_REASONS:
@@ -287,7 +329,8 @@ class DataPath:
     def _ends(self, message: Message) -> tuple[End, ServiceAddress]:
         ip, port = message["to"]
         to = ServiceAddress(ip, port, message["protocol"])
-        if port > PORT_SHIFT and local_port(port - PORT_SHIFT) == port and not self._router.is_service(to):
+        shifts = not is_private(message["from"])
+        if shifts and port > PORT_SHIFT and local_port(port - PORT_SHIFT) == port and not self._router.is_service(to):
             low = ServiceAddress(ip, port - PORT_SHIFT, to.protocol)  # the client knows which port stands for it
             to = to if self._router.leaves(low) else low
         return self._router.end(message["from"]), to
@@ -295,7 +338,7 @@ class DataPath:
     def _open(self, message: Message) -> Message:
         source, to = self._ends(message)
         leaves = self._router.leaves(to)
-        reply = to.protocol == "UDP" and (to.ip, to.port) in self._datagrams.reply_addresses
+        reply = to.protocol == "UDP" and (to.ip, to.port) in self._wire.reply_addresses
         own = to.ip == source.ip and not self._router.is_service(to)
         if reply or own or (leaves and self._router.may_leave(source, to)):
             return {"port": local_port(to.port)}
@@ -316,6 +359,11 @@ class DataPath:
             listener.origins[message["port"]] = source.ip
         return {"port": listener.port, "handshake": handshake}
 
+    def _dials(self, message: Message) -> None:
+        source, to = self._ends(message)
+        if not self._router.leaves(to):
+            self._router.contacts.note_client(message["workload"], source.machine, f"{to.ip}:{to.port}")
+
     def _trace(self, message: Message) -> Message:
         return trace(self._router, self._faults, *self._ends(message), asyncio.get_running_loop().time())
 
@@ -326,7 +374,8 @@ class DataPath:
     def _forget_contacts(self, message: Message) -> None:
         """Begins a new book with the connections that are open: a pool keeps its own for longer than a run takes."""
         self._router.contacts, now = ContactBook(), asyncio.get_running_loop().time()
-        for route in (*self._streams.relays.values(), *self._datagrams.routes()):
+        routes = (*self._streams.relays.values(), *self._datagrams.routes())
+        for route in (each for each in routes if not each.leaves):
             to = route.rule.key if route.rule else ServiceAddress(route.hops[-1].ip, route.port, route.protocol)
             self._router.note_contact(route.hops[0], to, route, now)
 

@@ -1,18 +1,19 @@
-"""Relays UDP. A client's socket keeps its endpoint for as long as it sends and the endpoint stays in the Service."""
+"""Relays UDP and pings. A client's socket keeps its endpoint for as long as it sends and that stays in the Service."""
 
 from __future__ import annotations
 
 import socket
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
+from typing import Protocol
 
 from nodes._network.datapath.dns_faults import wrong_answer
 from nodes._network.datapath.listeners import Listener, Listeners, open_socket
 from nodes._network.datapath.relay import CHUNK, Readers
 from nodes._network.datapath.routing import Route, Router
 from nodes._network.datapath.shaping import BACK, FORTH, Flow, TrafficFaults
-from nodes._network.ports import local_port
+from nodes._network.datapath.wire import Channel, Wire
+from nodes.proxy.table import ServiceAddress
 
 SocketAddress = tuple[str, int]
 IDLE_SECONDS = 30.0
@@ -22,26 +23,52 @@ MAX_DELAYED = 16 * 1024 * 1024
 """Bytes that faults hold back. Further datagrams are dropped."""
 
 
+class Entry(Protocol):
+    """An address to which clients send. Its methods may raise OSError."""
+
+    @property
+    def address(self) -> ServiceAddress: ...
+
+    def answer(self, data: bytes, client: SocketAddress) -> None: ...
+
+    def refuse(self, client: SocketAddress) -> None:
+        """Tells a client that the port is closed."""
+
+
+@dataclass(frozen=True, slots=True)
+class _AtListener:
+    listener: Listener
+    listeners: Listeners
+
+    @property
+    def address(self) -> ServiceAddress:
+        return self.listener.address
+
+    def answer(self, data: bytes, client: SocketAddress) -> None:
+        self.listener.sock.sendto(data, client)
+
+    def refuse(self, client: SocketAddress) -> None:
+        self.listeners.refuse(self.listener, client)
+
+
 @dataclass(eq=False, slots=True)
 class _Session:
-    listener: Listener
+    entry: Entry
     client: SocketAddress
-    server: socket.socket
+    server: Channel
     route: Route
     flow: Flow
     used: float = 0.0
 
 
 class Datagrams:
-    def __init__(self, readers: Readers, router: Router, faults: TrafficFaults) -> None:
-        self.listeners = Listeners(readers, self._from_client)
-        self.reply_addresses: set[SocketAddress] = set()
-        """What servers see as their clients. A datagram to one of these is on the data path already."""
-        self._readers = readers
+    def __init__(self, readers: Readers, router: Router, faults: TrafficFaults, wire: Wire) -> None:
+        self.listeners = Listeners(readers, self._from_listener)
+        self._wire = wire
         self._loop = readers.loop
         self._router = router
         self._faults = faults
-        self._sessions: dict[tuple[Listener, SocketAddress], _Session] = {}
+        self._sessions: dict[tuple[Entry, SocketAddress], _Session] = {}
         self._delayed = 0
         self._sink: socket.socket | None = None
 
@@ -66,55 +93,51 @@ class Datagrams:
         for key in [key for key, session in self._sessions.items() if session.used < oldest]:
             self._close(self._sessions.pop(key))
 
-    def _from_client(self, listener: Listener) -> None:
+    def _from_listener(self, listener: Listener) -> None:
         with suppress(OSError):
             data, client = listener.sock.recvfrom(CHUNK)
             ip = client[0] if client[0] in self._router.pods else listener.origins.get(client[1], client[0])
-            session = self._sessions.pop((listener, client), None)
+            if ip := self._wire.visitor(listener, client, ip):
+                self.receive(_AtListener(listener, self.listeners), client, ip, data)
+
+    def receive(self, entry: Entry, client: SocketAddress, ip: str, data: bytes) -> None:
+        """Takes a datagram from the socket `client`, which belongs to the pod or machine with the address `ip`."""
+        with suppress(OSError):
+            session = self._sessions.pop((entry, client), None)
             if session is not None and not self._still_holds(session.route, ip):
                 self._close(session)
                 session = None
-            session = session or self._open(listener, client, ip)
+            session = session or self._open(entry, client, ip)
             if session is not None:
-                self._sessions[listener, client] = session
+                self._sessions[entry, client] = session
                 self._send(session, FORTH, data)
 
     def _still_holds(self, route: Route, ip: str) -> bool:
         """A new socket may have the port of an old one, so policies are asked each time."""
         return route.hops[0].ip == ip and self._router.is_current(route) and self._router.allows(route)
 
-    def _open(self, listener: Listener, client: SocketAddress, ip: str) -> _Session | None:
-        route = self._router.route(self._router.end(ip), listener.address, self._loop.time())
+    def _open(self, entry: Entry, client: SocketAddress, ip: str) -> _Session | None:
+        route = self._router.route(self._router.end(ip), entry.address, self._loop.time())
         if not isinstance(route, Route) and route.refused and len(route.hops) == 1:
-            self.listeners.refuse(listener, client)
+            entry.refuse(client)
         if not isinstance(route, Route) or not self._router.allows(route):
             return None
         if len(self._sessions) >= MAX_SESSIONS:
             self._close(self._sessions.pop(next(iter(self._sessions))))
-        server = open_socket("UDP")
-        try:
-            server.bind((route.seen_as.ip, 0))
-            server.connect((route.hops[-1].ip, local_port(route.port)))
-        except OSError:
-            server.close()
-            raise
-        session = _Session(listener, client, server, route, Flow(self._faults, route.hops, "UDP", route))
-        self.reply_addresses.add(server.getsockname())
-        self._readers.add(server, partial(self._from_server, session))
+        server = self._wire.channel(route, client[1], lambda data: self._from_server(session, data))
+        session = _Session(entry, client, server, route, Flow(self._faults, route.links, route.protocol, route))
         route.count_open(1)
         return session
 
-    def _from_server(self, session: _Session) -> None:
-        with suppress(OSError):
-            try:
-                self._send(session, BACK, session.server.recv(CHUNK))
-            except ConnectionRefusedError:
-                if not session.flow.is_cut(BACK):
-                    self.listeners.refuse(session.listener, session.client)
+    def _from_server(self, session: _Session, data: bytes | None) -> None:
+        if data is not None:
+            self._send(session, BACK, data)
+        elif not session.flow.is_cut(BACK):
+            session.entry.refuse(session.client)
 
     def _send(self, session: _Session, direction: int, data: bytes) -> None:
         now = self._loop.time()
-        deliveries = session.flow.send(direction, "udp.data", len(data), now)
+        deliveries = session.flow.send(direction, f"{session.route.protocol.lower()}.data", len(data), now)
         session.used = max(session.used, now + max(deliveries, default=0.0))
         cost = max(len(data), 512)
         for delay in deliveries:
@@ -134,10 +157,8 @@ class Datagrams:
             elif direction == FORTH:
                 session.server.send(data)
             else:
-                session.listener.sock.sendto(data, session.client)
+                session.entry.answer(data, session.client)
 
     def _close(self, session: _Session) -> None:
-        self.reply_addresses.discard(session.server.getsockname())
-        self._readers.remove(session.server)
         session.server.close()
         session.route.count_open(-1)

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from ipaddress import ip_network
 
-from cluster._base.addresses import DNS_PORT, service_cidr
+from cluster._base.address_plan import AddressPlan
+from cluster._base.addresses import DNS_PORT
 from cluster._world.protocol_rules import DnsFault
 from nodes._network.datapath.routing import Route, Router
 from nodes._network.datapath.shaping import TrafficFaults
@@ -37,7 +38,7 @@ def wrong_answer(data: bytes, route: Route, router: Router, faults: TrafficFault
 
 def _unused_address(route: Route, router: Router, faults: TrafficFaults) -> str:
     """Returns an address for Services that none has. A truly random one would send the pod's traffic to a stranger."""
-    network = ip_network(service_cidr(int(route.hops[0].ip.split(".")[1])))
+    network = ip_network(AddressPlan.around(route.hops[0].ip).service_cidr)
     used = {address.ip for node in router.nodes.values() for address in node.rules}
     drawn = (str(network[faults.rng.randrange(1, network.num_addresses - 1)]) for _ in range(100))
     return next((ip for ip in drawn if ip not in used), str(network[0]))

@@ -9,7 +9,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 
-from cluster._base.addresses import DNS_PORT, dns_ip
+from cluster._base.address_plan import AddressPlan, is_in_cluster
+from cluster._base.addresses import DNS_PORT
 from cluster._base.cluster_names import HUB, cluster_of
 from cluster._world.proc.network.link import TIMEOUT
 from nodes._network.datapath.routing import End, Router
@@ -66,4 +67,4 @@ class FirstQueries:
 
 
 def _is_kube_dns(ip: str) -> bool:
-    return ip.startswith("127.") and ip == dns_ip(int(ip.split(".")[1]))
+    return is_in_cluster(ip) and ip == AddressPlan.around(ip).dns_ip

@@ -39,11 +39,12 @@ def open_socket(protocol: str) -> socket.socket:
     return sock
 
 
-def listen(address: ServiceAddress, port: int, backlog: int = BACKLOG) -> Listener:
+def listen(address: ServiceAddress, port: int, backlog: int = BACKLOG, ip: str = "") -> Listener:
+    """It listens at `ip` if that is given, in place of the address for which it stands."""
     sock = open_socket(address.protocol)
     try:
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, address.protocol == "TCP")
-        sock.bind((address.ip, port))
+        sock.bind((ip or address.ip, port))
         if address.protocol == "TCP":
             sock.listen(backlog)
     except OSError:
@@ -59,10 +60,10 @@ class Listeners:
         self._public: dict[ServiceAddress, Listener] = {}
         self._private: dict[ServiceAddress, Listener] = {}
 
-    def publish(self, address: ServiceAddress) -> None:
-        """OSError if its port is taken."""
+    def publish(self, address: ServiceAddress, ip: str) -> None:
+        """Serves a Service's port at this address of the machine. OSError if the port is taken."""
         if address not in self._public:
-            self._public[address] = self._open(address, local_port(address.port))
+            self._public[address] = self._open(address, local_port(address.port), ip)
 
     def withdraw(self, address: ServiceAddress) -> None:
         if address in self._public:
@@ -90,8 +91,8 @@ class Listeners:
         self._readers.add(listener.sock, partial(self._on_readable, listener))
         self._private[listener.address] = listener
 
-    def _open(self, address: ServiceAddress, port: int) -> Listener:
-        listener = listen(address, port)
+    def _open(self, address: ServiceAddress, port: int, ip: str = "") -> Listener:
+        listener = listen(address, port, ip=ip)
         self._readers.add(listener.sock, partial(self._on_readable, listener))
         return listener
 

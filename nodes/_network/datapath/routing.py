@@ -13,6 +13,7 @@ from random import Random
 from typing import Any
 from zlib import crc32
 
+from cluster._base.address_plan import is_private, is_users_machine
 from cluster._base.addresses import API_PORT
 from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from, split
 from cluster._kubernetes.api.network_policy import Decision, Direction, Peer, PolicySet
@@ -63,6 +64,13 @@ class Route:
     endpoint: Endpoint | None = None
     balancer: str = ""
     """What a load balancer chose before that, in words."""
+    leaves: bool = False
+    """Whether it leads out of a private network."""
+
+    @property
+    def links(self) -> tuple[End, ...]:
+        """The hops between which faults act. The way out of the cluster has none."""
+        return self.hops[:1] if self.leaves else self.hops
 
     def count_open(self, change: int) -> None:
         if self.node is not None and self.rule is not None and self.endpoint is not None:
@@ -76,6 +84,10 @@ class NoRoute:
     reason: str
     refused: bool
     hops: tuple[End, ...] = ()
+
+    @property
+    def links(self) -> tuple[End, ...]:
+        return self.hops
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,6 +113,8 @@ class Router:
         """Both by address."""
         self.hosts: dict[str, End] = {}
         """The hosts that have an address of their own, by that address."""
+        self.host_ports: dict[ServiceAddress, tuple[End, int]] = {}
+        """The pod and its port, by the port of its node that leads there."""
         self.balancers: dict[ServiceAddress, LoadBalancer] = {}
         self.awaited: set[str] = set()
         """Nodes whose proxies have yet to tell this process their policies. Nothing reaches or leaves their pods."""
@@ -156,6 +170,8 @@ class Router:
 
     def route(self, source: End, to: ServiceAddress, now: float, *, peek: bool = False) -> Route | NoRoute:
         """`peek`: the choice of an endpoint has no effect on later ones, and is no contact."""
+        if is_private(source.ip) and (not is_private(to.ip) or is_users_machine(to.ip)) and self.leaves(to):
+            return Route((source, End(to.ip, OUTSIDE)), source, to.port, to.protocol, leaves=True)
         found = self._route(source, to, now, peek)
         if not peek:
             self.note_contact(source, to, found, now)
@@ -184,6 +200,9 @@ class Router:
             return self._to_cluster_ip(source, to, now, peek)
         if source.host and to.port == API_PORT and (machine := split(target.machine)[1]).startswith("master-"):
             target = replace(target, host=in_world(cluster_of(target.machine), machine.replace("master", "apiserver")))
+        if to in self.host_ports:
+            pod, port = self.host_ports[to]
+            return Route((source, pod), source, port, to.protocol)
         entry = self.nodes.get(target.machine)
         if entry is None or to not in entry.rules:
             return Route((source, target), source, to.port, to.protocol)
@@ -202,9 +221,13 @@ class Router:
         choice = f"{to.ip}:{to.port} -> {ip}:{balancer.node_port} (1 of {len(nodes)} healthy)"
         return replace(route, balancer=choice) if isinstance(route, Route) else route
 
+    def has_same_ends(self, route: Route) -> bool:
+        """Returns whether its addresses are still those of the same pods."""
+        return all(self.end(end.ip, end.machine) == end for end in route.hops)
+
     def is_current(self, route: Route) -> bool:
         """Whether its endpoint is still one of its Service, and its addresses are still those of the same pods."""
-        if any(self.end(end.ip, end.machine) != end for end in route.hops):
+        if not self.has_same_ends(route):
             return False
         if route.node is None or route.rule is None:
             return True
@@ -247,7 +270,7 @@ class Router:
         if endpoint is None:
             return NoRoute(f"{rule.service} has no ready endpoint", True, hops)
         protocol = rule.key.protocol
-        if not endpoint.ip.startswith("127."):
+        if not endpoint.ip.startswith("127.") and not is_private(hops[0].ip):
             return NoRoute(f"the endpoint {endpoint.ip} is not in 127.0.0.0/8", True, hops)
         if self.is_service(ServiceAddress(endpoint.ip, endpoint.port, protocol)):
             return NoRoute(f"the endpoint {endpoint.ip} is a Service itself", True, hops)

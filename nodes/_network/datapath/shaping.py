@@ -68,7 +68,7 @@ class TrafficFaults:
         self._paths.clear()
 
     def along(self, hops: tuple[End, ...], protocol: str) -> list[list[Effect]]:
-        """By direction. `protocol`: tcp or udp."""
+        """By direction. `protocol`: tcp, udp or icmp."""
         if not self.rules.rules:
             return [[], []]
         found = self._paths.get((hops, protocol))
@@ -79,7 +79,7 @@ class TrafficFaults:
     def _effects(self, hops: Sequence[End], protocol: str) -> Iterator[Effect]:
         """TCP discards duplicates, and slows down before a queue overflows."""
         tcp = protocol == "tcp"
-        kinds = ("tcp.syn", "tcp.data") if tcp else ("udp.data",)
+        kinds = ("tcp.syn", "tcp.data") if tcp else (f"{protocol}.data",)
         for (src, dst), rule in product(pairwise(hops), self.rules.rules):
             felt = not isinstance(rule, Duplicate if tcp else ConnectionFault) and any(map(rule.matches_kind, kinds))
             if felt and src != dst and self._matches(rule, src, dst):

@@ -1,7 +1,8 @@
 """Opens TCP connections: at once, never, or when a fault or a policy lets them.
 
 An intercepted client asks before it connects, so its connect is refused or hangs as on a network. Any other client is
-accepted by the kernel first: a refusal reaches it as a reset, and a hang as silence.
+accepted by the kernel first: a refusal reaches it as a reset, and a hang as silence. On a private network,
+`private/handshakes.py` takes the same steps for each SYN that it sees.
 """
 
 from __future__ import annotations
@@ -14,14 +15,16 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
+from cluster._base.address_plan import is_private
 from cluster._base.backoff import Backoff
 from cluster._base.cluster_names import split
-from cluster._world.proc.network.ports import bind_source, local_port
+from cluster._world.proc.network.ports import local_port
 from nodes._network.datapath.http_faults import filters, rules_on
 from nodes._network.datapath.listeners import Listener, Listeners, listen, open_socket
 from nodes._network.datapath.relay import Readers, Relay, reset
 from nodes._network.datapath.routing import End, NoRoute, Route, Router
 from nodes._network.datapath.shaping import Flow, TrafficFaults
+from nodes._network.datapath.wire import Wire
 from nodes.proxy.table import ServiceAddress
 
 SYN_RETRIES = Backoff(1.0, 64.0)
@@ -40,7 +43,7 @@ _MEMBERS_KEPT = 16_384
 
 
 @dataclass(eq=False, slots=True)
-class _Attempt:
+class Attempt:
     """`gate`: a listener for this client alone, with a full queue: the kernel drops its SYNs until there is room."""
 
     source: End
@@ -57,24 +60,25 @@ class _Attempt:
 
 
 class Streams:
-    def __init__(self, readers: Readers, router: Router, faults: TrafficFaults) -> None:
+    def __init__(self, readers: Readers, router: Router, faults: TrafficFaults, wire: Wire) -> None:
         self.listeners = Listeners(readers, self._accept)
         self.relays: dict[Relay, Route] = {}
         self._readers = readers
         self._loop = readers.loop
         self._router = router
         self._faults = faults
-        self._waiting: dict[_Attempt, None] = {}
-        self._expected: dict[tuple[ServiceAddress, str], deque[_Attempt]] = {}
+        self._wire = wire
+        self._waiting: dict[Attempt, None] = {}
+        self._expected: dict[tuple[ServiceAddress, str], deque[Attempt]] = {}
         self.members: OrderedDict[tuple[str, int, str], str] = OrderedDict()
         """The member that served a connection, by the client's address and port and the address that it asked for."""
 
     def open(self, source: End, to: ServiceAddress) -> tuple[Listener, float]:
         """Where the client has to connect, and the seconds of its handshake. OSError if it is refused."""
-        attempt = _Attempt(source, to, self._loop.time())
+        attempt = Attempt(source, to, self._loop.time())
         try:
-            if self._try(attempt):
-                self._dial(attempt)
+            if self.send_syn(attempt):
+                self.dial(attempt)
                 listener = self.listeners.to(to)
                 self._expected.setdefault((to, source.ip), deque()).append(attempt)
             else:
@@ -85,7 +89,7 @@ class Streams:
                     filler.connect_ex((ip, listener.port))
                 self._wait(attempt)
         except OSError:
-            self._give_up(attempt)
+            self.give_up(attempt)
             raise
         return listener, attempt.handshake or 0.0
 
@@ -102,19 +106,19 @@ class Streams:
     def expire(self) -> None:
         now = self._loop.time()
         for attempt in [a for a in self._waiting if now - a.began > CONNECT_SECONDS]:
-            self._give_up(attempt)
+            self.give_up(attempt)
         for key, attempts in list(self._expected.items()):
             while attempts and now - attempts[0].began > ARRIVAL_SECONDS:
-                self._give_up(attempts.popleft())
+                self.give_up(attempts.popleft())
             if not attempts:
                 del self._expected[key]
 
-    def _try(self, attempt: _Attempt) -> bool:
+    def send_syn(self, attempt: Attempt) -> bool:
         """Send one SYN: whether it is answered. An endpoint that was chosen stays, as with connection tracking."""
         now = self._loop.time()
         route = attempt.route
         if not isinstance(route, Route):
-            if attempt.client is None and self._router.leaves(attempt.to):
+            if attempt.client is None and not is_private(attempt.source.ip) and self._router.leaves(attempt.to):
                 # Only what a policy denies comes here. Once it is allowed it is refused, and the next goes straight.
                 route = NoRoute("it leaves the cluster", self._router.may_leave(attempt.source, attempt.to))
             else:
@@ -124,24 +128,19 @@ class Streams:
         if not (self._router.allows(route) if isinstance(route, Route) else route.refused):
             return False
         if attempt.flow is None:
-            attempt.flow = Flow(self._faults, route.hops, "TCP", route if isinstance(route, Route) else None)
+            attempt.flow = Flow(self._faults, route.links, "TCP", route if isinstance(route, Route) else None)
         else:
             attempt.flow.rules_changed()
         # Behind a gate it is unknown whether the client still waits, so later faults must not count it as hit.
         attempt.handshake = attempt.flow.handshake(now, count=attempt.gate is None)
         return attempt.handshake is not None
 
-    def _dial(self, attempt: _Attempt) -> None:
-        route = attempt.route
-        if not isinstance(route, Route):
+    def dial(self, attempt: Attempt, client_port: int = 0) -> socket.socket:
+        """Begins the connection to the server, for an attempt whose SYN was answered. Raises OSError."""
+        if not isinstance(attempt.route, Route):
             raise OSError(errno.ECONNREFUSED, "")
-        server = attempt.server = open_socket("TCP")
-        bind_source(server, route.seen_as.ip)
-        error = server.connect_ex((route.hops[-1].ip, local_port(route.port)))
-        if error == errno.EINPROGRESS:  # on loopback a refusal is there already
-            error = server.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
-        if error:
-            raise OSError(error, "")
+        attempt.server = self._wire.dial(attempt.route, client_port)
+        return attempt.server
 
     def _accept(self, listener: Listener) -> None:
         try:
@@ -152,63 +151,66 @@ class Streams:
             self._readers.remove(listener.sock)
             self._loop.call_later(0.1, self._accept_again, listener)
             return
-        ip = listener.origins.pop(port, ip)
-        if expected := self._expected.get((listener.address, ip)):
+        ip = self._wire.visitor(listener, (ip, port), listener.origins.pop(port, ip))
+        if not ip:
+            reset(client)
+        elif expected := self._expected.get((listener.address, ip)):
             attempt = expected.popleft()
             attempt.client = client
-            self._establish(attempt)
+            self.establish(attempt)
         else:
-            self._retry(_Attempt(self._router.end(ip), listener.address, self._loop.time(), client=client))
+            self._retry(Attempt(self._router.end(ip), listener.address, self._loop.time(), client=client))
 
     def _accept_again(self, listener: Listener) -> None:
         if listener.sock.fileno() >= 0:
             self._readers.add(listener.sock, partial(self._accept, listener))
 
-    def _wait(self, attempt: _Attempt) -> None:
+    def _wait(self, attempt: Attempt) -> None:
         self._waiting[attempt] = None
         if attempt.timer is None:
             attempt.failures += 1
             delay = SYN_RETRIES.delay(attempt.failures) * (1.0 if attempt.gate is None else GATE_AHEAD)
             attempt.timer = self._loop.call_later(delay, self._on_timer, attempt)
         if len(self._waiting) > MAX_WAITING:
-            self._give_up(next(iter(self._waiting)))
+            self.give_up(next(iter(self._waiting)))
 
-    def _on_timer(self, attempt: _Attempt) -> None:
+    def _on_timer(self, attempt: Attempt) -> None:
         attempt.timer = None
         if attempt.handshake is None:
             self._retry(attempt)
 
-    def _retry(self, attempt: _Attempt) -> None:
+    def _retry(self, attempt: Attempt) -> None:
         if attempt.failures and attempt.client is not None and _has_left(attempt.client):
-            self._give_up(attempt)
-        elif not self._try(attempt):
+            self.give_up(attempt)
+        elif not self.send_syn(attempt):
             self._wait(attempt)
         elif attempt.gate is None:
-            self._establish(attempt)
+            self.establish(attempt)
         elif not isinstance(attempt.route, Route) or _is_vacant(attempt.route):
-            self._give_up(attempt)  # an open gate would let its connect succeed
+            self.give_up(attempt)  # an open gate would let its connect succeed
         else:
             with suppress(OSError):
                 attempt.gate.accept()[0].close()
             self._readers.add(attempt.gate, partial(self._pass_gate, attempt, attempt.gate))
 
-    def _pass_gate(self, attempt: _Attempt, gate: socket.socket) -> None:
+    def _pass_gate(self, attempt: Attempt, gate: socket.socket) -> None:
         try:
             attempt.client = gate.accept()[0]
         except BlockingIOError:
             return
         except OSError:
-            self._give_up(attempt)
+            self.give_up(attempt)
         else:
-            self._establish(attempt)
+            self.establish(attempt)
 
-    def _establish(self, attempt: _Attempt) -> None:
+    def establish(self, attempt: Attempt) -> None:
+        """Begins to relay for an attempt whose client has been accepted."""
         self._stop_waiting(attempt)
         try:
             if attempt.server is None:
-                self._dial(attempt)
+                self.dial(attempt)
         except OSError:
-            self._give_up(attempt)
+            self.give_up(attempt)
             return
         client, server, flow, route = attempt.client, attempt.server, attempt.flow, attempt.route
         assert client is not None
@@ -233,20 +235,20 @@ class Streams:
 
     def _follow_rules(self, relay: Relay) -> None:
         route = self.relays[relay]
-        if not relay.reads_http and rules_on(route, self._faults):
+        if not relay.reads_http and not route.leaves and rules_on(route, self._faults):
             relay.read_http(filters(route, self._faults))
         relay.follow_rules()
 
     def _on_close(self, relay: Relay) -> None:
         self.relays.pop(relay).count_open(-1)
 
-    def _give_up(self, attempt: _Attempt) -> None:
+    def give_up(self, attempt: Attempt) -> None:
         self._stop_waiting(attempt)
         for sock in (attempt.client, attempt.server):
             if sock is not None:
                 reset(sock)
 
-    def _stop_waiting(self, attempt: _Attempt) -> None:
+    def _stop_waiting(self, attempt: Attempt) -> None:
         self._waiting.pop(attempt, None)
         if attempt.timer is not None:
             attempt.timer.cancel()

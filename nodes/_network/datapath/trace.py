@@ -35,7 +35,7 @@ def describe(
     router: Router, faults: TrafficFaults, source: End, route: Route | NoRoute, protocol: str
 ) -> dict[str, Any]:
     """{client, protocol, outcome: "open" or how it stops, hops: [...], server: [ip, port] or None}"""
-    links = [_link(faults, src, dst, protocol) for src, dst in pairwise(route.hops)]
+    links = [_link(faults, src, dst, protocol) for src, dst in pairwise(route.links)]
     if isinstance(route, NoRoute):
         place = (route.hops or (source,))[-1].machine
         hops = [*links, Hop("service", place, route.reason, stops="refused" if route.refused else "dropped")]
@@ -44,10 +44,10 @@ def describe(
         service, egress = _service(route), _policy(router, route, "Egress")
         hops = [
             *([Hop("balancer", CLOUD, route.balancer)] if route.balancer else ()),
-            *([*service, *egress, *links] if len(links) == 1 else [*egress, links[0], *service, links[1]]),
+            *([*service, *egress, *links] if len(links) <= 1 else [*egress, links[0], *service, links[1]]),
             *_policy(router, route, "Ingress"),
             Hop("server", server.name, f"{server.ip}:{route.port}, sees the client as {route.seen_as.ip}"),
-            *(_link(faults, src, dst, protocol) for src, dst in pairwise(route.hops[::-1])),
+            *(_link(faults, src, dst, protocol) for src, dst in pairwise(route.links[::-1])),
         ]
     hops = hops[: next((at + 1 for at, hop in enumerate(hops) if hop.stops), None)]
     for before, hop in pairwise(hops):

@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 
 from nodes._network.ports import local_port
-from nodes._runtime.programs.listen_address import pod_ip
+from nodes._runtime.programs.listen_address import listen_ip, pod_ip
 from nodes._runtime.programs.look_alike import lacks, reports_errors
 from nodes._runtime.programs.redis_file import Entry, KeyFile
 from nodes._runtime.programs.redis_options import Options, parse_options
@@ -461,7 +461,10 @@ async def _run(options: Options) -> int:
         asyncio.get_running_loop().add_signal_handler(number, stop.set)
     port = local_port(options.port)
     server = await asyncio.start_server(
-        lambda *streams: _converse(_Connection(space, options.password, file), *streams), pod_ip(), port, limit=1 << 20
+        lambda *streams: _converse(_Connection(space, options.password, file), *streams),
+        listen_ip(),
+        port,
+        limit=1 << 20,
     )
     print(f"redis (capstan's own) ready to accept connections on {pod_ip()}:{port}", flush=True)
     while not stop.is_set():

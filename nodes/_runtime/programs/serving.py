@@ -9,7 +9,7 @@ from socketserver import BaseRequestHandler, ThreadingTCPServer
 from typing import Any, NoReturn
 
 from nodes._network.ports import local_port
-from nodes._runtime.programs.listen_address import pod_ip
+from nodes._runtime.programs.listen_address import listen_ip, pod_ip
 
 
 class Server(ThreadingTCPServer):
@@ -28,7 +28,7 @@ def serve(name: str, port: int, handler: type[BaseRequestHandler]) -> int:
     port = local_port(int(os.environ.get("CAPSTAN_LISTEN_PORT") or port))
     for number in (signal.SIGTERM, signal.SIGQUIT, signal.SIGINT):
         signal.signal(number, _quit)
-    with Server((pod_ip(), port), handler) as server:
+    with Server((listen_ip(), port), handler) as server:
         print(f"{name} (capstan's own) listens on {pod_ip()}:{port}", flush=True)
         server.serve_forever()
     return 0

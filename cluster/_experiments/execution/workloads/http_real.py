@@ -11,7 +11,7 @@ from aiohttp import ClientError, ServerDisconnectedError
 from aiohttp.client_proto import ResponseHandler
 from aiohttp.http import HttpProcessingError
 
-from cluster._base.addresses import machine_ip
+from cluster._base.address_plan import AddressPlan
 from cluster._experiments.execution.workloads.http_request import (
     CLOSED,
     INCOMPLETE,
@@ -37,15 +37,17 @@ class RealNetwork:
     announced. Services need none. In a federation, `members_at` is the same socket, and says which member has
     answered."""
 
-    def __init__(self, subnet: int, data_path: Path | None, longest_line: int, members_at: Path | None = None) -> None:
+    def __init__(
+        self, plan: AddressPlan, data_path: Path | None, longest_line: int, members_at: Path | None = None
+    ) -> None:
         self._members_at = members_at
         self._longest_line = longest_line
-        self._subnet = subnet
+        self._plan = plan
         self._data_path = data_path
 
     async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
         with as_failures():
-            sock = await connect(*address, machine_ip(self._subnet, site) if site else "", self._data_path)
+            sock = await connect(*address, self._plan.client_ip(site), self._data_path)
             client = sock.getsockname()
             answer = await exchange(sock, address[0], request, self._longest_line)
         return replace(answer, member=await self._member(client, address))
@@ -53,7 +55,7 @@ class RealNetwork:
     async def reach(self, site: str, address: tuple[str, int], request: TcpRequest) -> str:
         """A Service's listener accepts a connection before the pod has. So the connection is announced to the data
         path, which lets `connect` fail or hang unless a server has accepted it."""
-        loop, source = asyncio.get_running_loop(), machine_ip(self._subnet, site) if site else _ANNOUNCED_OUTSIDE
+        loop, source = asyncio.get_running_loop(), self._plan.client_ip(site) or _ANNOUNCED_OUTSIDE
         with as_failures(), await connect(*address, source, self._data_path) as sock:
             client = sock.getsockname()
             await loop.sock_sendall(sock, request.data)
@@ -67,7 +69,7 @@ class RealNetwork:
         return str((await ask(self._members_at, "member", {"from": client, "to": address[0]})).get("member", ""))
 
     async def probe(self, site: str, address: tuple[str, int]) -> None:
-        (await connect(*address, machine_ip(self._subnet, site) if site else "", self._data_path)).close()
+        (await connect(*address, self._plan.client_ip(site), self._data_path)).close()
 
 
 class _Reader(ResponseHandler):

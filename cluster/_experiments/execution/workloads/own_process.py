@@ -15,7 +15,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
-from cluster._base.addresses import SEARCH_LIKE_A_POD, dns_ip, machine_ip
+from cluster._base.addresses import SEARCH_LIKE_A_POD
 from cluster._base.config import ClusterSpec
 from cluster._experiments.execution import container_logs
 from cluster._experiments.execution.workloads.own_protocol import (
@@ -62,8 +62,8 @@ def on_machine(
 ) -> ClientRequest:
     """Returns the fork server's request for a client on a machine of the cluster, or outside of it if that is ""."""
     ready = (sys.executable, "-P", "-m", f"{__package__}.clients.{client.use}_client")
-    ip = machine_ip(spec.subnet, machine) if machine else "127.0.0.1"
-    origin = Origin(ip, machine, nameserver=dns_ip(spec.subnet) if spec.dns else "", workload=workload)
+    ip = spec.addresses.client_ip(machine) or "127.0.0.1"
+    origin = Origin(ip, machine, nameserver=spec.addresses.dns_ip if spec.dns else "", workload=workload)
     folder, names = client.folder or os.getcwd(), SEARCH_LIKE_A_POD if spec.dns else {}
     # The request holds text only, so bytes that are no UTF-8 are replaced.
     ours = {name.decode(errors="replace"): value.decode(errors="replace") for name, value in os.environb.items()}

@@ -14,7 +14,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from cluster._base.addresses import CLUSTER_DOMAIN, DNS_PORT, dns_ip, machine_ip
+from cluster._base.address_plan import is_in_cluster
+from cluster._base.addresses import CLUSTER_DOMAIN, DNS_PORT
 from cluster._base.cluster_names import HUB
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.workloads.client import OperationResult, Turn, WorkloadClient
@@ -108,7 +109,7 @@ async def prepare(client: WorkloadClient) -> None:
             else:
                 text += f"; the namespace has {', '.join(names[:8]) or 'none'}"
         raise StatusError("NotFound", text) from None
-    if address[0].startswith("127."):
+    if is_in_cluster(address[0]):
         await _wait_for_route(client, target, address)
 
 
@@ -182,10 +183,15 @@ def _network(client: WorkloadClient) -> Network:
     from cluster._experiments.execution.workloads.http_real import RealNetwork  # a slow import that few runs need
 
     # A resolved name may lead to a pod's own address, and only the data path knows whether a connection got through.
-    folders, direct = context.environment.folders, client.option("resolve", False) or client.workload.type == "tcp"
-    way = Path(folders.container_socket).with_name(NETWORK_SOCKET) if folders else None
+    plan, way = context.spec.addresses, _data_path(client)
+    direct = plan.private or client.option("resolve", False) or client.workload.type == "tcp"
     is_member = context.cluster != HUB
-    return RealNetwork(context.spec.subnet, way if direct else None, LINE, way if is_member else None)
+    return RealNetwork(plan, way if direct else None, LINE, way if is_member else None)
+
+
+def _data_path(client: WorkloadClient) -> Path | None:
+    folders = client.context.environment.folders
+    return Path(folders.container_socket).with_name(NETWORK_SOCKET) if folders else None
 
 
 def _follow_service(client: WorkloadClient, target: ServiceTarget) -> None:
@@ -211,7 +217,7 @@ def _address(client: WorkloadClient, target: ServiceTarget) -> tuple[str, int]:
         others = ", ".join(str(each["port"]) for each in ports) or "none"
         raise failure(f"the Service {name} has no TCP port {wanted}; it has {others}", "NotFound", definite=True)
     ip = str(spec.get("clusterIP"))
-    if not ip.startswith("127.") and not client.option("resolve", False):
+    if not is_in_cluster(ip) and not client.option("resolve", False):
         text = f"the Service {name} has no address; give the workload the option `resolve: true`"
         raise failure(text, "NotFound", definite=True)
     return ip, int(port)
@@ -219,13 +225,13 @@ def _address(client: WorkloadClient, target: ServiceTarget) -> tuple[str, int]:
 
 async def _resolve(client: WorkloadClient, target: ServiceTarget) -> str:
     domain = CLUSTERSET_DOMAIN if target.is_imported else CLUSTER_DOMAIN
-    subnet, name = client.context.spec.subnet, f"{target.name}.{target.namespace}.svc.{domain}"
-    client.context.log.traffic.dials(client.workload, client.site, dns_ip(subnet), DNS_PORT)
+    plan, name = client.context.spec.addresses, f"{target.name}.{target.namespace}.svc.{domain}"
+    client.context.log.traffic.dials(client.workload, client.site, plan.dns_ip, DNS_PORT)
     try:
-        found = await resolve(name, dns_ip(subnet), machine_ip(subnet, client.site) if client.site else "")
+        found = await resolve(name, plan.dns_ip, plan.client_ip(client.site), _data_path(client))
     except (StatusError, ConnectionError):
         raise failure("name not resolved", "NotFound", definite=True) from None
     ip = client.rng.choice(found)
-    if not ip.startswith("127."):
+    if not is_in_cluster(ip):
         raise failure(f"the name leads to {ip}, outside of the cluster", "NotFound", definite=True)
     return ip

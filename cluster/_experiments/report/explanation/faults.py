@@ -18,7 +18,7 @@ from cluster._experiments.report.templates import some_of
 from cluster._kubernetes.api import meta
 
 MAX_NAMED = 4
-_CARRIED = {"tcp": "connection", "udp": "datagram"}
+_CARRIED = {"tcp": "connection", "udp": "datagram", "icmp": "datagram"}
 """What a fault's link counts, by the protocol with which its `dst` begins."""
 
 

@@ -4,21 +4,28 @@ from __future__ import annotations
 
 import asyncio
 import os
+import socket
 import ssl
+from pathlib import Path
 from typing import Any
 
 import aiohttp
 import orjson
 
+from cluster._base.address_plan import is_private
 from cluster._kubernetes.apiserver.admission.webhooks import WebhookEndpoint
+from cluster._world.proc.layout import NETNS_SOCKET
+from cluster._world.proc.netns import client as netns
 
 MAX_RESPONSE_BYTES = 3 << 20
 
 
 class WebhookClient:
-    """Connections are kept open between calls."""
+    """Connections are kept open between calls. On a private pod network, `container_socket` is the fork server's,
+    and `own_ip` is this machine's address there."""
 
-    def __init__(self) -> None:
+    def __init__(self, container_socket: str = "", own_ip: str = "") -> None:
+        self._netns, self._own_ip = Path(container_socket).parent / NETNS_SOCKET, own_ip
         self._session: aiohttp.ClientSession | None = None
         self._tls_contexts: dict[bytes, ssl.SSLContext] = {}
         """By the certificates of the trusted authorities (PEM)."""
@@ -45,7 +52,7 @@ class WebhookClient:
 
     async def _post(self, url: str, data: bytes, seconds: float, options: dict[str, Any]) -> Any:
         if self._session is None or self._session.closed:
-            self._session = aiohttp.ClientSession(auto_decompress=True)
+            self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(socket_factory=self._socket))
         async with (
             asyncio.timeout(seconds),
             self._session.post(url, data=data, allow_redirects=False, **options) as response,
@@ -63,6 +70,12 @@ class WebhookClient:
             return orjson.loads(b"".join(parts))
         except orjson.JSONDecodeError as error:
             raise ValueError(f"the response is not JSON: {error}") from None
+
+    def _socket(self, target: aiohttp.AddrInfoType) -> socket.socket:
+        family, kind, protocol, _, address = target
+        if self._own_ip and is_private(address[0]):
+            return netns.as_socket(netns.ask(self._netns, **netns.socket_request(self._own_ip, kind))[1])
+        return socket.socket(family, kind, protocol)
 
     def _tls_context(self, ca: bytes) -> ssl.SSLContext:
         found = self._tls_contexts.get(ca)

@@ -8,8 +8,10 @@ import socket
 from contextlib import suppress
 from pathlib import Path
 
+from cluster._base.address_plan import is_private
 from cluster._base.errors import UsageError
-from cluster._world.proc.layout import CONTROL_SOCKET
+from cluster._world.proc.layout import CONTROL_SOCKET, NETNS_SOCKET
+from cluster._world.proc.netns.client import socket_at
 from cluster._world.proc.network.link import TICK, TIMEOUT, UNREACHABLE, start_request
 from cluster._world.proc.network.ports import bind_source, local_port
 from cluster._world.proc.supervisor.control_protocol import ControlClient, Message
@@ -50,8 +52,31 @@ async def _open(path: Path, request: Message) -> Message:
     return UNREACHABLE
 
 
+def _unreachable() -> OSError:
+    return OSError(UNREACHABLE["errno"], os.strerror(UNREACHABLE["errno"]))
+
+
+async def socket_from(source: str, path: Path | None, kind: int = socket.SOCK_STREAM) -> socket.socket:
+    """Returns a socket of the machine with this private address. `path` is the socket of the data path."""
+    if path is None:
+        raise _unreachable()
+    return await socket_at(path.with_name(NETNS_SOCKET), source, kind)
+
+
 async def connect(ip: str, port: int, source: str = "", path: Path | None = None) -> socket.socket:
-    """A TCP connection from the address `source`. Without `path` only a Service's address leads over the data path."""
+    """A TCP connection from the address `source`. Without `path` only a Service's address leads over the data path.
+
+    From a private address it is made inside the cluster's namespaces, wherever it goes."""
+    if is_private(source):
+        sock = await socket_from(source, path)
+        try:
+            await asyncio.get_running_loop().sock_connect(sock, (ip, port))
+        except BaseException:
+            sock.close()
+            raise
+        return sock
+    if is_private(ip) and not source.startswith("127."):  # only a cluster on loopback can mean a real host by it
+        raise _unreachable()
     answer: Message = {}
     local = ip.startswith("127.")
     if path is not None and source and local and has_started(path):

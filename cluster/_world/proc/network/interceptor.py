@@ -18,7 +18,7 @@ import os
 import selectors
 import socket
 import struct
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 from functools import partial
@@ -26,6 +26,7 @@ from ipaddress import ip_address
 from pathlib import Path
 from typing import NamedTuple, TypeVar
 
+from cluster._base.address_plan import is_private
 from cluster._base.addresses import DNS_PORT
 from cluster._world.proc.network import seccomp, sockets
 from cluster._world.proc.network.link import TIMEOUT as TIMEOUT
@@ -54,7 +55,8 @@ _KERNELS_ERRORS = (errno.EFAULT, errno.EBADF, errno.ENOTSOCK)
 class Origin:
     """Where a program is. `pod`: "namespace/name", or "" for a program of the machine itself. `unreached`: why its
     calls are not intercepted. `contained`: it runs in the namespaces of a container, without any privilege here.
-    `workload`: that of a run, if the program is one of its clients."""
+    `workload`: that of a run, if the program is one of its clients. `host_ports`: those of its node that lead to
+    the pod, each as a protocol, the node's port and the pod's."""
 
     ip: str
     machine: str
@@ -63,6 +65,7 @@ class Origin:
     unreached: str = ""
     contained: bool = False
     workload: str = ""
+    host_ports: Sequence[Sequence[str | int]] = ()
 
 
 @dataclass(slots=True)
@@ -201,7 +204,7 @@ class Interceptor:
         except OSError as error:
             return None if error.errno in _KERNELS_ERRORS else _failure(error)
         with sock:
-            if sock.family not in (socket.AF_INET, socket.AF_INET6) or sock.proto not in _PROTOCOLS:
+            if not self._has_to_lead(call, sock, addresses[0], caller.origin):
                 return None
             try:
                 if call.name in ("sendmsg", "sendmmsg") and sock.type == socket.SOCK_DGRAM:
@@ -215,6 +218,17 @@ class Interceptor:
                 return (yield from self._connect(call, sock, to, caller))
             except OSError as error:
                 return _failure(error)
+
+    def _has_to_lead(self, call: SystemCall, sock: socket.socket, to: SocketAddress | None, origin: Origin) -> bool:
+        """Returns whether a call needs our help. On a private network none does, and the calls of a workload's client
+        come here only because its packets do not say whose they are."""
+        if sock.family not in (socket.AF_INET, socket.AF_INET6) or sock.proto not in _PROTOCOLS:
+            return False
+        if not is_private(origin.ip):
+            return True
+        if origin.workload and to is not None and call.name != "bind":
+            self._link.tell({**_open_request(origin, _PROTOCOLS[sock.proto], *to), "op": "dials"})
+        return False
 
     def _note_unreached(self, why: str) -> None:
         if why not in self._unreached:

@@ -113,12 +113,12 @@ def _try_filter() -> str:
     return ""
 
 
-def install(more: Sequence[int] = ()) -> int:
+def install(more: Sequence[int] = (), *, sockets: bool = True) -> int:
     """Installs the filter. From now on this process and its descendants wait for answers on the descriptor that is
-    returned. `more` has the numbers of further system calls that wait. Raises OSError.
+    returned. `more` has the numbers of further system calls that wait; without `sockets` only those do. Raises OSError.
 
     A plain `sendmsg` waits too, so the descriptor has to be passed on with the flags `UNINTERCEPTED`."""
-    program = _filter(more)
+    program = _filter(more, sockets)
     code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *line) for line in program))
     header = struct.pack("HP", len(program), ctypes.addressof(code))
     libc.prctl(_PR_SET_NO_NEW_PRIVS, *(ctypes.c_ulong(n) for n in (1, 0, 0, 0)))
@@ -134,7 +134,7 @@ def install(more: Sequence[int] = ()) -> int:
     return listener
 
 
-def _filter(more: Sequence[int]) -> list[tuple[int, int, int, int]]:
+def _filter(more: Sequence[int], sockets: bool) -> list[tuple[int, int, int, int]]:
     """Returns the BPF program. A line is an operation, the lines to skip if it holds and if not, and an operand."""
     load, equal, at_least, result = 0x20, 0x15, 0x35, 0x06
     wait, allow = (result, 0, 0, _USER_NOTIF), (result, 0, 0, _ALLOW)
@@ -145,8 +145,7 @@ def _filter(more: Sequence[int]) -> list[tuple[int, int, int, int]]:
     def with_address(length: int) -> list[tuple[int, int, int, int]]:
         return [argument(length), (at_least, 0, 1, 16), wait, allow]
 
-    cases = {
-        **{number: [wait] for number in more},
+    on_sockets = {
         _NUMBERS.sendto: with_address(5),
         _NUMBERS.bind: with_address(2),
         _NUMBERS.connect: with_address(2),
@@ -158,6 +157,10 @@ def _filter(more: Sequence[int]) -> list[tuple[int, int, int, int]]:
             *(argument(2), (equal, 0, 1, socket.SO_ERROR)),
             *(wait, allow),
         ],
+    }
+    cases = {
+        **{number: [wait] for number in more},
+        **(on_sockets if sockets else {}),
         # What goes through a ring is no system call. Programs take ENOSYS for an old kernel, and do without.
         _IO_URING_SETUP: [(result, 0, 0, _ERRNO | errno.ENOSYS)],
     }

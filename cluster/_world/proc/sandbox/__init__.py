@@ -10,5 +10,6 @@
     support       says whether this machine allows all that
 
 Every user namespace here maps exactly one id, that of the user who runs the cluster. The outer one owns the mounts. The
-program runs in one below it, so that it cannot undo them, and there the one id appears as the container's user.
+program runs in one below it, so that it cannot undo them, and there the one id appears as the container's user. On a
+private network root stays in the outer one, which owns its pod's network too; it lacks the capability to undo mounts.
 """

@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from cluster._world.proc.syscalls import libc, syscall
 
 NEW_MOUNTS, NEW_UTS, NEW_IPC, NEW_USER, NEW_PIDS = 0x20000, 0x4000000, 0x8000000, 0x10000000, 0x20000000
+NEW_NETWORK = 0x40000000
 ARM = os.uname().machine == "aarch64"
 UNSHARE, _SETNS, _MOUNT, _UMOUNT, _PIVOT_ROOT, _CAPSET = (
     (97, 268, 40, 39, 41, 91) if ARM else (272, 308, 165, 166, 155, 126)

@@ -28,6 +28,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import NoReturn
 
+from cluster._world.proc.netns.entering import enter_pod
 from cluster._world.proc.network import seccomp
 from cluster._world.proc.sandbox import identity, kernel, namespaces, rootfs
 from cluster._world.proc.sandbox.spec import Sandbox
@@ -53,6 +54,8 @@ class Program:
     rlimits: Mapping[int, tuple[int, int]] = field(default_factory=dict)
     terminal: bool = False
     intercept: bool = True
+    before: Callable[[], None] | None = None
+    """Runs in the new process, if that is in no container."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -193,6 +196,8 @@ class _Child:
                 os.dup2(fd, number)
             close_all_but([self._channel])  # a built-in program makes no exec that would close them
             function = _import(program.builtin) if program.builtin else None
+            if program.before is not None:
+                program.before()
             capabilities = self._enter(place, keeper) if place is not None else ()
             if program.terminal:
                 fcntl.ioctl(0, termios.TIOCSCTTY, 0)
@@ -220,13 +225,14 @@ class _Child:
 
     def _enter(self, place: Place, keeper: Keeper | None) -> Collection[str]:
         """Returns in the process inside the container, with the capabilities that it has."""
-        sandbox, terminals = place.sandbox, -1
+        sandbox, terminals, system = place.sandbox, -1, -1
         keep = _import(keeper.function) if keeper is not None else None
         os.umask(0o022)
         if place.inside:
-            namespaces.join(place.inside)
+            namespaces.join(place.inside, network=sandbox.network is not None, nested=not sandbox.rules_network)
         else:
-            namespaces.create(sandbox.hostname, place.neighbour, share_pids=place.share_pids)
+            user, system = enter_pod(sandbox.network) if sandbox.network else (-1, -1)
+            namespaces.create(sandbox.hostname, place.neighbour, share_pids=place.share_pids, user=user)
             kernel.unshare(kernel.NEW_MOUNTS)  # one may mount only in a mount namespace of one's own
             terminals = rootfs.new_terminals()
         console = self._open_console(terminals) if keeper is not None and keeper.console else ()
@@ -241,8 +247,9 @@ class _Child:
         for number in ((0, 1, 2) if self._program.terminal else (0,)) if console else ():
             os.dup2(console[1], number)
         if not place.inside:
-            rootfs.enter_root(sandbox, self._program.cwd, terminals)
-        uid, home = namespaces.become(sandbox.user, sandbox.capabilities, joined=bool(place.inside))
+            rootfs.enter_root(sandbox, self._program.cwd, terminals, system)
+        has_ids = bool(place.inside) or sandbox.rules_network
+        uid, home = namespaces.become(sandbox.user, sandbox.capabilities, joined=has_ids)
         self._env.setdefault("HOME", home)
         if keeper is None:
             select.select([outside], [], [])  # its end must not be taken for that of the parent
@@ -259,7 +266,8 @@ class _Child:
         is_served = place is not None and any(bind.served for bind in place.sandbox.binds)
         if self._program.intercept and not text:
             try:
-                listener = seccomp.install((*identity.CALLS * required, *(SYNC, SYNCFS) * is_served))
+                more = (*identity.CALLS * required, *(SYNC, SYNCFS) * is_served)
+                listener = seccomp.install(more, sockets=place is None or place.sandbox.network is None)
             except OSError as error:
                 text = seccomp.explain_refusal(error.errno or errno.EINVAL)
         if listener is None and required and self._program.intercept:

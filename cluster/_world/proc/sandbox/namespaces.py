@@ -11,14 +11,15 @@ from contextlib import suppress
 from pathlib import Path
 
 from cluster._world.proc.sandbox import kernel
-from cluster._world.proc.sandbox.spec import CAPABILITIES
+from cluster._world.proc.sandbox.spec import GRANTABLE
 
 _NS_GET_USERNS, _NS_GET_PARENT = 0xB701, 0xB702
 
 
-def create(hostname: str, neighbour: int = 0, *, share_pids: bool = False) -> None:
+def create(hostname: str, neighbour: int = 0, *, share_pids: bool = False, user: int = -1) -> None:
     """Gives this process a host name, and its next child a process tree, of their own. `neighbour` is a process of the
-    same pod, whose IPC namespace is joined if it still lives, and with `share_pids` its PID namespace."""
+    same pod, whose IPC namespace is joined if it still lives, and with `share_pids` its PID namespace. `user` is the
+    pod's user namespace, if its network has given it one."""
     try:
         shared = _open(neighbour, ("ipc", "pid") if share_pids else ("ipc",)) if neighbour else []
     except OSError as error:
@@ -29,19 +30,25 @@ def create(hostname: str, neighbour: int = 0, *, share_pids: bool = False) -> No
         if shared:
             _join(shared)
         else:
-            enter_user(0, 0)
+            if user >= 0:
+                kernel.setns(user)
+            else:
+                enter_user(0, 0)
             kernel.unshare(kernel.NEW_IPC)
         kernel.unshare(kernel.NEW_UTS | (0 if share_pids else kernel.NEW_PIDS))
         socket.sethostname(hostname)
 
 
-def join(pid: int) -> None:
+def join(pid: int, *, network: bool = False, nested: bool = True) -> None:
     """Moves this process, and its next child, into the container of the process `pid`, as the user that it began with.
+    `network` says whether it has a network namespace, and `nested` whether `become` has given it a user namespace.
 
     From a user namespace of its own it could not open the /proc/1/fd/1 through which hooks write to the log."""
     with kernel.doing("enter the container"):
         user, *others = _open(pid, ("user", "ipc", "uts", "pid", "mnt"))
-        _join([*others, _first_user(user, others[0])])
+        if network:
+            _join(_open(pid, ("net",)))
+        _join([*others, _first_user(user, others[0])] if nested else others)
 
 
 def _first_user(user: int, owned: int) -> int:
@@ -61,7 +68,9 @@ def _open(pid: int, kinds: Collection[str]) -> list[int]:
 
 def _join(namespaces: list[int]) -> None:
     # The process itself is in a user namespace further down, which has no say over the others.
-    for fd in (fcntl.ioctl(namespaces[0], _NS_GET_USERNS), *namespaces):
+    owner = fcntl.ioctl(namespaces[0], _NS_GET_USERNS)
+    is_there = os.path.samestat(os.fstat(owner), os.stat("/proc/self/ns/user"))
+    for fd in namespaces if is_there else (owner, *namespaces):
         kernel.setns(fd)
         os.close(fd)
 
@@ -87,7 +96,7 @@ def map_ids(pid: int | str, inner: tuple[int, int], outer: tuple[int, int]) -> N
 def become(user: str, capabilities: Collection[str], *, joined: bool = False) -> tuple[int, str]:
     """Takes USER[:GROUP] as the container's own files define it. Returns the uid and the home folder.
 
-    A process that has `joined` a container has its ids already."""
+    A process that has `joined` a container, or stays root in the pod's user namespace, has its ids already."""
     name, _, group = user.partition(":")
     account = _entry("/etc/passwd", name, columns=6)
     uid = int(name) if name.isdecimal() else int(account[2])
@@ -97,7 +106,7 @@ def become(user: str, capabilities: Collection[str], *, joined: bool = False) ->
     with kernel.doing(f"become the user {user}"):
         if not joined:
             enter_user(uid, gid)
-        kernel.limit_capabilities(sum(1 << CAPABILITIES[each] for each in capabilities), keep=uid == 0)
+        kernel.limit_capabilities(sum(1 << GRANTABLE[each] for each in capabilities), keep=uid == 0)
     return uid, account[5] if account else "/"
 
 

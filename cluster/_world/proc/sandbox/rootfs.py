@@ -21,6 +21,7 @@ LINKS = {
     "stderr": "/proc/self/fd/2",
     "ptmx": "pts/ptmx",
 }
+CGROUPS = "/sys/fs/cgroup"
 KERNEL_SETTINGS = ("/proc/sys", "/proc/sysrq-trigger", "/proc/irq", "/proc/bus", "/proc/fs", "/proc/acpi")
 """If root runs the cluster, a container's user owns these files, which change the whole machine."""
 
@@ -31,8 +32,9 @@ def new_terminals() -> int:
         return kernel.new_mount("devpts", ptmxmode="0666", mode="0620")
 
 
-def enter_root(sandbox: Sandbox, cwd: str, terminals: int) -> None:
-    """Gives this process a mount namespace with the container's files. `terminals` is from `new_terminals`."""
+def enter_root(sandbox: Sandbox, cwd: str, terminals: int, own_system: int = -1) -> None:
+    """Gives this process a mount namespace with the container's files. `terminals` is from `new_terminals`, and
+    `own_system` is a /sys that takes the place of the machine's."""
     with kernel.doing("make a mount namespace"):
         kernel.unshare(kernel.NEW_MOUNTS)
         kernel.make_mounts_private()
@@ -42,6 +44,9 @@ def enter_root(sandbox: Sandbox, cwd: str, terminals: int) -> None:
     nodes = (f"/dev/{name}" for name in DEVICES)
     devices = [_take(Bind(path, path), read_only=True) for path in nodes if os.path.exists(path)]
     system = [_take(Bind("/sys", "/sys"), read_only=True)] if os.path.isdir("/sys") else []
+    if own_system >= 0:
+        groups = [_take(Bind(CGROUPS, CGROUPS), read_only=True)] if os.path.isdir(CGROUPS) else []
+        system = [(own_system, "/sys"), *groups]
     binds = [_take(bind) for bind in sorted(sandbox.binds, key=lambda bind: bind.target.rstrip("/").count("/"))]
     with kernel.doing("mount /proc"):
         system += [(kernel.new_mount("proc"), "/proc"), (kernel.new_mount("tmpfs", mode="755", size="64m"), "/dev")]

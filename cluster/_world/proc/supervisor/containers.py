@@ -21,6 +21,9 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from cluster._base.address_plan import is_private
+from cluster._world.proc.layout import NETNS_SOCKET
+from cluster._world.proc.netns.entering import enter_node
 from cluster._world.proc.network.interceptor import Interceptor, Origin
 from cluster._world.proc.network.seccomp import SystemCall
 from cluster._world.proc.sandbox.identity import Identities
@@ -349,6 +352,9 @@ class Containers:
             program = Program(asked.argv, asked.env, asked.cwd)
             if container is not None and container.request is not None:
                 program = Program(asked.argv, {**container.request.env, **asked.env}, container.request.cwd)
+            elif asked.origin is not None and is_private(asked.origin.ip):
+                where = Path(peer.sock.getsockname()).with_name(NETNS_SOCKET), asked.origin.ip, asked.origin.nameserver
+                program = replace(program, before=partial(enter_node, *where))
             self._run_command(peer, message, program, stdio, container, asked.origin, asked.env[MARK])
 
     def _run_command(

@@ -30,6 +30,7 @@ from typing import Any, NoReturn
 
 from cluster._world.power import PowerCut
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.netns import client as netns
 from cluster._world.proc.network.interceptor import Interceptor, Origin
 from cluster._world.proc.supervisor.containers import Containers, kill_group
 from cluster._world.proc.supervisor.control_protocol import Message, SelectorConnection, error_body
@@ -52,6 +53,8 @@ class ForkServerContext:
     child_main: Callable[[socket.socket, str], None]
     """Body of a host process. Returning means exit status 0."""
     tracks_volumes: bool = False
+    netns_server: int = 0
+    """The pid of the process that holds a private network, without which the cluster cannot go on."""
 
 
 class ForkServer:
@@ -193,6 +196,8 @@ class ForkServer:
         self._interceptor.poweroff(message["machine"])
         self._containers.kill(message["machine"], forget=message["forget"])
         self._containers.empty_shared_memory(message["machine"])
+        if self._context.netns_server:
+            netns.tell(self._context.layout.netns, "poweroff", machine=message["machine"])
         self._containers.volumes.cut_power(
             message["machine"],
             PowerCut(**message["cut"]) if "cut" in message else PowerCut("kept"),
@@ -222,7 +227,7 @@ class ForkServer:
             code = os.WEXITSTATUS(status) if os.WIFEXITED(status) else 0
             if container:
                 self._containers.reaped(pid, code, number, self._children)
-            elif pid == self._context.supervisor:
+            elif pid in (self._context.supervisor, self._context.netns_server):
                 self._ending = True
             elif pid in self._children:
                 self._children.discard(pid)

@@ -58,6 +58,8 @@ class ProcConfig:
     """Under load, throughput counts more than latency (`os_process.schedule_as_batch`, `bus.GATHER`)."""
     tracked_volumes: bool = False
     """Containers reach their volumes through file servers that know what was synced (`proc/volumes`)."""
+    private_network: bool = False
+    """Pods and nodes have network namespaces (`proc/netns`)."""
 
 
 @dataclass(slots=True)

@@ -8,6 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from cluster._base.address_plan import AddressPlan
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.workloads import http, services
 from cluster._experiments.execution.workloads.client import WorkloadClient
@@ -43,7 +44,9 @@ def ask(parts, **options):
     async def main():
         async with await asyncio.start_server(serve, "127.0.0.1", 0) as server:
             spec = {"clusterIP": "127.0.0.1", "ports": [{"port": server.sockets[0].getsockname()[1]}]}
-            target = services.ServiceTarget(RealNetwork(0, None, services.LINE), "default", "web", "", {"spec": spec})
+            target = services.ServiceTarget(
+                RealNetwork(AddressPlan(0), None, services.LINE), "default", "web", "", {"spec": spec}
+            )
             workload = Workload("", "http", timeout=0.05 if HANG in parts else 60, options=options)
             context = SimpleNamespace(log=SimpleNamespace(traffic=SimpleNamespace(dials=lambda *_: None)))
             client = WorkloadClient(context, workload, 0, "c", "", 0, None, None, {"web": target})
