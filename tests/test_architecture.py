@@ -204,7 +204,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._kubernetes.controllers": ("cluster._kubernetes.pki", "cluster.controllers", *REACH),
     "cluster.controllers": REACH,
     "cluster.labs": ("store.raft",),
-    "nodes.proxy": API,
+    "nodes.proxy": ("cluster._base.address_plan", *API),
     "cluster._kubernetes.controllers.federation": (
         "cluster._kubernetes.addons",
         "cluster._kubernetes.controllers",
