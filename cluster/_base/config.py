@@ -382,7 +382,7 @@ class ClusterSpec:
             (self.profile in PROFILES, "profile", f"one of {', '.join(PROFILES)}"),
             (self.runtime in ("container", "process", "simulated"), "runtime", "container, process or simulated"),
             (self.pod_network in POD_NETWORKS, "pod_network", " or ".join(POD_NETWORKS)),
-            (self.pod_network == LOOPBACK or self.runtime == "container", "pod_network", "--runtime container"),
+            (self.pod_network == LOOPBACK or self.runtime != "process", "pod_network", "--runtime container"),
             (0 <= self.pack <= 1000, "pack", "0 to 1000"),
             (not self.pack or self.runtime == "simulated", "pack", "--pack 0, or --runtime simulated"),
             (1 <= self.subnet <= 254, "subnet", "1 to 254"),

@@ -181,7 +181,7 @@ async def on_own_processes(
     where, images = (place / "cluster").absolute(), Path.cwd() / STATE / REGISTRY
     environment = replace(environment, subnet=free_subnet(str(where)))
     spec = cluster_spec(scenario, environment)
-    if (spec.workers and not spec.pack) or spec.federation:
+    if (spec.workers and not spec.pack) or spec.federation or spec.addresses.private:
         environment = with_names(replace(environment, runtime=default_runtime()), scenario, images)
         spec = cluster_spec(scenario, environment)
     drifting = any(step.action == "clockDrift" for step in walk_steps(scenario.timeline))

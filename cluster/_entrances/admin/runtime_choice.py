@@ -43,6 +43,9 @@ def check_runtime(spec: ClusterSpec) -> None:
     if spec.pull and spec.runtime != "container":
         remedy = "--runtime container, or --no-pull"
         raise UsageError(f"the runtime {spec.runtime} runs no real images", place="--pull", remedy=remedy)
+    if spec.addresses.private and spec.runtime == "simulated":
+        text, remedy = "simulated pods have no network namespaces", "--runtime container, or --pod-network loopback"
+        raise UsageError(text, place="--pod-network private", remedy=remedy)
     if spec.addresses.private:
         from cluster._world.proc.netns import support as private  # other clusters start without this import
 

@@ -13,6 +13,7 @@ from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, Any
 
+from cluster._base.address_plan import LOOPBACK
 from cluster._base.cluster_names import HUB, in_world, seen_from
 from cluster._base.config import PROFILES, ClusterSpec, Etcd, default_pack
 from cluster._base.errors import UsageError
@@ -111,6 +112,7 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
             scheduler_config=shape.scheduler or {},
             federation=federation_of(shape),
             track_volumes=environment.name == "proc" and _tracks_volumes(scenario),
+            pod_network=shape.pod_network or LOOPBACK,
         )
     except UsageError as error:
         raise UsageError(error.args[0], place=scenario.place, remedy=error.remedy) from None

@@ -45,7 +45,8 @@ def member_shape(shape: ClusterShape, name: str) -> ClusterShape:
     own = (shape.members or {}).get(name, MemberShape())
     hosts = tuple(seen_from(name, host) for host in shape.hosts if host.startswith(f"{name}."))
     alone = ClusterShape(masters=own.member.masters, workers=own.member.workers, objects=own.objects, hosts=hosts)
-    return replace(alone, profile=shape.profile, addons=shape.addons, dns=shape.dns, track_volumes=shape.track_volumes)
+    shared = ("profile", "addons", "dns", "track_volumes", "pod_network")
+    return replace(alone, **{name: getattr(shape, name) for name in shared})
 
 
 def all_objects(shape: ClusterShape) -> tuple[Mapping[str, Any], ...]:

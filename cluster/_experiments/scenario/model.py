@@ -164,6 +164,8 @@ class ClusterShape:
     """Seconds until a simulated container without a readiness or startup probe listens for the clients' requests."""
     track_volumes: bool | None = None
     """Whether volumes know what was synced. With None they do if a fault of the timeline needs it."""
+    pod_network: str | None = None
+    """`loopback` or `private`. With None a new cluster gets `loopback`, and a running one may have either."""
 
 
 @dataclass(frozen=True, slots=True)

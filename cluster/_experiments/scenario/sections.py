@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
+from cluster._base.address_plan import POD_NETWORKS
 from cluster._base.config import ADDONS, ENGINES, PROFILES, Member
 from cluster._experiments.scenario.actions import FieldSpec
 from cluster._experiments.scenario.http_options import DEFAULT_STATUS
@@ -64,6 +65,9 @@ CLUSTER: Mapping[str, FieldSpec] = {
     "addons": FieldSpec("words", "as the options of `up`; dns and ingress need real processes", (), choices=ADDONS),
     "dns": FieldSpec("flag", "kube-dns on real processes; default: on if a pod could look up a name"),
     "trackVolumes": FieldSpec("flag", "as `up --track-volumes`; default: on if a fault of the timeline needs it"),
+    "podNetwork": FieldSpec(
+        "word", "as `up --pod-network`; default: `loopback`, or that of a running cluster", choices=POD_NETWORKS
+    ),
     "scheduler": FieldSpec("scheduler", "a KubeSchedulerConfiguration, or the path of one; as `up --scheduler-config`"),
     "pack": FieldSpec("integer", "as `up --pack`: 0 to 1000; 0 keeps real containers beyond 200 workers"),
     "members": FieldSpec("members", "clusters of a federation whose hub this one is: names, or fields by name"),
@@ -72,7 +76,7 @@ CLUSTER: Mapping[str, FieldSpec] = {
         "duration", "in the simulator, time until a container without a readiness or startup probe listens", 0.0
     ),
 }
-SHAPE_NAMES = {"trackVolumes": "track_volumes"}
+SHAPE_NAMES = {"trackVolumes": "track_volumes", "podNetwork": "pod_network"}
 """Keys of the section that `ClusterShape` names otherwise."""
 
 MEMBER: Mapping[str, FieldSpec] = {

@@ -11,7 +11,6 @@ from dataclasses import replace
 from pkgutil import resolve_name
 from typing import Any, Protocol
 
-from cluster._base.addresses import machine_ip
 from cluster._base.cluster_names import in_world
 from cluster._containers.simulated.manifest import Handler, manifest_of
 from cluster._containers.simulated.model import Model, model_of
@@ -125,9 +124,8 @@ class SimulatedNetwork:
         await self._path.exchange(self._source(site), address, (0, 0), lambda *_: True)
 
     def _source(self, site: str) -> tuple[str, str]:
-        if not site:
-            return "127.0.0.1", ""
-        return machine_ip(self._context.spec.subnet, site), in_world(self._context.cluster, site)
+        ip = self._context.spec.addresses.client_ip(site) or "127.0.0.1"
+        return ip, in_world(self._context.cluster, site) if site else ""
 
     def _assume_answer(self, uid: str, name: str, port: int, request: HttpRequest | None) -> None:
         """Notes an answer for a pod that the observer has not seen, as behind a stale apiserver. It counts as a guess
