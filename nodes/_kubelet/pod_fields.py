@@ -13,6 +13,7 @@ from typing import Any
 import cluster._kubernetes.api.core.kinds  # noqa: F401 - declares the pod's schema
 from cluster._kubernetes.api.schema import REGISTRY, ListOf, Struct, Type
 from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
+from nodes._kubelet.isolation import is_of_network
 from nodes._kubelet.observed_state import Object
 
 EVENT_REASON = "FieldsNotApplied"
@@ -129,18 +130,36 @@ def _opens_host_port(value: object, spec: Object) -> bool:
     return bool(value) and not spec.get("hostNetwork")
 
 
+def _root_of_own_network(spec: Object) -> bool:
+    """Returns whether the pod has a network of its own, and all containers that ask for more rights run as root."""
+    asking = [
+        {**(spec.get("securityContext") or {}), **own}
+        for key in ("initContainers", "containers", "ephemeralContainers")
+        for container in spec.get(key) or ()
+        if (own := container.get("securityContext") or {}).get("privileged") or own.get("capabilities", {}).get("add")
+    ]
+    return not spec.get("hostNetwork") and not any(each.get("runAsUser") or each.get("runAsGroup") for each in asking)
+
+
+def _asks_beyond_network(names: list[str], spec: Object) -> bool:
+    granted = {"NET_ADMIN", "NET_RAW"} if _root_of_own_network(spec) else set()
+    return bool(_capability_names(names) - DEFAULT_CAPABILITIES - granted)
+
+
 BOTH, PROCESS, CONTAINER = ("container", "process"), ("process",), ("container",)
 
 
 @dataclass(frozen=True, slots=True)
 class Gap:
-    """Fields, each as Struct.field, that `runtimes` do not apply. `when` narrows that down, for the manual."""
+    """Fields, each as Struct.field, that `runtimes` do not apply. `when` narrows that down, for the manual.
+    `asks_privately` takes the place of `asks` on the pod network `private`."""
 
     fields: str
     runtimes: tuple[str, ...]
     why: str
     asks: Asks = is_set
     when: str = ""
+    asks_privately: Asks | None = None
 
 
 def _security(*names: str) -> str:
@@ -149,6 +168,10 @@ def _security(*names: str) -> str:
 
 
 _NO_PRIVILEGES = "a container gets no rights beyond those of the user who runs the cluster"
+_ONLY_OWN_NETWORK = (
+    f"{_NO_PRIVILEGES}; with `--pod-network private` and without hostNetwork, root gets NET_ADMIN and NET_RAW"
+)
+_NO_HOST_PORT = "the scheduler reserves the node's port, but only `--pod-network private` forwards it, on all addresses"
 _ONE_OWNER = "all files belong to one user and one group"
 _NO_PROFILES = "no security profile is loaded"
 _PLAIN_MOUNTS = "volumes are mounted without options"
@@ -174,21 +197,31 @@ GAPS = (
         "for limits",
     ),
     Gap(
-        "ContainerPort.hostPort ContainerPort.hostIP",
+        "ContainerPort.hostPort",
         BOTH,
-        "the scheduler reserves the node's port, but nothing listens there; use a NodePort Service",
+        _NO_HOST_PORT,
+        _opens_host_port,
+        "on the pod network `loopback` without hostNetwork",
+        lambda port, spec: False,
+    ),
+    Gap(
+        "ContainerPort.hostIP",
+        BOTH,
+        _NO_HOST_PORT,
         _opens_host_port,
         "without hostNetwork",
+        lambda ip, spec: ip != "0.0.0.0" and _opens_host_port(ip, spec),
     ),
     Gap("ContainerPort.protocol", BOTH, "only TCP and UDP are carried", _other_than("TCP", "UDP"), "for SCTP"),
-    Gap("SecurityContext.privileged", BOTH, _NO_PRIVILEGES),
+    Gap("SecurityContext.privileged", BOTH, _ONLY_OWN_NETWORK, when="beyond the pod's own network"),
     Gap("SecurityContext.allowPrivilegeEscalation", CONTAINER, _NO_PRIVILEGES, when="if true"),
     Gap(
         "Capabilities.add",
         CONTAINER,
-        _NO_PRIVILEGES,
+        _ONLY_OWN_NETWORK,
         lambda names, spec: bool(_capability_names(names) - DEFAULT_CAPABILITIES),
-        "for NET_RAW and beyond containerd's default set",
+        "beyond containerd's default set and NET_ADMIN, and on the pod network `loopback` for that and NET_RAW",
+        _asks_beyond_network,
     ),
     Gap(
         "Capabilities.drop",
@@ -214,7 +247,13 @@ GAPS = (
         "unless it is Unconfined",
     ),
     Gap(_security("seLinuxOptions") + " PodSecurityContext.seLinuxChangePolicy", BOTH, _NO_PROFILES),
-    Gap("PodSecurityContext.sysctls", BOTH, "the kernel's parameters are the machine's"),
+    Gap(
+        "PodSecurityContext.sysctls",
+        BOTH,
+        "the kernel's parameters are the machine's, except for those of the network with `--pod-network private`",
+        when="except for the network's on the pod network `private`",
+        asks_privately=lambda sysctls, spec: not all(map(is_of_network, sysctls)),
+    ),
     Gap("PodSpec.hostPID PodSpec.hostIPC", CONTAINER, "a pod always has its own processes and IPC"),
     Gap("VolumeMount.mountPropagation", BOTH, _PLAIN_MOUNTS, _other_than("None"), "unless it is None"),
     Gap("VolumeMount.recursiveReadOnly", BOTH, _PLAIN_MOUNTS, _other_than("Disabled", "IfPossible"), "for Enabled"),
@@ -269,29 +308,32 @@ GAPS = (
 _GAP_OF = {(runtime, field): gap for gap in GAPS for runtime in gap.runtimes for field in gap.fields.split()}
 
 
-def not_applied(pod: Object, runtime: str) -> dict[str, str]:
+def not_applied(pod: Object, runtime: str, *, private: bool = False) -> dict[str, str]:
     """Returns the path of each field that the pod sets and the runtime does not apply, with the reason.
+    `private` says whether that is the pod network.
 
     Simulated containers run nothing, so there is nothing to say about single fields."""
     if runtime not in BOTH:
         return {}
     spec = pod.get("spec") or {}
-    return dict(_walk(REGISTRY.struct("PodSpec"), spec, "spec", spec, runtime))
+    return dict(_walk(REGISTRY.struct("PodSpec"), spec, "spec", spec, runtime, private))
 
 
-def _walk(type: Type | None, value: Any, path: str, spec: Object, runtime: str) -> Iterator[tuple[str, str]]:
+def _walk(
+    type: Type | None, value: Any, path: str, spec: Object, runtime: str, private: bool
+) -> Iterator[tuple[str, str]]:
     if isinstance(type, ListOf):
         for index, item in enumerate(value):
-            yield from _walk(type.item, item, f"{path}[{index}]", spec, runtime)
+            yield from _walk(type.item, item, f"{path}[{index}]", spec, runtime, private)
     elif isinstance(type, Struct):
         for name, inner in value.items():
             field, gap = type.field(name), _GAP_OF.get((runtime, f"{type.name}.{name}"))
             if field is None or inner is None:
                 continue
-            if gap is not None and gap.asks(inner, spec):
+            if gap is not None and ((private and gap.asks_privately) or gap.asks)(inner, spec):
                 yield f"{path}.{name}", gap.why
             else:
-                yield from _walk(field.type, inner, f"{path}.{name}", spec, runtime)
+                yield from _walk(field.type, inner, f"{path}.{name}", spec, runtime, private)
 
 
 def event_message(fields: Mapping[str, str], runtime: str) -> str:

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 
+from cluster._base.address_plan import is_private
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.client.sharing import share_parts
@@ -71,7 +72,7 @@ class PodWorker:
         self.idling = Idling(context, self, found)
         self.pod = self._resizer.observe(pod)
         self._admit(bool(found))
-        self._not_applied = not_applied(pod, context.config.runtime) if self.facts.containers else {}
+        self._not_applied = self._gaps() if self.facts.containers else {}
         """The fields that an Event has named. An earlier boot has reported those of a pod that it started."""
         if self._has_live_containers() or not is_ending(pod, self.facts, context.instant()):
             self._volumes.start()
@@ -269,10 +270,14 @@ class PodWorker:
         if attempt >= 2:  # keep the log of the incarnation before
             await self._context.runtime.remove(key_of(self.pod, name, attempt - 2))
 
+    def _gaps(self) -> dict[str, str]:
+        config = self._context.config
+        return not_applied(self.pod, config.runtime, private=is_private(config.node_ip))
+
     def _warn_of_fields(self) -> None:
         """Emits one Event for the pod, and another only for fields that came later, as with an ephemeral container."""
         runtime = self._context.config.runtime
-        new = {path: why for path, why in not_applied(self.pod, runtime).items() if path not in self._not_applied}
+        new = {path: why for path, why in self._gaps().items() if path not in self._not_applied}
         if new:
             self._not_applied |= new
             self._context.emit(self.pod, "Warning", EVENT_REASON, event_message(new, runtime))

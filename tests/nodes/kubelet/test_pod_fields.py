@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+import cluster._kubernetes.api.certificates.kinds  # noqa: F401  # it declares a format that a pod uses
 from cluster._kubernetes.api.schema import REGISTRY, ListOf, Struct
 from nodes._kubelet.environment import MissingReference
 from nodes._kubelet.pod_fields import BOTH, DONE, GAPS, REFUSED, SERVICE_ACCOUNT, event_message, is_set, not_applied
@@ -135,6 +136,30 @@ def test_what_is_named(container, spec, path, runtimes):
         assert list(not_applied(pod({"name": "c", **container}, **spec), runtime)) == expected
 
 
+NET_ADMIN = {"capabilities": {"add": ["NET_ADMIN", "CAP_NET_RAW"]}}
+ADD = "containers[0].securityContext.capabilities.add"
+
+
+@pytest.mark.parametrize(
+    ("container", "spec", "path"),
+    [
+        ({"ports": [{"containerPort": 1, "hostPort": 1, "hostIP": "0.0.0.0"}]}, {}, ""),
+        ({"ports": [{"containerPort": 1, "hostPort": 1, "hostIP": "127.0.0.1"}]}, {}, "containers[0].ports[0].hostIP"),
+        ({"securityContext": NET_ADMIN}, {}, ""),
+        ({"securityContext": {**NET_ADMIN, "runAsUser": 0}}, {"securityContext": {"runAsUser": 5}}, ""),
+        ({"securityContext": NET_ADMIN}, {"securityContext": {"runAsGroup": 5}}, ADD),
+        ({"securityContext": NET_ADMIN}, {"hostNetwork": True}, ADD),
+        ({"securityContext": {"capabilities": {"add": ["SYS_ADMIN"]}}}, {}, ADD),
+        ({}, {"securityContext": {"sysctls": [{"name": "net.core.somaxconn", "value": "9"}]}}, ""),
+        ({}, {"securityContext": {"sysctls": [{"name": "kernel.msgmax", "value": "9"}]}}, "securityContext.sysctls"),
+    ],
+)
+def test_a_private_network_applies_more(container, spec, path):
+    asking = pod({"name": "c", **container}, **spec)
+    assert list(not_applied(asking, "container", private=True)) == ([f"spec.{path}"] if path else [])
+    assert not_applied(asking, "container")
+
+
 def test_the_message_groups_fields_by_their_reason():
     usual = {"capabilities": {"add": ["CAP_CHOWN"], "drop": ["ALL"]}, "allowPrivilegeEscalation": False}
     strong = {"capabilities": {"add": ["NET_ADMIN"]}, "privileged": True}
@@ -142,5 +167,6 @@ def test_the_message_groups_fields_by_their_reason():
     assert event_message(not_applied(both, "container"), "container") == (
         'The runtime "container" does not apply spec.containers[1].securityContext.capabilities.add, '
         "spec.containers[1].securityContext.privileged (a container gets no rights beyond those of the user who runs "
-        "the cluster); spec.hostIPC (a pod always has its own processes and IPC)"
+        "the cluster; with `--pod-network private` and without hostNetwork, root gets NET_ADMIN and NET_RAW); "
+        "spec.hostIPC (a pod always has its own processes and IPC)"
     )

@@ -189,7 +189,8 @@ ContainerPort
                                                        number.
   protocol?                      SCTP|TCP|UDP = TCP    The transport protocol. Has no effect in this cluster for SCTP.
   hostPort?                      port                  A port of the node. Two pods with the same one cannot share a
-                                                       node. Has no effect in this cluster without hostNetwork.
+                                                       node. Has no effect in this cluster on the pod network `loopback`
+                                                       without hostNetwork.
   hostIP                         text                  The address of the node to use with hostPort. Has no effect in
                                                        this cluster without hostNetwork.
 ContainerResizePolicy
@@ -300,7 +301,7 @@ SecurityContext
   capabilities                   Capabilities          Capabilities to add or to remove. Has no effect with the runtime
                                                        `process`.
   privileged                     bool                  Run with all rights of the node's root user. Has no effect in
-                                                       this cluster.
+                                                       this cluster beyond the pod's own network.
   seLinuxOptions                 SELinuxOptions        The SELinux context. Has no effect in this cluster.
   windowsOptions                 WindowsSecurityContextOptions  Settings for Windows. Has no effect in this cluster.
   runAsUser                      int64(0..2147483647)  The user id of the process. Has no effect with the runtime
@@ -321,8 +322,9 @@ SecurityContext
                                                        Unconfined.
 Capabilities
   add                            [text]                Linux capabilities to add, such as NET_ADMIN. Has no effect with
-                                                       the runtime `container` for NET_RAW and beyond containerd's
-                                                       default set.
+                                                       the runtime `container` beyond containerd's default set and
+                                                       NET_ADMIN, and on the pod network `loopback` for that and
+                                                       NET_RAW.
   drop                           [text]                Linux capabilities to remove; ALL removes all. Has no effect with
                                                        the runtime `container` for NET_BIND_SERVICE.
 Profile
@@ -353,7 +355,8 @@ PodSecurityContext
   seLinuxChangePolicy            MountOption|Recursive
                                                        How volumes get their SELinux label. Has no effect in this
                                                        cluster.
-  sysctls                        [Sysctl]              Kernel parameters for the pod. Has no effect in this cluster.
+  sysctls                        [Sysctl]              Kernel parameters for the pod. Has no effect in this cluster
+                                                       except for the network's on the pod network `private`.
   seccompProfile                 Profile               Restricts the system calls. Has no effect in this cluster unless
                                                        it is Unconfined.
   appArmorProfile                Profile               The AppArmor profile. Has no effect in this cluster unless it is
