@@ -1,5 +1,6 @@
 """Containers of a real image: one start beside bubblewrap, many pods at once, and Redis beside plain loopback.
 
+It runs on one pod network after the other.
 The image is made of this machine's programs (Debian's redis-server). `--only` takes start, pods and redis.
 """
 
@@ -11,7 +12,6 @@ import os
 import shutil
 import socket
 import subprocess
-import sys
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -19,8 +19,9 @@ from pathlib import Path
 from typing import Any
 
 from bench._harness.redis_image import write_archive
-from bench.boot import LAUNCH, NAME, launch
+from bench.boot import NAME, launch
 from bench.rows import Options, Row, against, missing, number, row
+from bench.traffic import IN_CLIENT, answers
 from cluster._base.addresses import machine_ip
 from cluster._base.errors import UsageError
 from cluster._containers.images.load import load
@@ -29,6 +30,7 @@ from cluster._entrances.admin.session import Session, folder
 from cluster._kubernetes.api import views
 from cluster._world.interface import eventually
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.netns import support as private
 from cluster._world.proc.sandbox import support
 from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec
 from nodes._runtime.container_runtime import ContainerRuntime
@@ -38,27 +40,33 @@ _PARTS = ("start", "pods", "redis")
 _IMAGE = "capstan-bench:containers"
 _PROGRAMS = ("redis-server", "redis-benchmark", "sleep", "true")
 _PODS = 100
+_START = "start of a container"
+_SHAPE = ("--masters", "1", "--workers", "3", "--profile", "kubernetes", "--runtime", "container", "--no-dns")
 _REQUESTS = 100_000
 _PORT = 6379
+_NODE, _PODS_OF_NODE = "10.240.1.101", "10.244.100."
+"""The private addresses of a worker that the cluster does not have."""
 _SERVER = ("redis-server", "--port", str(_PORT), "--save", "", "--protected-mode", "no")
 
 
-async def _starts(images: Registry, layer: Path, rounds: int) -> list[Row]:
+async def _starts(images: Registry, layer: Path, rounds: int, network: str) -> list[Row]:
     """Times container starts, from the request to the exit of `true`. The runtime is a kubelet's, with a folder of its
-    own."""
+    own. On a private network each start is that of a new pod, with its namespace."""
     bubblewrap = shutil.which("bwrap")
     alone = ["--unshare-user", "--unshare-pid", "--unshare-ipc", "--unshare-uts", "--ro-bind", str(layer), "/"]
     alone += ["--proc", "/proc", "--dev", "/dev", "/bin/true"]
     exits: asyncio.Queue[Container] = asyncio.Queue()
     where, source = folder(NAME), ImageSource(str(images.root))
-    runtime = ContainerRuntime("bench", str(Layout.of(where).containers), str(where / "containers/bench"), source)
+    node, sockets = _NODE if network else "", Layout.of(where)
+    runtime = ContainerRuntime("bench", str(sockets.containers), str(where / "containers/bench"), source, node)
     ours, peers = [], []
     try:
         await runtime.open(exits.put_nowait)
         await runtime.pull(_IMAGE)
         for index in range(rounds):
             key, began = ContainerKey(f"start-{index}", "true", 0), time.monotonic()
-            await runtime.start(ContainerSpec(key, "default", key.pod, _IMAGE, ("true",)))
+            ip = f"{_PODS_OF_NODE}{2 + index % 250}" if network else ""
+            await runtime.start(ContainerSpec(key, "default", key.pod, _IMAGE, ("true",), ip=ip))
             if code := (await exits.get()).exit_code:
                 raise UsageError(f"`true` ended with status {code} in its container", place="bench containers")
             ours.append((time.monotonic() - began) * 1000)
@@ -69,9 +77,9 @@ async def _starts(images: Registry, layer: Path, rounds: int) -> list[Row]:
                 peers.append((time.monotonic() - began) * 1000)
     finally:
         await runtime.close()
-    more = "start of a container, more than bubblewrap"
+    more = f"start of a container, more than bubblewrap{network}"
     return [
-        against("containers", "start of a container", ours, peers, "ms"),
+        against("containers", _START + network, ours, peers, "ms"),
         row("containers", more, [a - b for a, b in zip(ours, peers, strict=True)], "ms")
         if peers
         else missing(more, "the peer is not installed: apt-get install bubblewrap", "ms"),
@@ -93,7 +101,7 @@ def _disk_used(top: Path) -> int:
     return used
 
 
-async def _many_pods(layer: Path, rounds: int) -> list[Row]:
+async def _many_pods(layer: Path, rounds: int, network: str) -> list[Row]:
     took, disk, files = [], [], folder(NAME) / "containers"
     template = {"metadata": {"labels": {"app": "many"}}, "spec": _pod(("sleep", "3600"))}
     spec = {"replicas": _PODS, "selector": {"matchLabels": {"app": "many"}}, "template": template}
@@ -118,8 +126,14 @@ async def _many_pods(layer: Path, rounds: int) -> list[Row]:
             await client.delete("Deployment", "many", "default")
             await eventually(gone, within=300, every=0.2)
     return [
-        row("containers", f"{_PODS} pods of one image: all ready", took, "s"),
-        row("containers", "disk for each pod", disk, "KB", f"the image has {number(_disk_used(layer) / 1000)} KB"),
+        row("containers", f"{_PODS} pods of one image: all ready{network}", took, "s"),
+        row(
+            "containers",
+            f"disk for each pod{network}",
+            disk,
+            "KB",
+            f"the image has {number(_disk_used(layer) / 1000)} KB",
+        ),
     ]
 
 
@@ -143,7 +157,7 @@ async def _deploy_redis() -> tuple[str, str]:
         async def ready() -> bool:
             nonlocal pod_ip
             pod_ip = views.pod_ip(await client.get("Pod", "redis", "default"))
-            serves = bool(pod_ip) and _listens(pod_ip) and _listens(ip)
+            serves = bool(pod_ip) and await answers(session, ip, _PORT)
             return serves and views.pod_ready(await client.get("Pod", "client", "default"))
 
         await eventually(ready, within=90, every=0.1)
@@ -169,16 +183,16 @@ def _gets_per_second(prefix: Sequence[str], ip: str, connections: int, requests:
     return next(float(cells[1]) for cells in csv.reader(lines) if cells[:1] == ["GET"])
 
 
-def _redis(rounds: int) -> list[Row]:
+def _redis(rounds: int, network: str) -> list[Row]:
     service, plain = asyncio.run(_deploy_redis())
-    in_pod, rows = (sys.executable, str(LAUNCH), "exec", "--name", NAME, "client", "--"), []
+    rows = []
     with _plain_redis(plain):
         for clients, connections, requests in (("32 connections", 32, _REQUESTS), ("1 connection", 1, _REQUESTS // 5)):
             ours, peers = [], []
             for _ in range(rounds):
-                ours.append(_gets_per_second(in_pod, service, connections, requests))
+                ours.append(_gets_per_second(IN_CLIENT, service, connections, requests))
                 peers.append(_gets_per_second((), plain, connections, requests))
-            what = f"GETs of Redis through its Service, {clients}"
+            what = f"GETs of Redis through its Service, {clients}{network}"
             rows.append(against("containers", what, ours, peers, "per s", "the peer is plain loopback"))
     return rows
 
@@ -191,22 +205,46 @@ def run(options: Options) -> list[Row]:
     programs = [path for path in map(shutil.which, _PROGRAMS) if path]
     if len(programs) < len(_PROGRAMS):
         return [missing("containers", "the image is made of the machine's Redis: apt-get install redis-server")]
-    parts, rows = options.only or _PARTS, []
-    images, archive = Registry(folder(NAME).parent / REGISTRY), folder(NAME) / "image.tar"
-    loaded = {}
     if folder(NAME).exists():
         launch("down", "--wipe")
-    launch("up", "--masters", "1", "--workers", "3", "--profile", "kubernetes", "--runtime", "container", "--no-dns")
+    rows = _measure("loopback", programs, options)
+    if why := private.unavailable():
+        return [*rows, missing("containers on the pod network private", why)]
+    rows += _measure("private", programs, options)
+    start = {each.what: each.value for each in rows if each.what in (_START, f"{_START}, private")}
+    if start:
+        more = start[f"{_START}, private"] - start[_START]
+        rows.append(row("containers", "start of a pod, more on private than on loopback", [more], "ms"))
+    return rows
+
+
+def _up(pod_network: str, rounds: int) -> list[float]:
+    """Returns the seconds of each `up`, and leaves the last cluster running."""
+    took: list[float] = []
+    for _ in range(rounds):
+        if took:
+            launch("down", "--wipe")
+        began = time.monotonic()
+        launch("up", *_SHAPE, "--pod-network", pod_network)
+        took.append(time.monotonic() - began)
+    return took
+
+
+def _measure(pod_network: str, programs: list[str], options: Options) -> list[Row]:
+    parts, network = options.only or _PARTS, ", private" * (pod_network == "private")
+    images, archive = Registry(folder(NAME).parent / REGISTRY), folder(NAME) / "image.tar"
+    loaded = {}
+    rows = [row("containers", f"up{network}", _up(pod_network, options.times(3)), "s")]
     try:
         write_archive(archive, _IMAGE, programs)
         loaded = load(images, archive)
         (image,) = loaded.values()
         if "start" in parts:
-            rows += asyncio.run(_starts(images, image.layers[0], options.times(20)))
+            rows += asyncio.run(_starts(images, image.layers[0], options.times(20), network))
         if "pods" in parts:
-            rows += asyncio.run(_many_pods(image.layers[0], options.times(3)))
+            rows += asyncio.run(_many_pods(image.layers[0], options.times(3), network))
         if "redis" in parts:
-            rows += _redis(options.times(3))
+            rows += _redis(options.times(3), network)
     finally:
         launch("down", "--wipe")
         for reference in loaded:

@@ -1,6 +1,7 @@
 """From a pod to a Service on another node, beside a plain TCP connection and nginx's stream proxy with one worker.
 
-Client and server are the same in all three (traffic_load.py). CAPSTAN_NGINX names an nginx that is not in the PATH.
+It runs on one pod network after the other. Client and server are the same everywhere (traffic_load.py).
+CAPSTAN_NGINX names an nginx that is not in the PATH.
 """
 
 from __future__ import annotations
@@ -34,13 +35,16 @@ from cluster._kubernetes.api import views
 from cluster._world.faults import Partition, to_data
 from cluster._world.interface import eventually
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.netns import support
 from cluster._world.proc.network import seccomp
+from cluster._world.proc.network.client import connect
 from cluster._world.proc.supervisor.control_protocol import call_blocking
 from cluster._world.proc.supervisor.os_process import many_files
 
 CONNECTIONS = 32
 HELD = 1000
 PROGRAM = (sys.executable, "-IS", traffic_load.__file__)
+IN_CLIENT = (sys.executable, str(LAUNCH), "exec", "--name", NAME, "client", "--")
 NGINX = """{module} daemon off; master_process off; pid nginx.pid; events {{ worker_connections 1024; }}
 stream {{ server {{ listen {ip}:{port}; proxy_pass {server}:{port}; }} }}"""
 
@@ -56,7 +60,7 @@ class Measurement:
 
 
 async def _deploy() -> tuple[str, str, str]:
-    """The addresses of the server's pod, of its Service, and of the client's node."""
+    """Returns the address of the Service, and those that the two workers have on the machine's loopback."""
     async with Session(NAME) as session:
         client = await session.client()
         for name, node in (("client", "worker-0"), ("server", "worker-1")):
@@ -70,11 +74,20 @@ async def _deploy() -> tuple[str, str, str]:
         ip = service["spec"]["clusterIP"]
 
         async def ready() -> bool:
-            return views.pod_ready(await client.get("Pod", "client", "default")) and _listens(ip)
+            return views.pod_ready(await client.get("Pod", "client", "default")) and await answers(session, ip, PORT)
 
         await eventually(ready, within=90, every=0.1)
-        server = views.pod_ip(await client.get("Pod", "server", "default"))
-        return server, ip, machine_ip(session.spec.subnet, "worker-0")
+        return ip, machine_ip(session.spec.subnet, "worker-0"), machine_ip(session.spec.subnet, "worker-1")
+
+
+async def answers(session: Session, ip: str, port: int) -> bool:
+    """Returns whether worker-0 reaches a server of the cluster."""
+    source, path = session.spec.addresses.client_ip("worker-0"), Layout.of(session.folder).network
+    try:
+        (await asyncio.wait_for(connect(ip, port, source, path), 1.0)).close()
+    except OSError:
+        return False
+    return True
 
 
 def _listens(ip: str) -> bool:
@@ -101,6 +114,17 @@ def _nginx(ip: str, server: str) -> Iterator[int]:
             process.kill()
 
 
+@contextmanager
+def _plain_server(ip: str) -> Iterator[None]:
+    with subprocess.Popen([*PROGRAM, "serve", ip]) as process:
+        try:
+            while process.poll() is None and not _listens(ip):
+                time.sleep(0.05)
+            yield
+        finally:
+            process.kill()
+
+
 def _measure(prefix: tuple[str, ...], ip: str, relay: int, connections: int, seconds: float) -> Measurement:
     before = cpu(relay) if relay else 0.0
     result = json.loads(
@@ -111,14 +135,14 @@ def _measure(prefix: tuple[str, ...], ip: str, relay: int, connections: int, sec
     return Measurement(result["requests"] / seconds, result["requests"] / used, p50, p99)
 
 
-def _compare(server: str, service: str, node: str, options: Options) -> list[Row]:
-    in_pod = (sys.executable, str(LAUNCH), "exec", "--name", NAME, "client", "--")
+def _compare(service: str, node: str, server: str, options: Options, network: str) -> list[Row]:
+    """`network` ends the name of each row."""
     ways = {
-        "ours": (in_pod, service, call_blocking(Layout.of(folder(NAME)).network, "status")["pid"]),
+        "ours": (IN_CLIENT, service, call_blocking(Layout.of(folder(NAME)).network, "status")["pid"]),
         "plain": ((), server, 0),
     }
     found: defaultdict[tuple[str, int], list[Measurement]] = defaultdict(list)
-    with _nginx(node, server) as nginx:
+    with _plain_server(server), _nginx(node, server) as nginx:
         if nginx:
             ways["nginx"] = ((), node, nginx)
         for _, connections, name in product(range(options.times(3)), (CONNECTIONS, 1, 0), ways):
@@ -127,15 +151,20 @@ def _compare(server: str, service: str, node: str, options: Options) -> list[Row
     def compared(what: str, connections: int, figure: str, unit: str) -> Row:
         ours, peer, plain = ([getattr(m, figure) for m in found[n, connections]] for n in ("ours", "nginx", "plain"))
         detail = "" if figure == "per_core" else f"plain TCP: {number(median(plain))}"
-        return against("traffic", what, ours, peer, unit, detail)
+        return against("traffic", what + network, ours, peer, unit, detail)
+
+    def sendmsg(prefix: tuple[str, ...]) -> float:
+        return float(subprocess.check_output([*prefix, *PROGRAM, "sendmsg"])) * 1e6
 
     added = [ours.p50 - plain.p50 for ours, plain in zip(found["ours", 1], found["plain", 1], strict=True)]
+    in_pod, outside = zip(*((sendmsg(IN_CLIENT), sendmsg(())) for _ in range(options.times(3))), strict=True)
     return [
         compared(f"requests, {CONNECTIONS} connections", CONNECTIONS, "rate", "per s"),
         compared("requests per core of the relay", CONNECTIONS, "per_core", "per s"),
         compared(f"p99, {CONNECTIONS} connections", CONNECTIONS, "p99", "ms"),
-        row("traffic", "added latency, p50", added, "ms"),
+        row("traffic", f"added latency, p50{network}", added, "ms"),
         compared("a request on a new connection, p50", 0, "p50", "ms"),
+        against("traffic", f"a sendmsg in a pod{network}", in_pod, outside, "µs", "the peer is outside of any pod"),
     ]
 
 
@@ -169,9 +198,18 @@ def _cut(service: str, node: str, rounds: int) -> list[Row]:
 def run(options: Options) -> list[Row]:
     if why := seccomp.unavailable():
         return [missing("traffic of pods", why)]
-    launch("up", "--masters", "1", "--workers", "2", "--profile", "kubernetes")
+    rows = _on("loopback", options)
+    if why := support.unavailable():
+        return [*rows, missing("traffic on the pod network private", why)]
+    return rows + _on("private", options)
+
+
+def _on(pod_network: str, options: Options) -> list[Row]:
+    launch("up", "--masters", "1", "--workers", "2", "--profile", "kubernetes", "--pod-network", pod_network)
     try:
-        server, service, node = asyncio.run(_deploy())
-        return [*_compare(server, service, node, options), *_cut(service, node, options.times(5))]
+        service, node, server = asyncio.run(_deploy())
+        if pod_network == "private":
+            return _compare(service, node, server, options, ", private")
+        return [*_compare(service, node, server, options, ""), *_cut(service, node, options.times(5))]
     finally:
         launch("down", "--wipe")

@@ -1,4 +1,5 @@
-"""The client and the server of `bench traffic`, run as programs: `serve`, and `load IP PORT CONNECTIONS SECONDS`.
+"""The client and the server of `bench traffic`, run as programs: `serve [IP]`, `sendmsg` and
+`load IP PORT CONNECTIONS SECONDS`.
 
 A request and its answer are 100 bytes each, on connections that stay open; with 0 connections each opens its own.
 """
@@ -15,8 +16,8 @@ PORT = 8080
 MESSAGE = bytes(100)
 
 
-def serve() -> None:
-    listener, poll = socket.create_server(("", PORT), backlog=2048), select.epoll()
+def serve(ip: str = "") -> None:
+    listener, poll = socket.create_server((ip, PORT), backlog=2048), select.epoll()
     poll.register(listener, select.EPOLLIN)
     clients: dict[int, socket.socket] = {}
     while True:
@@ -59,8 +60,21 @@ def load(address: tuple[str, int], connections: int, seconds: float) -> list[flo
     return latencies
 
 
+def sendmsg_seconds(calls: int = 20_000) -> float:
+    """Returns the mean time of one `sendmsg` and the `recv` of its byte."""
+    one, other = socket.socketpair()
+    began = time.monotonic()
+    for _ in range(calls):
+        one.sendmsg([b"."])
+        other.recv(1)
+    return (time.monotonic() - began) / calls
+
+
 if __name__ == "__main__":
     if sys.argv[1] == "serve":
-        serve()
+        serve(*sys.argv[2:])
+    if sys.argv[1] == "sendmsg":
+        print(sendmsg_seconds())
+        sys.exit()
     measured = sorted(load((sys.argv[2], int(sys.argv[3])), int(sys.argv[4]), float(sys.argv[5])))
     print(json.dumps({"requests": len(measured), "sample": measured[:: len(measured) // 1000 + 1]}))
