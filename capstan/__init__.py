@@ -17,6 +17,7 @@ from capstan._exports import load as _load
 if TYPE_CHECKING:
     from cluster._base.errors import StatusError, UsageError
     from cluster._entrances.admin.blocking import Cluster, Fault
+    from cluster._entrances.admin.exposed_ports import ExposedPort
     from cluster._entrances.admin.federation.blocking import Federation
     from cluster._entrances.admin.federation.handle import AsyncFederation
     from cluster._entrances.admin.federation.status import MemberStatus
@@ -33,6 +34,7 @@ __all__ = [
     "AsyncFault",
     "AsyncFederation",
     "Cluster",
+    "ExposedPort",
     "Fault",
     "FaultInForce",
     "Federation",

@@ -12,6 +12,7 @@ PLACES = {
     "AsyncFault": "cluster._entrances.admin.handle",
     "AsyncFederation": "cluster._entrances.admin.federation.handle",
     "Cluster": "cluster._entrances.admin.blocking",
+    "ExposedPort": "cluster._entrances.admin.exposed_ports",
     "Fault": "cluster._entrances.admin.blocking",
     "FaultInForce": "cluster._entrances.admin.results",
     "Federation": "cluster._entrances.admin.federation.blocking",

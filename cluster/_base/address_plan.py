@@ -30,6 +30,7 @@ USERS_MACHINE = "10.240.254.1"
 """The address of the user's machine on a private network, both as a server and as a client."""
 ROUTER = "10.240.0.254"
 """The next hop of every node, which is the data path."""
+INGRESS_SERVICE = "kube-system/kube-ingress"
 MOST_WORKERS, MOST_WORKERS_OF_MEMBER = addresses.POD_RANGES, 24
 _SECOND_OCTETS = frozenset(map(str, (*range(96, 112), *range(192, 224), 240, 244)))
 _FIRST_POD_RANGE = 16
@@ -102,7 +103,7 @@ class AddressPlan:
         if self.private and machine.startswith("worker-"):
             most = MOST_WORKERS_OF_MEMBER if self.member else MOST_WORKERS
             if addresses.split_machine(machine)[1] >= most:
-                remedy = f"worker-0 to worker-{most - 1}, or --pod-network loopback"
+                remedy = f"at most {most} workers, up to worker-{most - 1}; or a cluster with --pod-network loopback"
                 raise UsageError(f"there is no private address for {machine}", remedy=remedy)
         return self.inside(addresses.machine_ip(self.subnet, machine))
 
@@ -125,6 +126,11 @@ class AddressPlan:
         return self._own_range(addresses.load_balancer_cidr(self.subnet))
 
     @property
+    def subnet_range(self) -> str:
+        """The addresses that follow from the subnet, as a message shows them."""
+        return f"{self.inside(f'127.{self.subnet}.0.0')}/19" if self.member else f"127.{self.subnet}.x.y"
+
+    @property
     def dns_ip(self) -> str:
         return str(IPv4Network(self.service_cidr)[10])
 
@@ -137,7 +143,21 @@ class AddressPlan:
 
     def inside(self, ip: str) -> str:
         """Returns the address by which pods know a machine or a pod that has `ip` on loopback."""
-        return to_private(ip, -1 if self.member else self.subnet) if self.private else ip
+        return to_private(ip, self.usual_subnet) if self.private else ip
+
+    @property
+    def usual_subnet(self) -> int:
+        """The subnet that the usual private ranges stand for. A member has other ranges, even when it runs alone."""
+        return -1 if self.member else self.subnet
+
+    def door(self, ip: str, service: str) -> str:
+        """Returns the address at which the user's machine reaches an address of the Service "namespace/name", or ""
+        if it cannot. The data path listens there."""
+        if not (self.private and is_private(ip)):
+            return ip if ip.startswith("127.") else ""
+        if self.is_exposed(ip):
+            return self.as_shell_reaches(ip)
+        return self.ingress_door if service == INGRESS_SERVICE else ""
 
     def as_shell_reaches(self, ip: str) -> str:
         """Returns the address at which the user's shell reaches the exposed ports of a node or a load balancer."""

@@ -392,6 +392,8 @@ class ClusterSpec:
         for holds, name, right in checks:
             if not holds:
                 raise UsageError(f"{name}={getattr(self, name)!r} is not possible", place="cluster", remedy=right)
+        if self.workers and self.pod_network == PRIVATE:  # raises if the last worker can have no address
+            self.addresses.machine_ip(f"worker-{max(self.worker_numbers, default=self.workers - 1)}")
         for part in labs_in(self.replace):
             self._check_lab(part)
 

@@ -299,7 +299,7 @@ async def restore_cluster(
     finally:
         os.close(lock)
     warnings = [] if setup else [_inferred(old)]
-    warnings += _moved(move, spec.subnet)
+    warnings += _moved(move, spec)
     if left_out := {name: target for name, target in old.replace.items() if name not in spec.replace}:
         warnings.append(_replacements_left_out(where, left_out))
     if old.federation and spec.federation and (absent := [*old.federation.members.keys() - spec.federation.members]):
@@ -324,11 +324,11 @@ async def restore_cluster(
     }
 
 
-def _moved(move: AddressMove, subnet: int) -> list[str]:
+def _moved(move: AddressMove, spec: ClusterSpec) -> list[str]:
     if not move.sources:
         return []
-    old = " and ".join(f"127.{source}.x.y" for source in move.sources)
-    said = [f"the addresses of Services, nodes and pods are moved from {old} to 127.{subnet}.x.y"]
+    old = " and ".join(replace(spec.addresses, subnet=source).subnet_range for source in move.sources)
+    said = [f"the addresses of Services, nodes and pods are moved from {old} to {spec.addresses.subnet_range}"]
     if move.left:
         said.append(f"these objects still name an old address, so edit them: {some(move.left, MOST_NAMED)}")
     return said
@@ -360,6 +360,9 @@ def _spec_for(where: Path, old: ClusterSpec, masters: int, subnet: int, *, infer
     if (old.federation is None) != (spec.federation is None):
         text = "a hub and an ordinary cluster cannot take each other's backups"
         raise UsageError(text, place="store restore", remedy="choose another cluster with --name")
+    if (old.pod_network, old.member_ranges) != (spec.pod_network, spec.member_ranges):
+        text = f"cluster {where.name!r} has {_network_of(spec)}, and the backup has {_network_of(old)}"
+        raise UsageError(text, place="store restore", remedy="choose another cluster with --name")
     old = replace(old, federation=spec.federation)
     for option, given, known in (("--masters", masters, spec.masters), ("--subnet", subnet, spec.subnet)):
         if given not in (0, known):
@@ -372,6 +375,10 @@ def _spec_for(where: Path, old: ClusterSpec, masters: int, subnet: int, *, infer
     return replace(
         old, subnet=spec.subnet, masters=spec.masters, store=spec.store, stores=spec.stores, replace=spec.replace
     )
+
+
+def _network_of(spec: ClusterSpec) -> str:
+    return f"the pod network {spec.pod_network}" + " with the ranges of a federation's member" * spec.member_ranges
 
 
 def _subnet_for(where: Path, spec: ClusterSpec) -> int:
@@ -457,7 +464,7 @@ async def _at_risk(layout: Layout, spec: ClusterSpec, census: Census, disk: Memb
         raise UsageError("a majority of the disks is intact", place="store recover", remedy=remedy, status=1)
     # The newest disk of a majority has every committed entry.
     lost = "no acknowledged write is lost" if disk is census.survey.newest else risk(disk.name)
-    return f"stored addresses move to 127.{spec.subnet}.x.y, and {lost}"
+    return f"stored addresses move to {spec.addresses.subnet_range}, and {lost}"
 
 
 async def _found_anew(layout: Layout, spec: ClusterSpec, disk: MemberDisk) -> dict[str, Any]:

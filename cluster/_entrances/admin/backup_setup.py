@@ -13,6 +13,7 @@ from cluster._base.addresses import machine_ip
 from cluster._base.config import PROFILES, ClusterSpec, default_pack, parse
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import audit_policy
+from cluster._entrances.admin.session import stored_form
 from cluster._entrances.admin.stored_objects import objects, service_subnets
 from cluster._kubernetes.addons import ingress, kube_dns
 from cluster._kubernetes.api.scheduling.configuration import profiles_of
@@ -39,7 +40,7 @@ class Setup:
             return cls(spec)
 
     def encode(self) -> str:
-        return json.dumps(asdict(self))
+        return json.dumps({**asdict(self), "spec": stored_form(self.spec)})
 
     @classmethod
     def decode(cls, text: str) -> Setup:
@@ -72,6 +73,7 @@ def describe(spec: ClusterSpec) -> str:
         f"profile {spec.profile}",
     ]
     words += ["simulated containers"] if spec.runtime == "simulated" else []
+    words += ["a private pod network"] if spec.addresses.private else []
     words += ["the hub of a federation"] if spec.federation else []
     words += [f"zones {','.join(spec.zones)}"] if spec.zones else []
     return ", ".join((*words, *spec.addons, *(f"without {name}" for name in spec.without)))

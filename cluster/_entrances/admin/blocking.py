@@ -192,6 +192,7 @@ class Cluster:
         return found
 
     status = _blocking(AsyncCluster.status)
+    exposed_ports = _blocking(AsyncCluster.exposed_ports)
     find = _blocking(AsyncCluster.find)
     diagnose = _blocking(AsyncCluster.diagnose)
     sleep = _blocking(AsyncCluster.sleep)

@@ -237,6 +237,7 @@ def proc_config(spec: ClusterSpec) -> ProcConfig:
         curve=spec.bus_curve,
         tracked_volumes=spec.track_volumes,
         private_network=spec.addresses.private,
+        member_ranges=spec.member_ranges,
         pack=spec.pack,
         batch=bool(spec.pack) and spec.profile == "kubernetes",
     )

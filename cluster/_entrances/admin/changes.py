@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from cluster._base.addresses import machine_ip
 from cluster._base.errors import UsageError
 from cluster._experiments.execution import membership
 from cluster._experiments.execution.context import RunContext
@@ -92,7 +91,7 @@ async def add_worker(context: RunContext, machine: str = "") -> tuple[str, list[
         raise UsageError(f"there is a machine {machine!r} already", place="node add", status=1)
     if not re.fullmatch(r"worker-(0|[1-9][0-9]*)", machine):
         raise UsageError(f"{machine!r} is not a worker's name", place="node add", remedy="such as worker-3")
-    machine_ip(context.spec.subnet, machine)  # UsageError for a number that has no address
+    context.spec.addresses.machine_ip(machine)  # UsageError for a number that has no address
     return machine, await membership.add_workers(context, [machine])
 
 

@@ -14,6 +14,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin import boot, changes, faults, options, startup, waiting
 from cluster._entrances.admin.certificates import KUBECONFIG
 from cluster._entrances.admin.context import LiveContext
+from cluster._entrances.admin.exposed_ports import ExposedPort, exposed_ports
 from cluster._entrances.admin.fault_list import current_status
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.objects import access
@@ -188,6 +189,16 @@ class AsyncCluster:
             rules = [to_data(rule) for rule in await context.world.rules_in_force()]
         hosts = await context.world.host_statuses()
         return Status(hosts, context.members, tuple(context.workers), leader, tuple(rules))
+
+    async def exposed_ports(self, service: str = "", namespace: str = "default") -> Sequence[ExposedPort]:
+        """Returns where this machine reaches a Service, or without a name the Services of a namespace ("" for all)."""
+        client = await self._running.live.client()
+        if service:
+            found = [await client.get("Service", service, namespace or "default")]
+        else:
+            found = (await client.list("Service", namespace))["items"]
+        await self._running.live.shape()  # another command may have changed the workers
+        return exposed_ports(self.spec, found)
 
     async def find(self, target: str) -> tuple[str, ...]:
         """Returns the hosts, machines or pods that a target such as `leader:store` means now."""

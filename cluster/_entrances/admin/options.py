@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 import click
 from click.core import ParameterSource
 
-from cluster._base.address_plan import LOOPBACK
+from cluster._base.address_plan import LOOPBACK, POD_NETWORKS, PRIVATE
 from cluster._base.config import ENGINES, PROFILES, ClusterSpec, labs_in
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import scheduler_config
@@ -43,7 +43,7 @@ SIMULATED = (
     "without",
     "scheduler_config",
 )
-FIXED = {"masters": "--masters", "engine": "--store", "subnet": "--subnet"}
+FIXED = {"masters": "--masters", "engine": "--store", "subnet": "--subnet", "pod_network": "--pod-network"}
 """Options that cannot change while there is data: it depends on the members, their engine and the addresses."""
 
 
@@ -52,7 +52,11 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
     change. A new cluster has the profile that suits its engine."""
     if "dns_upstream" in given:
         upstream_servers(flags["dns_upstream"])
+    if (network := flags.get("pod_network", LOOPBACK)) not in POD_NETWORKS:
+        raise UsageError(f"unknown pod network {network!r}", place="--pod-network", remedy=" or ".join(POD_NETWORKS))
     if not (where / "cluster.json").exists():
+        if network == PRIVATE:  # it needs containers, so neither the size nor the machine may choose another runtime
+            given = [*given, "runtime"]
         if "profile" not in given and flags["engine"] in ENGINES:
             flags = {**flags, "profile": engine(flags["engine"]).profile}
         return with_runtime(with_packs(flags, given) if "pack" in flags else flags, given)
@@ -72,7 +76,7 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
         raise UsageError(f"cluster {where.name!r} {has}", place="--etcd", remedy=remedy)
     now = {name: value if name in given else before[name] for name, value in flags.items()}
     numbers = old.worker_numbers if now.get("workers") == old.workers else ()
-    return {**now, "stores": old.stores, "worker_numbers": numbers}
+    return {**now, "stores": old.stores, "worker_numbers": numbers, "member_ranges": old.member_ranges}
 
 
 def make_spec(where: Path, **flags: Any) -> ClusterSpec:
@@ -82,6 +86,11 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         raise UsageError(f"unknown profile {profile!r}", place="--profile", remedy=f"one of {', '.join(PROFILES)}")
     if engine not in ENGINES:
         raise UsageError(f"unknown store engine {engine!r}", place="--store", remedy=f"one of {', '.join(ENGINES)}")
+    if flags.get("pod_network") == PRIVATE and flags["runtime"] in ("process", "simulated"):
+        remedy = "--runtime container, or a new cluster with --pod-network loopback"
+        raise UsageError(
+            "the pod network private needs containers", place=f"--runtime {flags['runtime']}", remedy=remedy
+        )
     zones = tuple(z.strip() for z in flags["zones"].split(",") if z.strip())
     subnet = flags["subnet"] or free_subnet(str(where))
     spec = ClusterSpec(
@@ -100,6 +109,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         strict_images=flags.get("strict_images", False),
         track_volumes=flags.get("track_volumes", False),
         pod_network=flags.get("pod_network", LOOPBACK),
+        member_ranges=flags.get("member_ranges", False),
         pull=flags.get("pull", False),
         bus_curve=flags.get("bus_curve", True),
         stores=flags.get("stores", {}),
@@ -155,7 +165,7 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
     "--pod-network",
     default=LOOPBACK,
     show_default=True,
-    help="loopback, or private: each pod has an eth0, an address in 10.244/16 and all ports.",
+    help="loopback, or private: each pod has an eth0, an address in 10.244/16 and all ports. A cluster keeps it.",
 )
 @click.option("--track-volumes/--no-track-volumes", help="Let a power cut lose what pods have not synced.")
 @click.option("--strict-images/--no-strict-images", help="Fail to pull what `image ls` does not show.")

@@ -14,6 +14,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
+from cluster._base.address_plan import LOOPBACK
 from cluster._base.cluster_names import HUB
 from cluster._base.config import ClusterSpec, Etcd, parse
 from cluster._base.durable import replace_file
@@ -111,9 +112,15 @@ def load_members(hub: Path) -> dict[str, ClusterSpec]:
     return {name: load_spec(folders[name].root) for name in names if (folders[name].root / SPEC).exists()}
 
 
+def stored_form(spec: ClusterSpec) -> dict[str, Any]:
+    """Returns a spec as plain data. Releases without pod networks refuse their keys, so on loopback it has none."""
+    left_out = ("pod_network", "member_ranges") if spec.pod_network == LOOPBACK else ()
+    return {name: value for name, value in asdict(spec).items() if name not in left_out}
+
+
 def save_spec(path: Path, spec: ClusterSpec) -> None:
     """The next `up` and every command read the file; `doctor --fix` reads the copy."""
-    data = json.dumps(asdict(spec), indent=1).encode()
+    data = json.dumps(stored_form(spec), indent=1).encode()
     for file in (path / SPEC, path / SPEC_COPY):
         if not file.exists() or file.read_bytes() != data:
             replace_file(file, data, sync=file.name == SPEC)

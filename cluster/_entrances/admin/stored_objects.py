@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from ipaddress import IPv4Network
 from typing import Any
 
+from cluster._base.address_plan import AddressPlan
 from cluster._base.addresses import POD_RANGES, service_cidr
 from cluster._base.errors import UsageError
 from cluster._kubernetes.api.meta import Object
@@ -28,6 +29,10 @@ Write = tuple[bytes, bytes | None]
 """A key and its new value, or None to delete it."""
 _POD_OCTETS = range(16, 16 + POD_RANGES)
 _ADDRESS = re.compile(r"(?<![\d.])127\.(\d{1,3})\.(\d{1,3})(\.\d{1,3}(?:/(?:1[6-9]|2\d|3[0-2]))?)(?![\d.])")
+_OF_MEMBER = re.compile(
+    r"(?<![\d.])10\.(19[2-9]|2[01]\d|22[0-3])\.(\d{1,3})(\.\d{1,3}(?:/(?:19|2\d|3[0-2]))?)(?![\d.])"
+)
+"""A private address of a federation's member. Those of other private clusters do not depend on the subnet."""
 
 
 def _rows(space: Space, prefix: str) -> Iterator[KeyRow]:
@@ -51,12 +56,12 @@ def objects(space: Space, plural: str) -> dict[str, Object]:
 def _service_addresses(space: Space) -> dict[str, str]:
     """NAMESPACE/NAME by ClusterIP, from the allocations, which are never encrypted."""
     found = {row[0].decode(errors="replace")[len(IPS) :]: row[1].decode(errors="replace") for row in _rows(space, IPS)}
-    return {address: service for address, service in found.items() if _ADDRESS.fullmatch(address)}
+    return {ip: service for ip, service in found.items() if _ADDRESS.fullmatch(ip) or _OF_MEMBER.fullmatch(ip)}
 
 
 def service_subnets(space: Space) -> dict[str, int]:
-    """The subnet of each Service that has an address, by NAMESPACE/NAME."""
-    return {service: int(address.split(".")[1]) for address, service in _service_addresses(space).items()}
+    """The subnet of each Service whose address shows one, by NAMESPACE/NAME."""
+    return {service: AddressPlan.around(address).subnet for address, service in _service_addresses(space).items()}
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,7 +118,7 @@ def plan_move(space: Space, target: int) -> AddressMove:
         if value.startswith(ENCRYPTED_PREFIX) and plural in (*NETWORK_KINDS, "pods"):
             text = f"{name} is encrypted, so its addresses cannot be moved from the subnet {sources[0]} to {target}"
             raise UsageError(text, remedy=f"restore with --subnet {sources[0]}, to a new cluster", status=1)
-        if b"127." not in value or plural == "events" or (obj := _decoded(value)) is None:
+        if mover.mark not in value or plural == "events" or (obj := _decoded(value)) is None:
             continue
         parts = obj.keys() - {"metadata"} if plural in NETWORK_KINDS else {"status"}
         moved = {key: mover.value(part) if key in parts else part for key, part in obj.items()}
@@ -138,6 +143,9 @@ class _Mover:
         # Services of two subnets may have the same last octets. The one that moves gets a free address then.
         self._chosen: dict[str, str] = {}
         addresses = _service_addresses(space)
+        # On loopback, an address in 10/8 is that of a real host.
+        self._of_member = any(map(_OF_MEMBER.fullmatch, addresses))
+        self._pattern, self.mark = (_OF_MEMBER, b"10.") if self._of_member else (_ADDRESS, b"127.")
         taken = {self.address(address) for address in addresses}
         free = (str(ip) for ip in reversed(list(IPv4Network(service_cidr(target)).hosts())) if str(ip) not in taken)
         given = {address for address in addresses if self.address(address) == address}
@@ -148,9 +156,14 @@ class _Mover:
 
     def address(self, text: str) -> str:
         """The new form of an address or a range; any other text is returned as it is."""
-        if not (match := _ADDRESS.fullmatch(text)):
+        if not (match := self._pattern.fullmatch(text)):
             return text
         second, third = int(match[1]), int(match[2])
+        if self._of_member:
+            if (target := self._octets.get(AddressPlan.around(f"10.{second}.{third}.0").subnet)) is None:
+                return text
+            first = IPv4Network(AddressPlan(target, True, True).subnet_range).network_address.packed
+            return f"10.{first[1]}.{first[2] + third % 32}{match[3]}"
         octets = self._pod_octets if third in _POD_OCTETS else self._octets
         return self._chosen.get(text) or (f"127.{octets[second]}.{third}{match[3]}" if second in octets else text)
 
@@ -164,4 +177,4 @@ class _Mover:
     def is_named_in(self, value: Any) -> bool:
         if isinstance(value, dict | list):
             return any(map(self.is_named_in, value.values() if isinstance(value, dict) else value))
-        return isinstance(value, str) and any(self.address(m[0]) != m[0] for m in _ADDRESS.finditer(value))
+        return isinstance(value, str) and any(self.address(m[0]) != m[0] for m in self._pattern.finditer(value))

@@ -49,6 +49,7 @@ def federation_command() -> None:
 @click.option("--zone", multiple=True, metavar="MEMBER:NAME", help="A zone of a member.")
 @click.option("--profile", help="Timing profile: fast or kubernetes.  [default: fast]")
 @click.option("--runtime", help="container, process or simulated.  [default: container, where possible]")
+@click.option("--pod-network", help="loopback, or private: the members get ranges of their own.  [default: loopback]")
 @click.option("--strict-images/--no-strict-images", default=None, help="Fail to pull what `image ls` does not show.")
 @click.option("--pull-images/--no-pull-images", default=None, help="Let kubelets download images, as `up --pull` does.")
 @click.option("--dns/--no-dns", default=None, help="Install kube-dns in the members.  [default: on for real pods]")
@@ -108,12 +109,16 @@ async def start(cluster: str, members: request.Members | None, given: Mapping[st
     if output == "json":
         shown = {n: {"mode": modes[n], "workers": s.workers, "subnet": s.subnet} for n, s in plan.members.items()}
         report = {"federation": cluster, "members": shown, "failover": plan.federation.failover}
+        report["pod_network"] = plan.hub.spec.pod_network
         print(out.to_json({**report, "kubeconfig": kubeconfig, "ready_seconds": round(seconds, 3)}))
     else:
         parts = [f"{name} ({modes[name]}, {counted(spec.workers, 'worker')})" for name, spec in plan.members.items()]
         print(f"federation {cluster!r} is up in {seconds:.2f} s: {', '.join(['the hub', *parts])}")
         print(f"failover is {'on' if plan.federation.failover else 'off (--failover turns it on)'}")
         print(f"kubectl: export KUBECONFIG={shlex.quote(kubeconfig)}    # contexts: {', '.join(['hub', *modes])}")
+        if plan.hub.spec.addresses.private:
+            ranges = "".join(f", {name} has {spec.addresses.subnet_range}" for name, spec in plan.members.items())
+            print(f"the pod network is private{ranges}; `status --name MEMBER` says where this shell reaches Services")
         _print_next(cluster, next(iter(modes), ""))
     if ui:
         from cluster._entrances.cli.ui import serve_page

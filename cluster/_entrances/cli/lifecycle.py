@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import shlex
 import time
+from dataclasses import asdict
 from typing import Any
 
 import click
@@ -22,6 +23,7 @@ from cluster._entrances.admin.options import given_in, up_options
 from cluster._entrances.admin.replacements import check_labs
 from cluster._entrances.admin.session import Session, folder, hides_faults
 from cluster._entrances.cli import output as out
+from cluster._entrances.cli import ways_in
 from cluster._entrances.cli.host_table import host_table
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.up_down import take_down, ui_option
@@ -58,6 +60,7 @@ async def bring_up(cluster: str, given: dict[str, Any], output: str, ui: bool) -
         "started_seconds": round(started, 3),
         "ready_seconds": round(ready, 3),
         "subnet": spec.subnet,
+        "pod_network": spec.pod_network,
     }
     if output == "json":
         print(out.to_json(report))
@@ -68,6 +71,8 @@ async def bring_up(cluster: str, given: dict[str, Any], output: str, ui: bool) -
             + (f", all nodes Ready in {ready:.2f} s" if plan.wait else "")
         )
         print(f"kubectl: export KUBECONFIG={shlex.quote(str(where / KUBECONFIG))}")
+        if spec.addresses.private:
+            print(*ways_in.ways_in(spec), sep="\n")
         for name, target in spec.replace.items():
             if not target.startswith(LAB):
                 print(f"{name} is {target}")
@@ -100,14 +105,20 @@ async def down_command(cluster: str, wipe: bool) -> int:
 async def status_command(cluster: str, output: str, every_row: bool = False) -> int:
     """Show machines and processes, the number of faults in force, and the store's leader.
 
+    On a private pod network it also shows where this shell reaches Services.
+
     Beyond 50 workers it shows the masters, a row for each pack or kind of host, and the hosts that do not run."""
     async with Session(cluster) as session:
         status = dict(await current_status(session))
         await session.rpc()
-        status["leader"], unreadable = await asyncio.gather(
+        status["pod_network"], private = session.spec.pod_network, session.spec.addresses.private
+        status["leader"], unreadable, ports = await asyncio.gather(
             running.store_leader(session, status, STATUS_TIMEOUT),
             running.check_unreadable(session, status, STATUS_TIMEOUT),
+            ways_in.ports_now(session, STATUS_TIMEOUT) if private else asyncio.sleep(0),
         )
+        if private:
+            status["exposed_ports"] = None if ports is None else [asdict(port) for port in ports]
         problems = [*running.check_failures(session.folder, status), *unreadable]
         status["problems"] = [str(found) for found in problems]
         status["hosts"] = list(status["hosts"].values())
@@ -117,8 +128,12 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
         print(out.to_json(status))
         return 0
     print(host_table(status["hosts"], status.get("daemons", {}), every_row=every_row))
+    if ports:
+        print(f"\n{ways_in.table(ports)}")
     faults = "?" if hidden else len(by_fault(faults_in(status)))
     print(f"\nstore leader: {status['leader'] or 'none'}; faults in force: {faults}")
+    if private:
+        print("pod network: private" + "; no apiserver says which ports are exposed" * (ports is None))
     if session.spec.federation is not None:
         print("the store is the hub's; `federation status` shows what the hub believes of its members")
     for problem in problems if every_row else summed_up(problems):

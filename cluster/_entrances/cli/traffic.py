@@ -6,18 +6,20 @@ import asyncio
 import sys
 from collections.abc import AsyncIterator, Collection, Mapping
 from contextlib import asynccontextmanager, suppress
+from ipaddress import IPv4Address
 from typing import Any
 
 import click
 
-from cluster._base.addresses import PORT_SHIFT
+from cluster._base.address_plan import AddressPlan, is_in_cluster, is_private, is_users_machine
+from cluster._base.addresses import API_PORT, PORT_SHIFT
 from cluster._base.cluster_names import HUB, split
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import program
 from cluster._base.units import format_duration, format_share, format_size
 from cluster._entrances.admin.doctor.running import check_data_path
 from cluster._entrances.admin.policies import why_not_enforced
-from cluster._entrances.admin.session import Session, suggest
+from cluster._entrances.admin.session import Session, load_spec, suggest
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._kubernetes.api import addon_hints, meta, network_policy, views
@@ -47,7 +49,8 @@ async def warn_of_unreached(session: Session) -> None:
 
 def explain_low_ports(session: Session) -> None:
     """At a terminal, for a user without the right to bind them."""
-    if local_port(80) != 80 and session.spec.runtime != "simulated" and sys.stdout.isatty():
+    is_shared = session.spec.runtime != "simulated" and not session.spec.addresses.private
+    if local_port(80) != 80 and is_shared and sys.stdout.isatty():
         where = "on this machine" if seccomp.unavailable() else f"outside of pods and `{program()} run-on`"
         shift = f"ports below {unprivileged_start()} are {PORT_SHIFT} higher (80 is {local_port(80)})"
         print(f"note: {where}, {shift}", file=sys.stderr)
@@ -81,9 +84,10 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
     trace pod/client svc/web
     trace worker-0 pod/shop/db-0:5432
     trace outside worker-1:30080
+    trace pod/client 192.0.2.7:443
 
     An end is pod/[NAMESPACE/]NAME or a machine; FROM may be `outside`, TO may be svc/[NAMESPACE/]NAME, which
-    from outside is its load balancer if it has one.
+    from outside is its load balancer if it has one. TO may also be an address outside of the cluster.
 
     In a federation an end may be another cluster's: east.worker-0, pod/east.NAMESPACE/NAME or svc/east.NAMESPACE/NAME.
     TO may also be NAME[.NAMESPACE].svc.clusterset.local."""
@@ -93,40 +97,81 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
     if KINDS.get(source.partition("/")[0]) == "Service":
         raise UsageError("a Service opens no connections", place="FROM", remedy="pod/NAME, a machine, or outside")
     async with Session(cluster) as session:
-        from_ip = "127.0.0.1" if source == OUTSIDE else (await _resolve(session, source, namespace, protocol))[0]
+        layout = Layout.of(session.folder)
+        plan = load_spec(layout.world.root).addresses  # that of a hub knows the addresses of its members too
+        from_ip = plan.client_ip("") or "127.0.0.1"
+        if source != OUTSIDE:
+            from_ip = (await _resolve(session, plan, source, namespace, protocol))[0]
         to = name
         if imported := imported_service(name.removeprefix("svc/"), namespace):
             to = await _derived_service(session, _cluster_of_end(session, source), *imported)
-        ip, ports = await _resolve(session, to, namespace, protocol, outside=source == OUTSIDE)
+        ip, ports = _outer_address(name, source) or await _resolve(
+            session, plan, to, namespace, protocol, outside=source == OUTSIDE
+        )
         port = int(given) if given.isdecimal() else ports.get(given, 0) if colon else next(iter(ports.values()), 0)
         if not 0 < port < 65536:
             raise UsageError(f"which {protocol} port?", place=target, remedy=f"such as {name}:80")
-        if source == OUTSIDE and KINDS.get(name.partition("/")[0]) == "Pod":
-            remedy = f"trace from a machine, and connect with `{program()} run-on`"
-            raise UsageError("from outside a pod is reached directly, past faults and policies", remedy=remedy)
+        dialled = _dialled_from_outside(plan, name, namespace, ip, port) if source == OUTSIDE else f"{ip}:{port}"
         request = {"protocol": protocol, "from": from_ip, "to": [ip, port]}
-        way = await data_path.ask(Layout.of(session.folder).network, "trace", request)
+        way = await data_path.ask(layout.network, "trace", request)
         if not way:
             for found in check_data_path(session.folder, await session.world.status()):
                 raise UsageError(found.problem, remedy=found.remedy, status=1)
             remedy = f"{suggest(session.folder, 'up --runtime container')}, with a worker"
             raise UsageError("this cluster has no data path", remedy=remedy, status=1)
         await warn_of_unreached(session)
-    if way["outcome"] == "open" and not udp and not await _listens(*way["server"]):
+    past_door = plan.private and source == OUTSIDE and way["server"] == [ip, port]
+    if way["outcome"] == "open" and not udp and not await _listens(layout, plan, *way["server"], past_door=past_door):
         server = next(hop for hop in way["hops"] if hop["step"] == "server")
-        server["detail"] += "; nothing listens there"
+        server["detail"] += "; it is no NodePort or hostPort" if past_door else "; nothing listens there"
         way["outcome"] = server["stops"] = "refused"
     if output == "json":
         print(out.to_json(way))
     else:
-        print(f"{source} ({from_ip}) -> {name} ({ip}:{local_port(port) if source == OUTSIDE else port}/{protocol})")
+        print(f"{source} ({from_ip}) -> {name} ({dialled}/{protocol})")
         print(out.render_table(["TIME", "STEP", "WHERE", "WHAT"], [_row(hop) for hop in way["hops"]]))
         print(way["outcome"])
     return int(way["outcome"] != "open")
 
 
+def _outer_address(word: str, source: str) -> tuple[str, dict[str, int]] | None:
+    """Returns what `_resolve` does for an address outside of the cluster, or None if the word is no address."""
+    try:
+        ip = str(IPv4Address(word))
+    except ValueError:
+        return None
+    if is_in_cluster(ip) or source == OUTSIDE:
+        remedy = "name it as pod/NAME, svc/NAME or a machine" if is_in_cluster(ip) else "trace from a pod or a machine"
+        raise UsageError(
+            "an address is traced only from inside of the cluster to the outside", place=word, remedy=remedy
+        )
+    return ip, {}
+
+
+def _dialled_from_outside(plan: AddressPlan, name: str, namespace: str, ip: str, port: int) -> str:
+    """Returns the address and port that the user's shell dials. Raises UsageError if no connection of the shell to
+    this end passes the data path."""
+    kind, _, rest = name.partition("/")
+    remedy = f"trace from a machine, and connect with `{program()} run-on`"
+    if KINDS.get(kind) == "Pod":
+        how = (
+            "is not reached on a private pod network"
+            if plan.private
+            else "is reached directly, past faults and policies"
+        )
+        raise UsageError(f"from outside a pod {how}", remedy=remedy)
+    if kind not in KINDS:
+        return f"{plan.as_shell_reaches(ip)}:{local_port(port)}"
+    own, _, service = rest.rpartition("/")
+    owner = AddressPlan.around(ip)
+    if not (door := (owner if owner.member else plan).door(ip, f"{own.rpartition('.')[2] or namespace}/{service}")):
+        text = "from outside a ClusterIP is not reached on a private pod network"
+        raise UsageError(text, place=name, remedy=f"trace to its NodePort, as in worker-0:30080; or {remedy}")
+    return f"{door}:{local_port(port)}"
+
+
 async def _resolve(
-    session: Session, word: str, namespace: str, protocol: str, outside: bool = False
+    session: Session, plan: AddressPlan, word: str, namespace: str, protocol: str, outside: bool = False
 ) -> tuple[str, dict[str, int]]:
     """The address of an end, and its ports by name."""
     kind, _, rest = word.partition("/")
@@ -137,7 +182,7 @@ async def _resolve(
                 f"{word!r} is no pod, Service or machine",
                 remedy=f"use pod/NAME, svc/NAME, or one of {', '.join(sorted(machines))}",
             )
-        return machines[word], {}
+        return plan.inside(machines[word]), {}
     own, _, name = rest.rpartition("/")
     async with _session_of(session, _cluster_of_end(session, word), word) as home:
         obj = await (await home.client()).get(KINDS[kind], name, own.rpartition(".")[2] or namespace)
@@ -193,9 +238,18 @@ def _pod_ports(pod: Object, protocol: str) -> dict[str, int]:
     return {p.get("name") or str(p["containerPort"]): p["containerPort"] for p in ports}
 
 
-async def _listens(ip: str, port: int) -> bool:
+async def _listens(layout: Layout, plan: AddressPlan, ip: str, port: int, *, past_door: bool) -> bool:
+    """Asks the server's own kernel, past faults and policies. A server outside of this machine is not asked.
+
+    `past_door` says that the shell has dialled a machine's port that the data path does not serve."""
+    source = ""
+    if plan.private and is_private(ip):
+        is_api = port == API_PORT and plan.is_of_machine(ip) and not plan.is_exposed(ip)
+        ip, source = (plan.as_shell_reaches(ip), "") if is_api or past_door or is_users_machine(ip) else (ip, ip)
+    elif not ip.startswith("127."):
+        return True
     try:
-        (await asyncio.wait_for(data_path.connect(ip, port), 2.0)).close()
+        (await asyncio.wait_for(data_path.connect(ip, port, source, layout.network), 2.0)).close()
     except OSError as error:
         return isinstance(error, TimeoutError)
     return True

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from cluster._base.addresses import machine_ip, split_machine
+from cluster._base.addresses import split_machine
 from cluster._base.cluster_names import HUB
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin.context import LiveContext
@@ -137,7 +137,7 @@ class Connection:
         on = {
             machine for host, machine in picture.machine_of.items() if picture.values[f"host/{host}"]["state"] != "down"
         }
-        return {name: machine_ip(context.spec.subnet, name) for name in context.workers if name in on}
+        return {name: context.spec.addresses.machine_ip(name) for name in context.workers if name in on}
 
     async def run(self) -> None:
         """Until it is cancelled, or the cluster ends. Either way the faults of clicks are undone."""

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import quote
 
+from cluster._base.address_plan import is_in_cluster
 from cluster._base.errors import UsageError
 from cluster._entrances.ui import objects
 from cluster._entrances.ui.application import ENTRANCES, Answer
@@ -54,7 +55,7 @@ def destination(id: str, cache: Cache) -> Destination:
         if not (obj := cache.get("Service", "kube-system", ingress.NAME)):
             raise UsageError("no controller serves it", place=id, remedy="start the cluster with `up --ingress`")
     ip, ports = obj["spec"].get("clusterIP") or "", [p.port for p in views.service_ports(obj) if p.protocol == "TCP"]
-    if not ip.startswith("127.") or not ports:
+    if not is_in_cluster(ip) or not ports:
         raise UsageError("it has no cluster IP with a TCP port", place=id, remedy="send requests from a pod")
     pods = (cache.get("Pod", namespace, pod) or {} for pod in ready_pods(namespace, name, cache))
     return Destination(ip, ports[0], host.replace("*", "any") or ip, path, any(map(placeholder_images, pods)))

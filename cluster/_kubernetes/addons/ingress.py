@@ -9,6 +9,8 @@ from cluster._kubernetes.api.networking.gateway import GROUP, definitions
 NAME = "kube-ingress"
 CONTROLLER = "capstan.dev/ingress"
 DEFAULT_CLASS = "ingressclass.kubernetes.io/is-default-class"
+GATEWAY_OF = "capstan.dev/gateway"
+"""This annotation of a Service holds the key of the Gateway for which the controller has made it."""
 NETWORKING = "networking.k8s.io"
 PORTS = [{"name": "http", "protocol": "TCP", "port": 80}, {"name": "https", "protocol": "TCP", "port": 443}]
 OPTIONAL_KINDS = {

@@ -16,6 +16,7 @@ import traceback
 from contextlib import suppress
 from typing import NoReturn
 
+from cluster._base.address_plan import AddressPlan
 from cluster._base.config import parse
 from cluster._world.proc import child
 from cluster._world.proc.layout import Layout
@@ -46,7 +47,7 @@ def main() -> None:
     if config.private_network:
         from cluster._world.proc.netns import server  # other clusters start without this import
 
-        netns_server = server.start(layout.netns, config.subnet)
+        netns_server = server.start(layout.netns, AddressPlan(config.subnet, True, config.member_ranges).usual_subnet)
     listener = fork_server.listen(layout)
     to_server, to_supervisor = socket.socketpair()
     gc.freeze()

@@ -9,13 +9,13 @@ from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from zlib import crc32
 
-from cluster._kubernetes.addons.ingress import NAME
+from cluster._kubernetes.addons.ingress import GATEWAY_OF, NAME
 from cluster._kubernetes.addons.workload import NAMESPACE
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.networking.gateway import GROUP
 
-OWNER, GENERATION = "capstan.dev/gateway", "capstan.dev/gateway-generation"
+OWNER, GENERATION = GATEWAY_OF, "capstan.dev/gateway-generation"
 """These annotations of a Service hold the key of its Gateway and the generation that it was made from."""
 _POD_PORTS = range(21_100, 29_100)
 """The pods listen for Gateways on these ports, above those that stand for 1 to 1023 and below the NodePorts."""

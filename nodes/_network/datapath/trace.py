@@ -6,6 +6,7 @@ from dataclasses import asdict, dataclass, field
 from itertools import pairwise
 from typing import Any
 
+from cluster._base.address_plan import is_in_cluster
 from cluster._base.addresses import CLOUD
 from cluster._kubernetes.api.network_policy import Direction
 from cluster._world.faults import Corrupt, Delay, Loss, Partition, Reset, Rule, to_data
@@ -28,6 +29,9 @@ class Hop:
 
 
 def trace(router: Router, faults: TrafficFaults, source: End, to: ServiceAddress, now: float) -> dict[str, Any]:
+    if not is_in_cluster(to.ip) and router.leaves(to):  # on loopback the kernel makes that connection, not the router
+        route = Route((source, router.end(to.ip)), source, to.port, to.protocol, leaves=True)
+        return describe(router, faults, source, route, to.protocol)
     return describe(router, faults, source, router.route(source, to, now, peek=True), to.protocol)
 
 
@@ -41,12 +45,13 @@ def describe(
         hops = [*links, Hop("service", place, route.reason, stops="refused" if route.refused else "dropped")]
     else:
         server = route.hops[-1]
+        sees = "outside of the cluster" if route.leaves else f"sees the client as {route.seen_as.ip}"
         service, egress = _service(route), _policy(router, route, "Egress")
         hops = [
             *([Hop("balancer", CLOUD, route.balancer)] if route.balancer else ()),
             *([*service, *egress, *links] if len(links) <= 1 else [*egress, links[0], *service, links[1]]),
             *_policy(router, route, "Ingress"),
-            Hop("server", server.name, f"{server.ip}:{route.port}, sees the client as {route.seen_as.ip}"),
+            Hop("server", server.name, f"{server.ip}:{route.port}, {sees}"),
             *(_link(faults, src, dst, protocol) for src, dst in pairwise(route.links[::-1])),
         ]
     hops = hops[: next((at + 1 for at, hop in enumerate(hops) if hop.stops), None)]

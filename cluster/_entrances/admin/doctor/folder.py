@@ -10,6 +10,7 @@ from dataclasses import asdict
 from functools import partial
 from pathlib import Path
 
+from cluster._base.address_plan import is_private
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import audit_policy
 from cluster._entrances.admin.certificates import KUBECONFIG, PKI
@@ -49,10 +50,11 @@ def _former_options(where: Path) -> str:
     from cluster._kubernetes.pki.certificate_store import CertificateStore
 
     masters, workers = (len(list(where.glob(f"boots/{name}-*"))) for name in ("apiserver", "kubelet"))
-    subnet = "N"
+    subnet, network = "N", ""
     with suppress(OSError, UsageError, IndexError):
-        subnet = CertificateStore(where / PKI).read_info("apiserver-0").hosts[0].split(".")[1]
-    return f"--masters {masters or 'N'} --workers {workers} --subnet {subnet}"
+        hosts = CertificateStore(where / PKI).read_info("apiserver-0").hosts
+        subnet, network = hosts[0].split(".")[1], " --pod-network private" * any(map(is_private, hosts))
+    return f"--masters {masters or 'N'} --workers {workers} --subnet {subnet}{network}"
 
 
 def check_audit_policy(where: Path) -> Iterator[Finding]:

@@ -51,7 +51,7 @@ async def check_objects(layout: Layout, spec: ClusterSpec, found: Survey) -> lis
 
 def _check_subnet(layout: Layout, spec: ClusterSpec, machine: StateMachine) -> Iterator[Finding]:
     if outside := sorted(name for name, subnet in service_subnets(machine.space).items() if subnet != spec.subnet):
-        text = f"these Services have addresses outside of the cluster's 127.{spec.subnet}.x.y: {some(outside)}"
+        text = f"these Services have addresses outside of the cluster's {spec.addresses.subnet_range}: {some(outside)}"
         remedy = f"{when_down(layout, 'store recover --accept-data-loss')} moves them and keeps every object"
         yield Finding("error", "addresses", text, remedy)
 

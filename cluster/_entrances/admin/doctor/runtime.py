@@ -9,6 +9,7 @@ from cluster._base.config import ClusterSpec
 from cluster._entrances.admin.doctor.finding import Finding
 from cluster._entrances.admin.runtime_choice import LOST
 from cluster._entrances.admin.session import suggest
+from cluster._world.proc.netns import support as private
 from cluster._world.proc.sandbox import support
 
 
@@ -25,7 +26,11 @@ def check_runtime(where: Path, spec: ClusterSpec) -> Iterator[Finding]:
     if spec.runtime == "simulated":
         return
     why = support.unavailable()
-    if spec.runtime == "container" and why:
+    if spec.addresses.private:  # no other runtime can help it
+        if why := private.unavailable():
+            problem = f"the cluster has the pod network `private`, which this machine does not allow: {why}"
+            yield Finding("error", "runtime", problem, private.remedy())
+    elif spec.runtime == "container" and why:
         problem = f"the cluster has the runtime `container`, but namespaces are forbidden ({why})"
         remedy = f"{support.remedy()}; or {suggest(where, 'up --runtime process')}: {LOST}"
         yield Finding("error", "runtime", problem, remedy)

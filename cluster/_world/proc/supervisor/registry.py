@@ -60,6 +60,8 @@ class ProcConfig:
     """Containers reach their volumes through file servers that know what was synced (`proc/volumes`)."""
     private_network: bool = False
     """Pods and nodes have network namespaces (`proc/netns`)."""
+    member_ranges: bool = False
+    """Their addresses are those of a federation's member."""
 
 
 @dataclass(slots=True)

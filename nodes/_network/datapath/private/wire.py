@@ -32,7 +32,6 @@ from nodes._network.datapath.routing import Route, Router
 from nodes._network.datapath.wire import Channel, OnReply, Wire, dial_on_machine
 from nodes.proxy.table import ServiceAddress
 
-INGRESS = "kube-system/kube-ingress"
 _SPARE_PORTS = range(61_000, 65_536)
 """A client gets one of these if the server knows its own port already. No kernel gives them out by default."""
 ReplyKey = tuple[str, SocketAddress, SocketAddress]
@@ -83,10 +82,7 @@ class PrivateWire(Wire):
         if not is_private(address.ip):
             return super().door(address, service)
         plan = AddressPlan.around(address.ip)
-        if plan.is_exposed(address.ip):
-            return to_loopback(address.ip, self._fabric.subnet)
-        own = plan if plan.member else AddressPlan(self._fabric.subnet)
-        return own.ingress_door if service == INGRESS else ""
+        return (plan if plan.member else AddressPlan(self._fabric.subnet, True)).door(address.ip, service)
 
     def visitor(self, listener: Listener, client: SocketAddress, ip: str) -> str:
         asked = listener.address.ip

@@ -1,0 +1,109 @@
+"""Tells the user where the shell reaches a cluster whose pod network is private."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+
+from cluster._base.addresses import PORT_SHIFT
+from cluster._base.config import ClusterSpec
+from cluster._base.errors import StatusError, UsageError
+from cluster._base.program import program
+from cluster._entrances.admin.exposed_ports import ExposedPort, exposed_ports
+from cluster._entrances.admin.objects.kinds import ResourceTarget, api_kind
+from cluster._entrances.admin.session import Session
+from cluster._entrances.cli import output as out
+from cluster._kubernetes.addons.ingress import GATEWAY_OF
+from cluster._kubernetes.api import meta
+from cluster._kubernetes.api.meta import Object
+from cluster._kubernetes.topology import workers
+from cluster._world.proc.network.ports import local_port, unprivileged_start
+
+
+def ways_in(spec: ClusterSpec) -> Iterator[str]:
+    """Yields the lines that `up` prints, when no Service is known yet."""
+    plan = spec.addresses
+    yield "the pod network is private; this shell reaches"
+    for machine in workers(spec)[:1]:
+        ip = plan.machine_ip(machine)
+        others = ", and those of the other workers likewise" if spec.workers > 1 else ""
+        yield f"  the NodePorts and hostPorts of {machine} ({ip}) at {plan.as_shell_reaches(ip)}{others}"
+    if spec.cloud:
+        first = plan.load_balancer_cidr.removesuffix("/24")
+        inside, outside = (ip.removesuffix("0") for ip in (first, plan.as_shell_reaches(first)))
+        yield f"  the LoadBalancer {inside}N at {outside}N"
+    if spec.ingress:
+        door = plan.ingress_door
+        yield f"  Ingresses at http://{door}:{local_port(80)} and https://{door}:{local_port(443)}"
+    if local_port(80) != 80:
+        yield f"  ports below {unprivileged_start()} at a port that is {PORT_SHIFT} higher"
+    yield f"  ClusterIPs and pods only through {_detours()}"
+
+
+def _detours() -> str:
+    return f"`{program()} run-on` or `kubectl port-forward`"
+
+
+async def ports_now(session: Session, limit: float) -> list[ExposedPort] | None:
+    """Returns the exposed ports of all Services, or None if no apiserver answers within `limit` seconds."""
+    with suppress(StatusError, UsageError, TimeoutError):
+        async with asyncio.timeout(limit):
+            return exposed_ports(session.spec, (await (await session.client()).list("Service"))["items"])
+    return None
+
+
+def table(ports: Sequence[ExposedPort]) -> str:
+    """Returns a row for each kind of way to a port. Of its NodePorts it shows that of the first worker."""
+    first: dict[object, ExposedPort] = {}
+    for port in ports:
+        first.setdefault((port.service, port.port, port.protocol, port.type), port)
+    rows = [[p.service, f"{p.port}/{p.protocol}", p.type, p.in_cluster, p.address] for p in first.values()]
+    return out.render_table(["SERVICE", "PORT", "TYPE", "IN THE CLUSTER", "FROM THIS SHELL"], rows)
+
+
+async def explain_ways_in(
+    session: Session, wanted: Sequence[ResourceTarget], namespace: str, labels: str, fields: str
+) -> None:
+    """Prints notes after a table of Services, Ingresses or Gateways. The last three arguments are those of `get`."""
+    targets = [target for target in wanted if target.kind.kind in ("Service", "Ingress", "Gateway")]
+    if not targets or not session.spec.addresses.private:
+        return
+    client, shown = await session.client(), list[tuple[str, Object]]()
+    with suppress(StatusError):
+        for target in targets:
+            found = (await client.list(api_kind(target.kind), namespace, labels=labels, fields=fields))["items"]
+            shown += [(target.kind.kind, obj) for obj in found if target.name in ("", meta.name_of(obj))]
+        for note in notes(session.spec, shown, (await client.list("Service"))["items"]):
+            print(f"note: {note}", file=sys.stderr)
+
+
+def notes(spec: ClusterSpec, shown: Iterable[tuple[str, Object]], services: Sequence[Object]) -> Iterator[str]:
+    """Yields where the shell reaches each object that is shown, given with its kind."""
+    inside_only = False
+    for kind, obj in shown:
+        first: dict[tuple[int, str], ExposedPort] = {}
+        for port in exposed_ports(spec, _services_of(kind, obj, services)):
+            first.setdefault((port.port, port.protocol), port)
+        if first:
+            places = ", ".join(f"{p.address} (port {p.port}/{p.protocol})" for p in first.values())
+            yield f"this shell reaches {kind.lower()}/{meta.name_of(obj)} at {places}"
+        inside_only |= kind == "Service" and not first and obj["spec"].get("type") != "ExternalName"
+    if inside_only:
+        yield f"the pod network is private, so this shell reaches ClusterIPs only through {_detours()}"
+
+
+def _services_of(kind: str, obj: Object, services: Sequence[Object]) -> list[Object]:
+    """Returns the Services through which an object is reached. An Ingress may be another controller's."""
+    if kind == "Service":
+        return [obj]
+    if kind == "Gateway":
+        return [each for each in services if meta.annotations_of(each).get(GATEWAY_OF) == meta.key_of(obj)]
+    addresses = _balanced_at(obj)
+    return [each for each in services if addresses & {each["spec"].get("clusterIP"), *_balanced_at(each)}]
+
+
+def _balanced_at(obj: Object) -> set[str]:
+    points = ((obj.get("status") or {}).get("loadBalancer") or {}).get("ingress") or ()
+    return {point["ip"] for point in points if point.get("ip")}
