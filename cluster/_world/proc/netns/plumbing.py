@@ -22,7 +22,7 @@ from cluster._base.address_plan import ROUTER
 from cluster._world.proc.netns.client import PodNetwork
 from cluster._world.proc.netns.netlink import LOCAL, MAIN, TO_HERE, UNREACHABLE, Netlink, PolicyRule
 from cluster._world.proc.sandbox import kernel
-from cluster._world.proc.sandbox.namespaces import enter_user
+from cluster._world.proc.sandbox.namespaces import enter_user, map_ids
 
 ADMITTED = 1
 """The mark of a SYN that the data path has let pass, and sends to its own listener."""
@@ -165,25 +165,14 @@ def _new_namespace() -> int:
 
 
 def _namespace_of_new_user() -> int:
-    """Returns a network namespace whose owner is a new user namespace, which a child has to make: there is no way back
-    from one. NET_ADMIN there gives no say over the node."""
-    ours, theirs = socket.socketpair()
-    with ours, theirs:
-        if (pid := os.fork()) == 0:
-            try:
-                enter_user(0, 0)
-                socket.send_fds(theirs, [b"0"], [_new_namespace()])
-            except OSError as error:
-                theirs.send(str(error.errno).encode())
-            finally:
-                os._exit(0)
-        theirs.close()
-        said, fds, _, _ = socket.recv_fds(ours, 16, 1)
-        os.waitpid(pid, 0)
-    if not fds:
-        number = int(said or 0) or os.EX_OSERR
-        raise OSError(number, os.strerror(number), "cannot make the pod's network namespace")
-    return fds[0]
+    """Returns a network namespace whose owner is a new user namespace, so that NET_ADMIN there gives no say over the
+    node. This process cannot make it itself, since there is no way back from a user namespace."""
+    with (
+        kernel.doing("make the pod's network namespace"),
+        kernel.idle_child(kernel.NEW_USER | kernel.NEW_NETWORK) as pid,
+    ):
+        map_ids(pid, (0, 0), (0, 0))
+        return os.open(f"/proc/{pid}/ns/net", os.O_RDONLY)
 
 
 def _set(settings: Mapping[str, str]) -> None:

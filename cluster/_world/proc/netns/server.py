@@ -9,6 +9,7 @@ from __future__ import annotations
 import errno
 import os
 import selectors
+import signal
 import socket
 import traceback
 from collections.abc import Callable
@@ -49,6 +50,7 @@ def start(path: Path, subnet: int) -> int:
         try:
             close_all_but([listener.fileno()])
             default_signals()
+            signal.signal(signal.SIGCHLD, signal.SIG_IGN)
             set_process_name("netns-server")
             fabric = Fabric()
             die_with(parent)  # only now, since a new user namespace may clear that wish

@@ -20,6 +20,8 @@ UNSHARE, _SETNS, _MOUNT, _UMOUNT, _PIVOT_ROOT, _CAPSET = (
 _OPEN_TREE, _MOVE_MOUNT, _FSOPEN, _FSCONFIG, _FSMOUNT, _MOUNT_SETATTR = 428, 429, 430, 431, 432, 442
 _CWD, _EMPTY_PATH, _RECURSIVE = -100, 0x1000, 0x8000
 _MS_REC, _MS_PRIVATE, _MNT_FORCE, _MNT_DETACH = 0x4000, 0x40000, 1, 2
+_CLONE_VM, _CLONE_FILES = 0x100, 0x400
+_STACK = ctypes.create_string_buffer(1 << 14)
 _PR_SET_PDEATHSIG, _PR_CAPBSET_DROP = 1, 24
 
 
@@ -38,6 +40,20 @@ def unshare(kinds: int) -> None:
 
 def setns(fd: int) -> None:
     syscall(_SETNS, fd, 0)
+
+
+@contextmanager
+def idle_child(kinds: int) -> Iterator[int]:
+    """Yields the pid of a child in new namespaces, which only waits to be killed. The caller has to reap it, or to
+    ignore SIGCHLD. It shares this process's memory, because a fork of that takes ten times as long as all the rest."""
+    top = ctypes.c_void_p((ctypes.addressof(_STACK) + len(_STACK)) & ~15)
+    pid = libc.clone(libc.pause, top, kinds | _CLONE_VM | _CLONE_FILES | signal.SIGCHLD, None)
+    if pid < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    try:
+        yield pid
+    finally:
+        os.kill(pid, signal.SIGKILL)
 
 
 def make_mounts_private() -> None:
