@@ -5,11 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
+from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line, install_command
 from cluster._containers.images.catalogue import CATALOGUE
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import REGISTRY, Registry
+from cluster._entrances.admin.pod_network_choice import require_private_network
 from cluster._entrances.admin.session import STATE, load_spec
 from cluster._experiments.execution.context import RunEnvironment, cluster_spec
 from cluster._experiments.scenario.images import named_images, required_images
@@ -28,11 +30,13 @@ def with_own_images(scenario: Scenario) -> Scenario:
 
 
 def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
-    """Raises UsageError, with the commands that mend it, if a run on real processes lacks a program, a real image or
-    the library of a ready client. `cluster` is the folder of the running cluster in which it will run, if it gets none
-    of its own."""
+    """Raises UsageError, with the commands that mend it, if a run on real processes lacks a program, a real image,
+    its pod network or the library of a ready client. `cluster` is the folder of the running cluster in which it will
+    run, if it gets none of its own."""
     if cluster is None:
-        check_programs(upstream_programs(cluster_spec(scenario, RunEnvironment("proc"))).values())
+        spec = cluster_spec(scenario, RunEnvironment("proc"))
+        check_programs(upstream_programs(spec).values())
+        _check_pod_network(spec, scenario.place)
     state = Path.cwd() / STATE if cluster is None else cluster.absolute().parent
     folder = None if state.parent == Path.cwd() else state.parent
     images = _missing_images(scenario, cluster, Registry(state / REGISTRY)) if scenario.real_images else []
@@ -44,6 +48,14 @@ def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
     if needs:
         remedy = "\n    ".join(["run this first:", *commands])
         raise UsageError(f"this scenario needs {' and '.join(needs)}", place=scenario.place, remedy=remedy)
+
+
+def _check_pod_network(spec: ClusterSpec, place: str) -> None:
+    if spec.addresses.private and spec.pack:
+        remedy = "give it `cluster: {pack: 0}`, or give --pod-network loopback"
+        raise UsageError("packed workers cannot have the pod network private", place=place, remedy=remedy)
+    if spec.addresses.private:
+        require_private_network(place)
 
 
 def _missing_images(scenario: Scenario, cluster: Path | None, registry: Registry) -> list[str]:

@@ -14,9 +14,12 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
+from cluster._base.address_plan import LOOPBACK
 from cluster._base.cluster_names import HUB
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
+from cluster._entrances.admin.notices import notice
+from cluster._entrances.admin.pod_network_choice import best_pod_network
 from cluster._entrances.admin.requirements import check_requirements, with_own_images
 from cluster._entrances.admin.results import Result
 from cluster._entrances.admin.runtime_choice import default_runtime
@@ -30,7 +33,12 @@ from cluster._experiments.execution.run_log import ProgressCallback, ignore_prog
 from cluster._experiments.execution.runner import Runner, simulate
 from cluster._experiments.history.run import Meta, Run
 from cluster._experiments.scenario import files
-from cluster._experiments.scenario.components import component_options, with_components
+from cluster._experiments.scenario.components import (
+    component_options,
+    pod_network_options,
+    with_components,
+    with_pod_network,
+)
 from cluster._experiments.scenario.model import WORLDS, Scenario
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
 from cluster._kubernetes.topology import member_spec
@@ -94,6 +102,7 @@ def _meta(scenario: Scenario, environment: RunEnvironment, seed: int) -> Meta:
         profile=shape.profile,
         complete=False,
         problem=problem,
+        pod_network=shape.pod_network or LOOPBACK,
     )
 
 
@@ -231,6 +240,20 @@ def world_for(scenario: Scenario, wanted: str, option: str) -> str:
     return wanted or ("proc" if asks and "proc" in worlds else worlds[0])
 
 
+def pod_network_of_hunt(scenario: Scenario, file: str, world: str) -> str:
+    """Returns the pod network for a shipped hunt on real containers, with a notice of it, and "" for any other run.
+
+    A nemesis in a file of the user's gets none, since that file may count on addresses in 127/8."""
+    shape = scenario.shape
+    if world != "proc" or scenario.nemesis is None or shape.pod_network or shape.only == "store" or shape.pack:
+        return ""
+    if not file or files.find(file).absolute().parent != files.SHIPPED / "hunt":
+        return ""
+    name, sentence = best_pod_network()
+    notice(f"note: {sentence}")
+    return name
+
+
 def drawn(scenario: Scenario, seed: int | None, world: str, *, running: bool = False) -> Scenario:
     """Returns the scenario with the faults and settings that its `nemesis`, if it has one, draws for the seed."""
     if scenario.nemesis is None:
@@ -253,11 +276,13 @@ def run(
     out: str | os.PathLike[str] | None = None,
     store: str = "",
     replace: Mapping[str, str] | None = None,
+    pod_network: str = "",
 ) -> Result:
     """Runs a scenario in a new cluster, simulated (`world="sim"`) or of processes ("proc"), as `capstan run` does.
 
     `scenario` is a file, the name of a shipped one, or YAML text. `out` is a folder for its record and report.
-    `store="etcd"` and `replace={"scheduler": "upstream"}` run it on Kubernetes' own programs."""
+    `store="etcd"` and `replace={"scheduler": "upstream"}` run it on Kubernetes' own programs.
+    `pod_network` is "loopback" or "private", in place of the scenario's."""
     from cluster._entrances.admin.loops import ThreadLoop
 
     if not isinstance(store, str | None):
@@ -266,11 +291,12 @@ def run(
         remedy = 'a dict, such as replace={"scheduler": "upstream"}'
         raise UsageError(f"replace={replace!r} is not possible", place="run", remedy=remedy)
     loaded, file = _load(scenario)
-    loaded = with_components(loaded, store, replace or {})
+    loaded = with_pod_network(with_components(loaded, store, replace or {}), pod_network)
     chosen, place = world_for(loaded, world, "world"), None if out is None else Path(out)
-    loaded = drawn(loaded, seed, chosen)
+    pod_network = pod_network or pod_network_of_hunt(loaded, file, chosen)
+    loaded = drawn(with_pod_network(loaded, pod_network), seed, chosen)
     check_supported(loaded, chosen)
-    more = component_options(store, replace or {})
+    more = [*component_options(store, replace or {}), *pod_network_options(pod_network)]
     seed, environment = _prepare(loaded, file, chosen, seed, place, None, repeatable=True, more=more)
 
     async def work() -> Run:

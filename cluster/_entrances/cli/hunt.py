@@ -42,6 +42,7 @@ _DEFAULT_SECONDS = 60.0
     help="The faults of `survive` that -f begins with: all, none, or some with commas.  "
     "[default: all, but none with --seed, --lab or a single seed]",
 )
+@click.option("--pod-network", "pod_network", default="", help="loopback or private: the addresses that pods get.")
 @click.option("--lab", "labs", multiple=True, help="Run the solution in this folder of a lab; repeatable.")
 @click.option("--for", "seconds", default="", help="How long to search.  [default: 1m, or no limit with --seeds]")
 @click.option("--seeds", "count", default="", help="Try at most this many seeds, or those from A to B-1: A:B.")
@@ -133,7 +134,8 @@ def _opening(flags: dict[str, Any], order: CampaignOptions) -> hunt_survival.Ope
     is_aimed = flags["seed"] is not None or len(order.seeds) == 1 or flags["labs"]
     if flags["survive"] == hunt_survival.NONE or (is_aimed and not flags["survive"]):
         return None
-    return hunt_survival.Opening(flags["manifests"], flags["url"], hunt_survival.parse_faults(flags["survive"]))
+    faults = hunt_survival.parse_faults(flags["survive"])
+    return hunt_survival.Opening(flags["manifests"], flags["url"], faults, flags["pod_network"])
 
 
 def _is_manifest(file: Path) -> bool:

@@ -30,6 +30,7 @@ class Opening:
     manifests: Sequence[str]
     url: str
     faults: Sequence[str]
+    pod_network: str = ""
 
     def carry_out(self, order: CampaignOptions) -> Survival:
         """Returns the answer. Raises UsageError if `survive` refuses the application."""
@@ -41,6 +42,7 @@ class Opening:
             world="sim",
             urls=[self.url] if self.url else [],
             faults=self.faults,
+            pod_network=self.pod_network,
             jobs=min(order.jobs, _MOST_JOBS),
             out=Path(order.out, FOLDER) if order.out else None,
             on_progress=None if order.as_json else show_progress,

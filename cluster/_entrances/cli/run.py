@@ -42,7 +42,12 @@ from cluster._experiments.report.printable import printable
 from cluster._experiments.report.summary import summary
 from cluster._experiments.report.verdict import to_data
 from cluster._experiments.scenario import files
-from cluster._experiments.scenario.components import component_options, with_components
+from cluster._experiments.scenario.components import (
+    component_options,
+    pod_network_options,
+    with_components,
+    with_pod_network,
+)
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.upstream import programs_of
 from cluster._world.journal import Record
@@ -78,6 +83,7 @@ _WHY_DIFFERENT = {
 @click.option(
     "--replace", "replace", multiple=True, help="Run Kubernetes' own program, as in scheduler=upstream; repeatable."
 )
+@click.option("--pod-network", "pod_network", default="", help="loopback or private, and not the scenario's.")
 @click.option("--lab", "labs", multiple=True, help="Run the solution in this folder of a lab; repeatable.")
 @click.option("--seed", type=int, default=None, help="Seed of all random choices, if not the scenario's own.")
 @click.option(
@@ -113,6 +119,8 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     seed = scenario.seed if flags["seed"] is None else flags["seed"]
     if flags["on"] and chosen == "sim":
         raise UsageError("a simulated run cannot use a running cluster", place="--on", remedy="--world proc")
+    network = "" if flags["on"] else runs.pod_network_of_hunt(scenario, file, chosen)
+    scenario, more = with_pod_network(scenario, network), (*flags["more"], *pod_network_options(network))
     scenario = runs.drawn(scenario, seed, chosen, running=bool(flags["on"]))
     if flags["on"]:
         runs.spec_to_run_on(cluster_folder(flags["on"]))  # UsageError before anything is written
@@ -128,7 +136,7 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
         check_requirements(scenario, cluster_folder(flags["on"]) if flags["on"] else None)
     printer = RunPrinter(quiet=output == "json")
     place = Path(flags["directory"]) if flags["directory"] else _new_folder(scenario, chosen, seed)
-    replay = replaying(file, chosen, seed, schedule=flags["schedule"], on=flags["on"], more=flags["more"])
+    replay = replaying(file, chosen, seed, schedule=flags["schedule"], on=flags["on"], more=more)
     venue = RunEnvironment(chosen, replay=replay, started_at=runs.now(), schedule=flags["schedule"])
     runs.begin_record(place, scenario, str(files.find(file).absolute()), venue, seed)
     printer.begin(scenario, venue, seed)
@@ -158,8 +166,9 @@ def load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path, 
     given += (("--stand-in", each) for each in stand_ins)
     store, replaced = flags.get("store", ""), dict(word.partition("=")[::2] for word in flags.get("replace", ()))
     words = (*(word for option in given if option[1] for word in option), *component_options(store, replaced))
-    labs = flags.get("labs", ())
-    changed = with_components(scenario, store, add_labs(replaced, labs))
+    labs, network = flags.get("labs", ()), flags.get("pod_network", "")
+    words += tuple(pod_network_options(network))
+    changed = with_pod_network(with_components(scenario, store, add_labs(replaced, labs)), network)
     _plain_for_labs(changed)
     notes = check_labs(changed.shape.replace)
     if notes:

@@ -23,6 +23,9 @@ from cluster._experiments.survival.study import Step
 @click.argument("paths", metavar="[PATH]...", nargs=-1)
 @click.option("--on", default="", help="Break the application in this running cluster, instead of reading files.")
 @click.option("--world", default="", help="sim or proc.  [default: proc if all images are at hand]")
+@click.option(
+    "--pod-network", default="", help="loopback or private.  [default: private for real containers, if possible]"
+)
 @click.option("--url", "urls", multiple=True, help="Ask a Service this way: http://web:8080/cart; repeatable.")
 @click.option("--skip", multiple=True, help="Do not ask this Service; repeatable.")
 @click.option("--within", default="10s", show_default=True, help="A Service is down after so long without an answer.")

@@ -61,9 +61,18 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
         raise UsageError(text, place=place, remedy=remedy)
     engine(scenario.shape.engine)
     if joined is not None:
+        check_pod_network_fits(scenario.shape.pod_network, joined, scenario.place)
         _check_fits(scenario, joined)
     for step in scenario.timeline:
         _check_step(step, scenario, world, joined is not None)
+
+
+def check_pod_network_fits(wanted: str | None, spec: ClusterSpec, place: str) -> None:
+    """Raises UsageError if a pod network is wanted that the running cluster does not have."""
+    if wanted and wanted != spec.pod_network:
+        text = f"the pod network {wanted} is asked for, and the cluster keeps the one that it was made with"
+        remedy = f"use a new cluster (without --on, or from `up --pod-network {wanted}`), or give --pod-network"
+        raise UsageError(text, place=place, remedy=f"{remedy} {spec.pod_network}")
 
 
 def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
@@ -75,7 +84,6 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
     missing += [f"`up --replace {name}={by}`" for name, by in shape.replace.items() if spec.replace.get(name) != by]
     missing += [f"`up --{name}`" for name in shape.addons if name not in spec.addons]
     missing += _missing_for_pods(shape, spec)
-    missing += [f"`up --pod-network {shape.pod_network}`"] if shape.pod_network not in (None, spec.pod_network) else []
     if shape.scheduler is not None and profiles_of(shape.scheduler) != profiles_of(spec.scheduler_config):
         missing.append("the profiles of its `scheduler` (`up --scheduler-config`)")
     missing += _missing_members(scenario.shape, spec)

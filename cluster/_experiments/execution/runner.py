@@ -301,6 +301,7 @@ class Runner:
             interrupted=self.log.interrupted,
             raised=self.log.raised,
             problem_kind=self.log.problem_kind,
+            pod_network=context.spec.pod_network,
         )
 
 

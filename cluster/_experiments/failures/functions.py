@@ -8,7 +8,6 @@ from ipaddress import ip_address, ip_network
 from itertools import count
 from typing import Any
 
-from cluster._base.addresses import pod_cidr
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.failures.losses import WORKERS
@@ -126,7 +125,7 @@ class Functions:
                 self._tables[record[2]] = record[5]["ready"]
         self._records_read = len(records)
         proxies = await self._proxies()
-        live = [ip_network(pod_cidr(self._context.spec.subnet, machine)) for machine in proxies.values()]
+        live = [ip_network(self._context.spec.addresses.pod_cidr(machine)) for machine in proxies.values()]
         tables = [self._tables.get(proxy, []) for proxy in proxies]
         addresses = map(ip_address, {ip for table in tables for ip in table})
         return all(tables) and all(any(address in network for network in live) for address in addresses)

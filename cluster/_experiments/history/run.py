@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from operator import attrgetter, eq, ge, gt, le, lt, ne
 from typing import Any, Literal
 
+from cluster._base.address_plan import LOOPBACK
 from cluster._base.spool import Spooling
 from cluster._experiments.history.record import Operation
 from cluster._world.journal import Record
@@ -82,6 +83,7 @@ class Meta:
     """The type of the unexpected exception that is the `problem`, if it is one."""
     problem_kind: str = ""
     """The `problem` without what was seen or answered, so that runs which failed alike have the same."""
+    pod_network: str = LOOPBACK
 
 
 @dataclass(frozen=True, slots=True)

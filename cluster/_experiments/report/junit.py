@@ -6,6 +6,7 @@ from __future__ import annotations
 import re
 from xml.etree import ElementTree
 
+from cluster._base.address_plan import LOOPBACK
 from cluster._experiments.checkers.checker import CheckResult, Verdict
 from cluster._experiments.checkers.registry import grounds_of
 from cluster._experiments.history.run import Run
@@ -56,6 +57,7 @@ def _properties(run: Run, verdict: Verdict) -> dict[str, str]:
         "complete": "true" if meta.complete else "false",
     }
     optional = {"runtime": verdict.runtime, "subject": verdict.subject, "untested": "; ".join(verdict.untested)}
+    optional["podNetwork"] = "" if meta.pod_network == LOOPBACK else meta.pod_network
     found |= {name: value for name, value in optional.items() if value}
     for judged in verdict.results:
         for name, value in judged.finding.figures.items():

@@ -13,6 +13,7 @@ from itertools import chain
 from operator import add
 from typing import Any
 
+from cluster._base.address_plan import LOOPBACK
 from cluster._base.cluster_names import HUB, cluster_of, split
 from cluster._base.documents import reader
 from cluster._base.documents.composer import Rules
@@ -229,6 +230,7 @@ def run_facts(run: Run) -> list[tuple[str, str]]:
         ("Engine", meta.engine),
         *([("Kubernetes' programs", ", ".join(dict.fromkeys(meta.programs.values())))] if meta.programs else []),
         ("Timing", meta.profile),
+        ("Pod network", meta.pod_network if meta.runtime or meta.pod_network != LOOPBACK else ""),
         ("Duration", f"{meta.seconds:.3f} s"),
         *(_clusters(run) if run.members else [("Machines", _machines(run))]),
         ("Operations", f"{len(run.operations):,}"),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Sequence
 
+from cluster._base.address_plan import LOOPBACK
 from cluster._experiments.checkers.checker import CheckResult, Verdict
 from cluster._experiments.checkers.clients.requests import (
     by_group,
@@ -44,7 +45,8 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
 
     word = painted(verdict.outcome, outcome_word(verdict).upper())
     engine = "" if verdict.about == "application" else f"engine {meta.engine}, "  # it is that of Capstan's store
-    head = [f"{meta.world}, seed {meta.seed}, {engine}{meta.seconds:.1f} s, {len(run.records):,} records"]
+    network = "" if meta.pod_network == LOOPBACK else f"pod network {meta.pod_network}, "
+    head = [f"{meta.world}, seed {meta.seed}, {engine}{network}{meta.seconds:.1f} s, {len(run.records):,} records"]
     if meta.programs:
         lease = max(
             (record[5]["lease"] for record in JOURNAL_SPOOLING.select(run.records, ("program-starts",))), default=0

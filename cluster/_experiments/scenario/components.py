@@ -1,4 +1,4 @@
-"""Gives a scenario the engine and the components that `--store`, `--replace` and `--lab` ask for."""
+"""Gives a scenario the cluster that `--store`, `--replace`, `--lab` and `--pod-network` ask for."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 
+from cluster._base.address_plan import POD_NETWORKS
 from cluster._base.config import (
     ENGINES,
     LAB_MEMBERS,
@@ -42,6 +43,25 @@ def with_components(scenario: Scenario, store: str, replaced: Mapping[str, str])
         changed = f"{shape.masters} masters"
     reader.read(text, f"{scenario.name} with {changed}", Path.cwd())  # its timeline may need the other cluster
     return replace(scenario, shape=shape, text=text)
+
+
+def check_pod_network(name: str) -> None:
+    """Raises UsageError unless the name is that of a pod network, or ""."""
+    if name not in ("", *POD_NETWORKS):
+        raise UsageError(f"unknown pod network {name!r}", place="--pod-network", remedy=" or ".join(POD_NETWORKS))
+
+
+def with_pod_network(scenario: Scenario, name: str) -> Scenario:
+    """Returns the scenario on this pod network, with a text that says so. With "" it stays as it is."""
+    check_pod_network(name)
+    if name in ("", scenario.shape.pod_network):
+        return scenario
+    changed = replace(scenario, shape=replace(scenario.shape, pod_network=name))
+    return replace(changed, text=writer.dump(changed))
+
+
+def pod_network_options(name: str | None) -> list[str]:
+    return ["--pod-network", name] if name else []
 
 
 def component_options(store: str, replaced: Mapping[str, str]) -> list[str]:

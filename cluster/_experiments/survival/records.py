@@ -28,6 +28,7 @@ def to_data(survival: Survival) -> dict[str, Any]:
         "headline": wording.headline(survival),
         "world": survival.world,
         "on": survival.on,
+        "podNetwork": survival.pod_network,
         "within": survival.within,
         "strict": survival.strict,
         "runs": survival.runs,

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Literal
 
+from cluster._base.address_plan import LOOPBACK
 from cluster._experiments.survival.harm import Harm
 
 
@@ -90,6 +91,7 @@ class Survival:
     runs: int = 0
     folder: Path = Path()
     on: str = ""
+    pod_network: str = LOOPBACK
 
     @property
     def flaws(self) -> list[Finding]:

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 
+from cluster._base.address_plan import LOOPBACK
 from cluster._experiments.survival.application import CLAIM, Application, Ref, Workload, closure
 from cluster._experiments.survival.questions import Question
 from cluster._experiments.survival.staging import Stage
@@ -35,6 +36,7 @@ class Options:
     seed: int = 0
     on: str = ""
     stamp: str = "1"
+    pod_network: str = LOOPBACK
 
 
 @dataclass(frozen=True)

@@ -6,6 +6,7 @@ import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from cluster._base.address_plan import USERS_MACHINE
 from cluster._base.errors import UsageError
 from cluster._experiments.survival.application import (
     AUTOSCALER,
@@ -27,8 +28,9 @@ _OWN_NAMESPACES = ("default", "kube-system", "kube-public", "kube-node-lease")
 _NODE = {"cpu": 4000, "memory": 8 << 30}
 _PODS_PER_WORKER = 40
 _MOST_ZONES = 6
-_CLIENTS = "127.0.0.1/32"
-"""The address from which a run's clients connect. No pod has it."""
+_CLIENTS = ("127.0.0.1/32", f"{USERS_MACHINE}/32")
+"""The addresses from which a run's clients connect, which no pod has. Those of both pod networks are let in, so that a
+kept scenario can be repeated on the other."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -189,7 +191,7 @@ class _Staging:
             return []
         self.notes["The NetworkPolicies hold between your pods, and let the clients of these runs in."] = None
         metadata = {"name": f"{name_of(policy)[:240]}-clients", "namespace": namespace_of(policy)}
-        rules = [{"from": [{"ipBlock": {"cidr": _CLIENTS}}]}]
+        rules = [{"from": [{"ipBlock": {"cidr": cidr}} for cidr in _CLIENTS]}]
         return [
             {**policy, "metadata": metadata, "spec": {"podSelector": spec.get("podSelector", {}), "ingress": rules}}
         ]

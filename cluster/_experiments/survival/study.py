@@ -110,6 +110,7 @@ class _Study:
             "" if setup.is_real else ASSUMED,
             self._done,
             on=options.on,
+            pod_network=options.pod_network,
         )
 
     def _name(self, service: Ref) -> str:

@@ -9,6 +9,7 @@ from typing import Any
 
 import yaml
 
+from cluster._base.address_plan import LOOPBACK
 from cluster._base.documents.dumper import Dumper
 from cluster._base.units import format_duration, parse_duration
 from cluster._experiments.survival.application import Ref, Service, Workload, patience
@@ -111,6 +112,7 @@ def _document(
     if not setup.is_running:
         shape = {"masters": 1, "workers": stage.workers, "zones": list(stage.zones)}
         world = {"journal": "events", "dns": True, "pack": 0} if setup.is_real else {"startup": f"{STARTUP:g}s"}
+        world |= {} if setup.options.pod_network == LOOPBACK else {"podNetwork": setup.options.pod_network}
         head["cluster"] = shape | {"profile": "fast" if fast else "kubernetes", "objects": [stage.file]} | world
     elif stage.zones:
         head["cluster"] = {"zones": list(stage.zones)}

@@ -2,7 +2,7 @@
 
 sources    reads manifests, a kustomize folder or a Helm chart
 standing   reads the application of a running cluster
-world      chooses between real containers and the simulator
+world      chooses between real containers and the simulator, and the pod network
 workers    the processes that run the trials side by side
 worker     one of these processes
 request    the whole job, from the user's arguments to the files of the answer

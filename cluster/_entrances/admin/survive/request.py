@@ -16,11 +16,13 @@ from cluster._base.errors import UsageError
 from cluster._base.program import program
 from cluster._base.state_folder import RUNS, STATE, make_output_folder
 from cluster._base.units import parse_duration
+from cluster._entrances.admin.pod_network_choice import described
 from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.session import folder as cluster_folder
 from cluster._entrances.admin.survive.sources import Sources
 from cluster._entrances.admin.survive.workers import Order, Workers
-from cluster._entrances.admin.survive.world import choose_world
+from cluster._entrances.admin.survive.world import choose_pod_network, choose_world
+from cluster._experiments.scenario.components import check_pod_network
 from cluster._experiments.survival import records, wording
 from cluster._experiments.survival.application import Application
 from cluster._experiments.survival.observation import Observation
@@ -55,6 +57,7 @@ def survive(
     directory: PathLike = ".",
     on_progress: Callable[[Step], None] | None = None,
     cancel: threading.Event | None = None,
+    pod_network: str = "",
 ) -> Survival:
     """Puts an application through what production will do to it, as `capstan survive` does (docs/survive.md).
 
@@ -69,7 +72,10 @@ def survive(
     if not 0 <= jobs <= _MOST_JOBS:
         raise UsageError(f"{jobs} is not possible", place="--jobs", remedy=f"1 to {_MOST_JOBS}")
     limits = _seconds(within, "--within"), _seconds(timeout, "--timeout")
-    options = Options(world, *limits, strict, tuple(faults), tuple(urls), tuple(skip), seed, on)
+    check_pod_network(pod_network)
+    options = Options(
+        world, *limits, strict, tuple(faults), tuple(urls), tuple(skip), seed, on, pod_network=pod_network
+    )
     home = Path(directory).absolute()
     sources = Sources([os.fspath(p) for p in paths], namespace or "default", [os.fspath(v) for v in values], settings)
     found = _in_cluster(sources, options, home, namespace) if on else _in_files(sources, options, home)
@@ -102,13 +108,16 @@ def _in_files(sources: Sources, options: Options, home: Path) -> _Found:
         raise UsageError("there is no application to try", place="survive", remedy=remedy)
     application = Application(sources.read())
     world, notes = choose_world(application, options.world, home)
-    sources.notes.extend(notes)
-    return _Found(application, replace(options, world=world))
+    pod_network, remarks = choose_pod_network(options.pod_network, world)
+    sources.notes.extend([*notes, *remarks])
+    return _Found(application, replace(options, world=world, pod_network=pod_network))
 
 
 def _in_cluster(sources: Sources, options: Options, home: Path, namespace: str) -> _Found:
     from cluster._entrances.admin.loops import ThreadLoop
+    from cluster._entrances.admin.runs import spec_to_run_on
     from cluster._entrances.admin.survive import standing  # a slow import that manifests do without
+    from cluster._experiments.execution.cluster_setup import check_pod_network_fits
 
     if sources.paths or sources.values or sources.settings:
         remedy = "apply the manifests to the cluster first and leave them out here, or leave out --on"
@@ -116,6 +125,10 @@ def _in_cluster(sources: Sources, options: Options, home: Path, namespace: str) 
     if options.world not in ("", "proc"):
         raise UsageError("a running cluster is not simulated", place="--on", remedy="leave out --world")
     where = cluster_folder(options.on, home)
+    spec = spec_to_run_on(where)
+    check_pod_network_fits(options.pod_network, spec, "--pod-network")
+    sources.notes.append(described(spec.pod_network))
+    options = replace(options, pod_network=spec.pod_network)
     with closing(ThreadLoop()) as loop:
         manifests, stage = loop.run(standing.read_cluster(where, namespace))
     application = Application(manifests)

@@ -1,10 +1,11 @@
-"""Chooses between real containers and the simulator, by whether the application's images are at hand."""
+"""Chooses between real containers and the simulator, by the images that are at hand, and then the pod network."""
 
 from __future__ import annotations
 
 import sys
 from pathlib import Path
 
+from cluster._base.address_plan import LOOPBACK, PRIVATE
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line
 from cluster._base.state_folder import STATE
@@ -12,6 +13,7 @@ from cluster._containers.images.catalogue import CATALOGUE, why_missing
 from cluster._containers.images.entry_point import is_absent, short_name
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import REGISTRY, Registry
+from cluster._entrances.admin.pod_network_choice import best_pod_network, described, require_private_network
 from cluster._experiments.scenario.model import WORLDS
 from cluster._experiments.survival.application import Application
 from cluster._experiments.survival.trials import listed
@@ -41,6 +43,16 @@ def choose_world(application: Application, wanted: str, directory: Path) -> tupl
     if small := [image for image in unloaded if CATALOGUE[short_name(image)].program]:
         return "proc", [f"Small built-in programs ran for {listed(small)}; `image pull` gets the real ones."]
     return "proc", []
+
+
+def choose_pod_network(wanted: str, world: str) -> tuple[str, list[str]]:
+    """Returns the pod network, and sentences about it. Simulated pods gain nothing from private addresses."""
+    if not wanted and world == "sim":
+        return LOOPBACK, []
+    if wanted == PRIVATE and world == "proc":
+        require_private_network("--pod-network private")
+    name, sentence = (wanted, described(wanted)) if wanted else best_pod_network()
+    return name, [sentence]
 
 
 def _obstacle() -> str:

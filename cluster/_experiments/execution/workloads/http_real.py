@@ -21,6 +21,7 @@ from cluster._experiments.execution.workloads.http_request import (
     HttpRequest,
     as_failures,
     failure,
+    while_connecting,
 )
 from cluster._experiments.scenario.tcp_options import TcpRequest
 from cluster._world.proc.network.client import ask, connect
@@ -46,8 +47,9 @@ class RealNetwork:
         self._data_path = data_path
 
     async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
-        with as_failures():
+        with while_connecting():
             sock = await connect(*address, self._plan.client_ip(site), self._data_path)
+        with as_failures():
             client = sock.getsockname()
             answer = await exchange(sock, address[0], request, self._longest_line)
         return replace(answer, member=await self._member(client, address))
@@ -56,7 +58,9 @@ class RealNetwork:
         """A Service's listener accepts a connection before the pod has. So the connection is announced to the data
         path, which lets `connect` fail or hang unless a server has accepted it."""
         loop, source = asyncio.get_running_loop(), self._plan.client_ip(site) or _ANNOUNCED_OUTSIDE
-        with as_failures(), await connect(*address, source, self._data_path) as sock:
+        with while_connecting():
+            sock = await connect(*address, source, self._data_path)
+        with as_failures(), sock:
             client = sock.getsockname()
             await loop.sock_sendall(sock, request.data)
             if request.needs_reply and not await loop.sock_recv(sock, _REPLY_BYTES):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import os
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -14,14 +15,14 @@ from cluster._experiments.scenario.tcp_options import TcpRequest
 
 REFUSED, RESET, INCOMPLETE, NOT_HTTP = "connection refused", "connection reset", "incomplete answer", "not HTTP"
 """Causes of failed requests, as `Operation.error` has them."""
-CLOSED = "connection closed without an answer"
+CLOSED, NO_ROUTE = "connection closed without an answer", "no route to host"
 OUR_LIMITS = (errno.EMFILE, errno.ENFILE, errno.EADDRNOTAVAIL, errno.ENOBUFS)
 """Errors that say that the client has run out of sockets. They end the run, as they are not the service's failures."""
 
 
 def failure(cause: str, reason: str = "StreamBroken", *, definite: bool = False) -> StatusError:
     """Returns the error of a request. `definite`: it was refused, or its whole answer was not the expected one."""
-    kind = {"failure": "connection"} if cause in (REFUSED, RESET, CLOSED) else {}
+    kind = {"failure": "connection"} if cause in (REFUSED, RESET, CLOSED, NO_ROUTE) else {}
     return StatusError(reason, cause, {"seen": cause, **kind}, definite=definite)
 
 
@@ -46,7 +47,19 @@ def as_failures() -> Iterator[None]:
     except OSError as error:
         if error.errno in OUR_LIMITS:
             raise
-        raise failure(RESET if isinstance(error, ConnectionError) else error.strerror or RESET) from None
+        raise failure(RESET if isinstance(error, ConnectionError) else os.strerror(error.errno or 0)) from None
+
+
+@contextmanager
+def while_connecting() -> Iterator[None]:
+    """Does the same before anything is sent. An address that no pod has any more then fails a request for certain."""
+    with as_failures():
+        try:
+            yield
+        except OSError as error:
+            if error.errno != errno.EHOSTUNREACH:
+                raise
+            raise failure(NO_ROUTE, "ServiceUnavailable", definite=True) from None
 
 
 @dataclass(frozen=True, slots=True)

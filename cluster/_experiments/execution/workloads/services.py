@@ -20,7 +20,7 @@ from cluster._base.cluster_names import HUB
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.workloads.client import OperationResult, Turn, WorkloadClient
 from cluster._experiments.execution.workloads.http_backends import service_behind
-from cluster._experiments.execution.workloads.http_request import Network, failure
+from cluster._experiments.execution.workloads.http_request import OUR_LIMITS, Network, failure
 from cluster._experiments.execution.workloads.http_simulated import SimulatedNetwork
 from cluster._experiments.scenario.semantics import walk_steps
 from cluster._kubernetes.api.federation.names import CLUSTERSET_DOMAIN, IMPORTED_SERVICE, imported_service
@@ -229,7 +229,9 @@ async def _resolve(client: WorkloadClient, target: ServiceTarget) -> str:
     client.context.log.traffic.dials(client.workload, client.site, plan.dns_ip, DNS_PORT)
     try:
         found = await resolve(name, plan.dns_ip, plan.client_ip(client.site), _data_path(client))
-    except (StatusError, ConnectionError):
+    except (StatusError, OSError) as error:
+        if isinstance(error, OSError) and error.errno in OUR_LIMITS:
+            raise
         raise failure("name not resolved", "NotFound", definite=True) from None
     ip = client.rng.choice(found)
     if not is_in_cluster(ip):

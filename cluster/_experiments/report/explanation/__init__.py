@@ -6,6 +6,7 @@ faults      the faults with which each part begins, and what they struck
 scenes      what was seen when a condition failed
 outages     when an application did not answer, which clients got what, and what was behind it
 own_clients why a client of the user could not work, and what happened around a violation that it saw
+pod_network lines of logs that point to the pod network `loopback` as the cause
 pods        the pods that were not well, Warning Events, and the ends of logs
 services    the history of each Service's endpoints, and mistakes in a Service
 """
@@ -22,6 +23,7 @@ from cluster._experiments.history.run import Run
 from cluster._experiments.report.counterexample import valid_indexes
 from cluster._experiments.report.explanation.outages import outages
 from cluster._experiments.report.explanation.own_clients import client_problems, violations
+from cluster._experiments.report.explanation.pod_network import loopback_hints
 from cluster._experiments.report.explanation.scenes import last_scene, scenes
 from cluster._experiments.report.explanation.section import Section, as_lines
 from cluster._experiments.report.federation import clusters_of
@@ -44,7 +46,7 @@ def explain(run: Run, verdict: Verdict) -> list[Section]:
         return [*violations(run, verdict), *each(outages)]
     first = min(violation_times(run, verdict), default=None)
     seen = [*each(scenes), *each(outages)] or each(lambda part: last_scene(part, verdict, first))
-    return [*each(client_problems), *violations(run, verdict), *seen]
+    return [*each(loopback_hints), *each(client_problems), *violations(run, verdict), *seen]
 
 
 def violation_times(run: Run, verdict: Verdict) -> list[float]:

@@ -16,6 +16,7 @@ from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import ContainerLog, Run
 from cluster._experiments.report.availability import StalenessIndex
 from cluster._experiments.report.explanation import faults, pods, services
+from cluster._experiments.report.explanation.pod_network import loopback_hints
 from cluster._experiments.report.explanation.scope import SYSTEM, Scope, scope_of
 from cluster._experiments.report.explanation.section import Excerpt, Section, section
 from cluster._experiments.report.templates import some_of
@@ -55,7 +56,7 @@ def _ways_to_the_system(run: Run) -> list[str]:
     own = [each for key, each in sorted(objects.by_kind("Service").items()) if not key.startswith("kube-system/")]
     mistakes = [sentence for service in own for sentence in services.mistakes(service, objects)]
     advice = f"Check the client's command, and the host, port and password that it uses. {services.listing(known)}"
-    return [advice, *mistakes[:MAX_MISTAKES]]
+    return mistakes[:MAX_MISTAKES] if any(loopback_hints(run)) else [advice, *mistakes[:MAX_MISTAKES]]
 
 
 def error_logs(run: Run, workload: str, since: float = -math.inf, until: float = math.inf) -> list[Excerpt]:
