@@ -150,14 +150,14 @@ class AddressPlan:
         """The subnet that the usual private ranges stand for. A member has other ranges, even when it runs alone."""
         return -1 if self.member else self.subnet
 
-    def door(self, ip: str, service: str) -> str:
+    def exposed_at(self, ip: str, service: str) -> str:
         """Returns the address at which the user's machine reaches an address of the Service "namespace/name", or ""
         if it cannot. The data path listens there."""
         if not (self.private and is_private(ip)):
             return ip if ip.startswith("127.") else ""
         if self.is_exposed(ip):
             return self.as_shell_reaches(ip)
-        return self.ingress_door if service == INGRESS_SERVICE else ""
+        return self.ingress_on_loopback if service == INGRESS_SERVICE else ""
 
     def as_shell_reaches(self, ip: str) -> str:
         """Returns the address at which the user's shell reaches the exposed ports of a node or a load balancer."""
@@ -177,7 +177,7 @@ class AddressPlan:
         return int(twin.split(".")[2]) if twin else None
 
     @property
-    def ingress_door(self) -> str:
+    def ingress_on_loopback(self) -> str:
         """The address at which the user's shell reaches the Ingress controller of a private network."""
         return f"127.{self.subnet}.240.80"
 

@@ -8,6 +8,7 @@ from collections.abc import Coroutine, Sequence
 from pathlib import Path
 from typing import Any, Self
 
+from cluster._base.address_plan import PRIVATE
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import blocking, options
 from cluster._entrances.admin.handle import AsyncCluster
@@ -47,7 +48,9 @@ class Cluster(blocking.Cluster):
             )
         if self.folder.exists():
             raise UsageError("there is a cluster already", place=str(self.folder), remedy="take an empty folder")
-        return self._begin(ThreadLoop(), self._start(options.from_words([*DEFAULTS, *self._options])))
+        private = options.from_words(self._options).get("pod_network") == PRIVATE
+        words = [*DEFAULTS, *("--runtime", "container") * private, *self._options]
+        return self._begin(ThreadLoop(), self._start(options.from_words(words)))
 
     async def _start(self, flags: dict[str, Any]) -> AsyncCluster:
         keeper = Keeper(self.folder, self.folder)

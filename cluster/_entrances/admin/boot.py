@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base import compiled
+from cluster._base.address_plan import LOOPBACK
 from cluster._base.addresses import BALANCER, machine_ip
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
@@ -20,7 +21,7 @@ from cluster._entrances.admin import audit_policy, options, startup
 from cluster._entrances.admin.addons import install_dns, install_or_warn
 from cluster._entrances.admin.certificates import DAYS, PKI, make_identities
 from cluster._entrances.admin.doctor import running
-from cluster._entrances.admin.doctor.folder import check_audit_policy, check_spec
+from cluster._entrances.admin.doctor.folder import check_audit_policy, check_spec, former_pod_network
 from cluster._entrances.admin.etcd import check_reachable
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.packs import count_processes, describe_packs
@@ -109,9 +110,15 @@ def plan_from_flags(where: Path, given: Mapping[str, Any]) -> Boot:
     policy = audit_policy.read(rest[0])
     if end_orphans(Layout.of(where)):
         notice(f"warning: ended the processes of an earlier cluster {where.name!r}, whose folder was deleted")
-    if (where / SPEC).exists() or (has_run(where) and not {"masters", "workers", "subnet"} <= given.keys()):
+    if (where / SPEC).exists() or (has_run(where) and not _replace_lost_spec(where, given)):
         startup.report(check_spec(where))
     return Boot(options.make_spec(where, **options.with_saved_flags(where, flags, list(given))), policy, *rest[1:])
+
+
+def _replace_lost_spec(where: Path, given: Mapping[str, Any]) -> bool:
+    """Returns whether the options say all that the cluster's data depends on."""
+    is_same = former_pod_network(where) in ("", given.get("pod_network", LOOPBACK))
+    return is_same and {"masters", "workers", "subnet"} <= given.keys()
 
 
 async def up(where: Path, boot: Boot, *, stop_on_failure: bool = False) -> Booted:

@@ -37,12 +37,12 @@ def exposed_ports(spec: ClusterSpec, services: Iterable[Object]) -> list[Exposed
     plan = spec.addresses
     nodes = [plan.machine_ip(machine) for machine in workers(spec)]
     return [
-        ExposedPort(meta.key_of(service), port.port, port.protocol, way, f"{door}:{local_port(at)}", f"{ip}:{at}")
+        ExposedPort(meta.key_of(service), port.port, port.protocol, way, f"{exposed}:{local_port(at)}", f"{ip}:{at}")
         for service in services
         for port in views.service_ports(service)
         if port.protocol in ("TCP", "UDP") and service["spec"].get("clusterIP", "None") != "None"
         for way, ip, at in _addresses(service, port, nodes)
-        if (door := plan.door(ip, meta.key_of(service)))
+        if (exposed := plan.exposed_at(ip, meta.key_of(service)))
     ]
 
 

@@ -55,11 +55,7 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
     if (network := flags.get("pod_network", LOOPBACK)) not in POD_NETWORKS:
         raise UsageError(f"unknown pod network {network!r}", place="--pod-network", remedy=" or ".join(POD_NETWORKS))
     if not (where / "cluster.json").exists():
-        if network == PRIVATE:  # it needs containers, so neither the size nor the machine may choose another runtime
-            given = [*given, "runtime"]
-        if "profile" not in given and flags["engine"] in ENGINES:
-            flags = {**flags, "profile": engine(flags["engine"]).profile}
-        return with_runtime(with_packs(flags, given) if "pack" in flags else flags, given)
+        return _for_new_cluster(flags, given)
     old = load_spec(where)
     before = {**asdict(old), "zones": ",".join(old.zones), **flags_of(old.etcd)}
     before["replace"] = [f"{name}={target}" for name, target in old.replace.items()]
@@ -77,6 +73,14 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
     now = {name: value if name in given else before[name] for name, value in flags.items()}
     numbers = old.worker_numbers if now.get("workers") == old.workers else ()
     return {**now, "stores": old.stores, "worker_numbers": numbers, "member_ranges": old.member_ranges}
+
+
+def _for_new_cluster(flags: dict[str, Any], given: list[str]) -> dict[str, Any]:
+    if flags.get("pod_network") == PRIVATE:  # neither the size nor the machine may choose a runtime without containers
+        given = [*given, "runtime"]
+    if "profile" not in given and flags["engine"] in ENGINES:
+        flags = {**flags, "profile": engine(flags["engine"]).profile}
+    return with_runtime(with_packs(flags, given) if "pack" in flags else flags, given)
 
 
 def make_spec(where: Path, **flags: Any) -> ClusterSpec:

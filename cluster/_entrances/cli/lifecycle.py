@@ -23,7 +23,6 @@ from cluster._entrances.admin.options import given_in, up_options
 from cluster._entrances.admin.replacements import check_labs
 from cluster._entrances.admin.session import Session, folder, hides_faults
 from cluster._entrances.cli import output as out
-from cluster._entrances.cli import ways_in
 from cluster._entrances.cli.host_table import host_table
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.up_down import take_down, ui_option
@@ -72,7 +71,9 @@ async def bring_up(cluster: str, given: dict[str, Any], output: str, ui: bool) -
         )
         print(f"kubectl: export KUBECONFIG={shlex.quote(str(where / KUBECONFIG))}")
         if spec.addresses.private:
-            print(*ways_in.ways_in(spec), sep="\n")
+            from cluster._entrances.cli.ways_in import ways_in  # other clusters start without this import
+
+            print(*ways_in(spec), sep="\n")
         for name, target in spec.replace.items():
             if not target.startswith(LAB):
                 print(f"{name} is {target}")
@@ -108,6 +109,8 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
     On a private pod network it also shows where this shell reaches Services.
 
     Beyond 50 workers it shows the masters, a row for each pack or kind of host, and the hosts that do not run."""
+    from cluster._entrances.cli import ways_in  # a slow import that `up` does without
+
     async with Session(cluster) as session:
         status = dict(await current_status(session))
         await session.rpc()

@@ -120,10 +120,10 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
             remedy = f"{suggest(session.folder, 'up --runtime container')}, with a worker"
             raise UsageError("this cluster has no data path", remedy=remedy, status=1)
         await warn_of_unreached(session)
-    past_door = plan.private and source == OUTSIDE and way["server"] == [ip, port]
-    if way["outcome"] == "open" and not udp and not await _listens(layout, plan, *way["server"], past_door=past_door):
+    unserved = plan.private and source == OUTSIDE and way["server"] == [ip, port]
+    if way["outcome"] == "open" and not udp and not await _listens(layout, plan, *way["server"], unserved=unserved):
         server = next(hop for hop in way["hops"] if hop["step"] == "server")
-        server["detail"] += "; it is no NodePort or hostPort" if past_door else "; nothing listens there"
+        server["detail"] += "; it is no NodePort or hostPort" if unserved else "; nothing listens there"
         way["outcome"] = server["stops"] = "refused"
     if output == "json":
         print(out.to_json(way))
@@ -164,10 +164,12 @@ def _dialled_from_outside(plan: AddressPlan, name: str, namespace: str, ip: str,
         return f"{plan.as_shell_reaches(ip)}:{local_port(port)}"
     own, _, service = rest.rpartition("/")
     owner = AddressPlan.around(ip)
-    if not (door := (owner if owner.member else plan).door(ip, f"{own.rpartition('.')[2] or namespace}/{service}")):
+    if not (
+        exposed := (owner if owner.member else plan).exposed_at(ip, f"{own.rpartition('.')[2] or namespace}/{service}")
+    ):
         text = "from outside a ClusterIP is not reached on a private pod network"
         raise UsageError(text, place=name, remedy=f"trace to its NodePort, as in worker-0:30080; or {remedy}")
-    return f"{door}:{local_port(port)}"
+    return f"{exposed}:{local_port(port)}"
 
 
 async def _resolve(
@@ -238,14 +240,14 @@ def _pod_ports(pod: Object, protocol: str) -> dict[str, int]:
     return {p.get("name") or str(p["containerPort"]): p["containerPort"] for p in ports}
 
 
-async def _listens(layout: Layout, plan: AddressPlan, ip: str, port: int, *, past_door: bool) -> bool:
+async def _listens(layout: Layout, plan: AddressPlan, ip: str, port: int, *, unserved: bool) -> bool:
     """Asks the server's own kernel, past faults and policies. A server outside of this machine is not asked.
 
-    `past_door` says that the shell has dialled a machine's port that the data path does not serve."""
+    `unserved` says that the shell has dialled a machine's port that the data path does not serve."""
     source = ""
     if plan.private and is_private(ip):
         is_api = port == API_PORT and plan.is_of_machine(ip) and not plan.is_exposed(ip)
-        ip, source = (plan.as_shell_reaches(ip), "") if is_api or past_door or is_users_machine(ip) else (ip, ip)
+        ip, source = (plan.as_shell_reaches(ip), "") if is_api or unserved or is_users_machine(ip) else (ip, ip)
     elif not ip.startswith("127."):
         return True
     try:

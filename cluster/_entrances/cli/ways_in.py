@@ -35,8 +35,8 @@ def ways_in(spec: ClusterSpec) -> Iterator[str]:
         inside, outside = (ip.removesuffix("0") for ip in (first, plan.as_shell_reaches(first)))
         yield f"  the LoadBalancer {inside}N at {outside}N"
     if spec.ingress:
-        door = plan.ingress_door
-        yield f"  Ingresses at http://{door}:{local_port(80)} and https://{door}:{local_port(443)}"
+        exposed = plan.ingress_on_loopback
+        yield f"  Ingresses at http://{exposed}:{local_port(80)} and https://{exposed}:{local_port(443)}"
     if local_port(80) != 80:
         yield f"  ports below {unprivileged_start()} at a port that is {PORT_SHIFT} higher"
     yield f"  ClusterIPs and pods only through {_detours()}"
@@ -68,7 +68,7 @@ async def explain_ways_in(
 ) -> None:
     """Prints notes after a table of Services, Ingresses or Gateways. The last three arguments are those of `get`."""
     targets = [target for target in wanted if target.kind.kind in ("Service", "Ingress", "Gateway")]
-    if not targets or not session.spec.addresses.private:
+    if not targets:
         return
     client, shown = await session.client(), list[tuple[str, Object]]()
     with suppress(StatusError):

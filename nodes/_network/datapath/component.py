@@ -288,8 +288,8 @@ class DataPath:
             is_served = service or address in self._router.host_ports
             failed_before = self._unpublished.pop(address, "")
             try:
-                if is_served and (door := self._wire.door(address, service)):
-                    listeners.publish(address, door)
+                if is_served and (exposed := self._wire.exposed_at(address, service)):
+                    listeners.publish(address, exposed)
                 else:
                     listeners.withdraw(address)
             except OSError as error:

@@ -44,7 +44,7 @@ class Wire:
         """Raises OSError."""
         return self._channel_on_machine(route.seen_as.ip, (route.hops[-1].ip, local_port(route.port)), on_reply)
 
-    def door(self, address: ServiceAddress, service: str) -> str:
+    def exposed_at(self, address: ServiceAddress, service: str) -> str:
         """Returns the address at which the programs of the machine reach this port of a Service, or "" for none."""
         return address.ip if address.ip.startswith("127.") else ""
 

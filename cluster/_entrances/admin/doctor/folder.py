@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import asdict
 from functools import partial
 from pathlib import Path
 
-from cluster._base.address_plan import is_private
+from cluster._base.address_plan import LOOPBACK, PRIVATE, is_private
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import audit_policy
 from cluster._entrances.admin.certificates import KUBECONFIG, PKI
@@ -47,14 +47,25 @@ def check_spec(where: Path) -> Iterator[Finding]:
 
 def _former_options(where: Path) -> str:
     """As far as other files show them."""
+    masters, workers = (len(list(where.glob(f"boots/{name}-*"))) for name in ("apiserver", "kubelet"))
+    subnet, network = "N", " --pod-network private" * (former_pod_network(where) == PRIVATE)
+    with suppress(IndexError):
+        subnet = _certified_hosts(where)[0].split(".")[1]
+    return f"--masters {masters or 'N'} --workers {workers} --subnet {subnet}{network}"
+
+
+def former_pod_network(where: Path) -> str:
+    """Returns the pod network that a cluster's certificates were made for, or "" if they are lost."""
+    hosts = _certified_hosts(where)
+    return PRIVATE if any(map(is_private, hosts)) else LOOPBACK if hosts else ""
+
+
+def _certified_hosts(where: Path) -> Sequence[str]:
     from cluster._kubernetes.pki.certificate_store import CertificateStore
 
-    masters, workers = (len(list(where.glob(f"boots/{name}-*"))) for name in ("apiserver", "kubelet"))
-    subnet, network = "N", ""
-    with suppress(OSError, UsageError, IndexError):
-        hosts = CertificateStore(where / PKI).read_info("apiserver-0").hosts
-        subnet, network = hosts[0].split(".")[1], " --pod-network private" * any(map(is_private, hosts))
-    return f"--masters {masters or 'N'} --workers {workers} --subnet {subnet}{network}"
+    with suppress(OSError, UsageError):
+        return CertificateStore(where / PKI).read_info("apiserver-0").hosts
+    return ()
 
 
 def check_audit_policy(where: Path) -> Iterator[Finding]:

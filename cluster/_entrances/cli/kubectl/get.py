@@ -18,7 +18,6 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.kubectl.objects import namespace_options, print_error, scope
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.traffic import explain_low_ports, explain_missing_addons
-from cluster._entrances.cli.ways_in import explain_ways_in
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.meta import Object, labels_of, name_of, namespace_of, revision_of
 from cluster._kubernetes.client.client import Client, WatchOptions
@@ -94,7 +93,10 @@ async def get_command(
         if view.headers and view.output in ("", "wide") and any(target.kind.kind == "Service" for target in wanted):
             explain_low_ports(session)
         if view.headers and view.output in ("", "wide"):
-            await explain_ways_in(session, wanted, view.namespace, view.labels, view.fields)
+            if session.spec.addresses.private:
+                from cluster._entrances.cli.ways_in import explain_ways_in  # other clusters do without this import
+
+                await explain_ways_in(session, wanted, view.namespace, view.labels, view.fields)
             await explain_missing_addons(session, {target.kind.key for target in wanted}, view.namespace)
         return missing.status
 

@@ -78,11 +78,11 @@ class PrivateWire(Wire):
         self.channels[key] = RawChannel(self._fabric, self.channels, key, route, on_reply)
         return self.channels[key]
 
-    def door(self, address: ServiceAddress, service: str) -> str:
+    def exposed_at(self, address: ServiceAddress, service: str) -> str:
         if not is_private(address.ip):
-            return super().door(address, service)
+            return super().exposed_at(address, service)
         plan = AddressPlan.around(address.ip)
-        return (plan if plan.member else AddressPlan(self._fabric.subnet, True)).door(address.ip, service)
+        return (plan if plan.member else AddressPlan(self._fabric.subnet, True)).exposed_at(address.ip, service)
 
     def visitor(self, listener: Listener, client: SocketAddress, ip: str) -> str:
         asked = listener.address.ip
