@@ -76,7 +76,8 @@ async def serve(host: Host, config: Config, new_proxy: Callable[[Rpc], Proxy]) -
     informers.cache.on_change("EndpointSlice", proxy.slice_changed)
     rpc.serve("proxy.health", partial(proxy.health, informers))
     if config.forward:
-        informers.cache.on_change("Service", HealthServers(host, config.node_ip, proxy.table).service_changed)
+        health = HealthServers(host, config.node_ip, proxy.table, config.container_socket)
+        informers.cache.on_change("Service", health.service_changed)
     try:
         async with asyncio.TaskGroup() as group:
             group.create_task(informers.run())

@@ -4,10 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import json
-from contextlib import closing, suppress
+import socket
+from contextlib import ExitStack, closing, suppress
+from pathlib import Path
 
+from cluster._base.address_plan import is_private, to_loopback
 from cluster._kubernetes.api import meta
 from cluster._world.host import Host
+from cluster._world.proc.layout import NETNS_SOCKET
+from cluster._world.proc.netns import client as netns
 from nodes.proxy.table import Object, ServiceTable
 
 REQUEST_SECONDS = 10.0
@@ -15,7 +20,10 @@ RETRY_SECONDS = 2.0
 
 
 class HealthServers:
-    def __init__(self, host: Host, node_ip: str, table: ServiceTable) -> None:
+    """`container_socket` is the fork server's, beside which a private pod network has its own."""
+
+    def __init__(self, host: Host, node_ip: str, table: ServiceTable, container_socket: str = "") -> None:
+        self._netns = Path(container_socket).parent / NETNS_SOCKET
         self._host = host
         self._node_ip = node_ip
         self._table = table
@@ -37,10 +45,26 @@ class HealthServers:
 
         while True:
             try:
-                await (await asyncio.start_server(answer, self._node_ip, port)).serve_forever()
+                with ExitStack() as stack:
+                    for sock in await self._bind(port, stack):
+                        stack.enter_context(closing(await asyncio.start_server(answer, sock=sock)))
+                    await asyncio.Future()
             except OSError as error:
                 self._host.note("listen-failed", {"ip": self._node_ip, "port": port, "error": str(error)})
                 await asyncio.sleep(RETRY_SECONDS)
+
+    async def _bind(self, port: int, stack: ExitStack) -> list[socket.socket]:
+        """Returns a socket on the machine's loopback, and on a private pod network also one in the node's namespace."""
+        ip, sockets = self._node_ip, {}
+        if is_private(ip):
+            answer, fds = await netns.ask_later(self._netns, **netns.socket_request(ip, socket.SOCK_STREAM))
+            sockets[ip] = stack.enter_context(netns.as_socket(fds))
+            ip = to_loopback(ip, answer["subnet"])
+        sockets[ip] = stack.enter_context(socket.socket())
+        for address, sock in sockets.items():
+            sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            sock.bind((address, port))
+        return list(sockets.values())
 
 
 def _response(key: str, count: int) -> bytes:

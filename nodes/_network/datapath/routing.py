@@ -157,6 +157,11 @@ class Router:
     def end(self, ip: str, machine: str = "") -> End:
         return self.machines.get(ip) or self.pods.get(ip) or self.hosts.get(ip) or End(ip, machine or OUTSIDE)
 
+    def is_off(self, ip: str) -> bool:
+        """Returns whether the address is on a worker that has no power, or whose proxy has not yet spoken."""
+        machine = self.end(ip).machine
+        return split(machine)[1].startswith("worker-") and machine not in self.nodes
+
     def is_service(self, address: ServiceAddress) -> bool:
         return any(address in node.rules for node in self.nodes.values())
 

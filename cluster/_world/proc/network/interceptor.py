@@ -20,7 +20,7 @@ import socket
 import struct
 from collections.abc import Callable, Generator, Sequence
 from contextlib import suppress
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from functools import partial
 from ipaddress import ip_address
 from pathlib import Path
@@ -107,9 +107,8 @@ class Interceptor:
     ) -> None:
         """Begins to answer a listener's calls. `other` answers those that are not about sockets, if the filter has
         any."""
-        if origin.pod and self._pods.get(origin.ip) != origin:
-            self._pods[origin.ip], self._announces = origin, True
-            self._link.tell({"op": "pods", "pods": [asdict(origin)]})
+        if origin.pod:
+            self._announce(origin)
         if listener is not None:
             localhost = self._localhosts.setdefault(origin.ip, Localhost(origin.ip)) if origin.pod else None
             caller = self._callers[listener] = _Caller(origin, localhost, other)
@@ -139,6 +138,11 @@ class Interceptor:
                 return binding.reached_at(name)
         return ip, port
 
+    def _announce(self, origin: Origin) -> None:
+        if self._pods.get(origin.ip) != origin:
+            self._pods[origin.ip], self._announces = origin, True
+            self._link.tell({"op": "pods", "pods": [asdict(origin)]})
+
     def _greeting(self) -> list[Message]:
         pods = {"op": "pods", "pods": [asdict(origin) for origin in self._pods.values()]}
         return [*([pods] if self._announces else []), *({"op": "unreached", "why": why} for why in self._unreached)]
@@ -157,6 +161,8 @@ class Interceptor:
             self._forget(listener)
             if caller.localhost and all(each.localhost is not caller.localhost for each in self._callers.values()):
                 self._localhosts.pop(caller.origin.ip).close()
+                if (pod := self._pods[caller.origin.ip]).host_ports:  # its node has those ports again
+                    self._announce(replace(pod, host_ports=()))
             return
         if call is None:
             return

@@ -13,7 +13,7 @@ _OWNER = struct.Struct("80xII")
 
 
 def account_of(listener: socket.socket, client: SocketAddress) -> int | None:
-    """Returns the uid of the client's socket, or None if that is closed already and can get no answer."""
+    """Returns the uid of the client's socket, or None if that has been closed and may have been anyone's."""
     # For UDP the kernel takes the two ends in the other order.
     tcp, own = listener.type == socket.SOCK_STREAM, listener.getsockname()
     first, second = (client, own) if tcp else (own, client)
@@ -26,4 +26,4 @@ def account_of(listener: socket.socket, client: SocketAddress) -> int | None:
     if struct.unpack_from("4xH", answer)[0] != _BY_FAMILY:
         return None
     uid, inode = _OWNER.unpack_from(answer)
-    return uid if inode else None
+    return uid if inode or uid else None  # a closed socket shows 0 where the kernel has forgotten its account

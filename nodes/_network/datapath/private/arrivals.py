@@ -78,7 +78,7 @@ class Arrivals:
             self._strangers += [packet] * (len(self._strangers) < MOST_STRANGERS)
         elif packet.protocol == "TCP":
             self._handshakes.receive(packet, source)
-        else:
+        elif packet.protocol == "UDP" or not self._router.is_off(packet.target[0]):  # its namespace would answer
             entry = _Entry(ServiceAddress(*packet.target, packet.protocol), self._fabric)
             go_on = partial(self._datagrams.receive, entry, packet.source, source.ip, packet.payload)
             if not self._first_queries.holds(source, entry.address, go_on):

@@ -88,7 +88,7 @@ class PrivateWire(Wire):
         asked = listener.address.ip
         if not is_private(asked) and (self._is_machine(asked) or asked in self._router.hosts):
             return ip  # the hosts of masters talk to each other on loopback
-        return USERS_MACHINE if account_of(listener.sock, client) in (None, 0, os.geteuid()) else ""
+        return USERS_MACHINE if account_of(listener.sock, client) in (0, os.geteuid()) else ""
 
     def _on_machine(self, route: Route) -> SocketAddress | None:
         """Returns the server's address on the machine's own network, or None if the server is in a namespace."""
