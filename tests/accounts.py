@@ -24,13 +24,18 @@ ORDINARY = (
     "tests/cluster/containers/images/test_*.py",
     "tests/cluster/world/test_leftovers.py",
     "tests/cluster/world/test_wipe.py",
+    "tests/kubectl/test_addons.py",
+    "tests/kubectl/test_dns.py",
     "tests/kubectl/test_images.py",
     "tests/kubectl/test_volumes.py",
     "tests/proc/test_accounts.py",
     "tests/proc/test_container*.py",
+    "tests/proc/test_localhost.py",
     "tests/proc/test_namespaces.py",
+    "tests/proc/test_private_*.py",
     "tests/proc/test_real_*.py",
     "tests/proc/test_session.py",
+    "tests/proc/test_traffic*.py",
 )
 OWNER, OTHER = 60_001, 60_002
 """The user and group IDs of the two accounts. Debian gives those from 60,000 on to no person."""

@@ -16,7 +16,7 @@ from hypothesis import HealthCheck, settings
 
 from tests import examples, lanes, soak
 
-pytest_plugins = ["tests.accounts", "tests.skips"]
+pytest_plugins = ["tests.accounts", "tests.pod_networks", "tests.skips"]
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

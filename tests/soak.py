@@ -28,6 +28,9 @@ proc/test_real_redis.py min_replicas_to_write
 proc/test_real_postgres.py the_promoted_replica
 proc/test_real_postgres.py read_committed_has_read_skew
 proc/test_real_etcd.py a_leader_that_is_cut_off
+proc/test_real_clusters.py mongodb
+proc/test_real_clusters.py consul
+proc/test_real_clusters.py erlang
 proc/test_etcd_bugs.py a_watch_loses_a_delete
 proc/test_etcd_cluster.py the_default_workload_while
 proc/test_upstream.py members_of_etcd_are_hosts
@@ -40,6 +43,9 @@ proc/volumes/test_real_programs.py only_the_unsafe_setting
 cluster/experiments/survival/test_flaws.py all_faults_show
 proc/test_survive.py all_faults_on_real
 proc/test_survive.py a_flaw_of_a_program liveness address
+
+# The same advice of `run` stays.
+proc/test_pod_network_advice.py survive_names
 
 # Load and random faults. The simulator has such experiments too, and shorter ones stay beside them.
 proc/test_nemesis.py the_store_is_linearizable_under_faults
@@ -67,6 +73,20 @@ kubectl/test_kubectl.py the_walk_throughs_of_the_documentation
 kubectl/test_volumes.py the_walk_through_of_the_documentation
 kubectl/test_lab_up.py kubectl_runs_on_solutions
 clients/test_kopf.py an_operator_outlives
+
+# The pod network `private`. Its traffic, its leaks, the Ingress, names and ten pods that come and go stay.
+kubectl/test_dns.py services_members private
+kubectl/test_dns.py helms_own_chart private
+kubectl/test_dns.py cut_off_it_answers private
+kubectl/test_addons.py tls_by_name private
+kubectl/test_addons.py policies_close private
+kubectl/test_addons.py a_foreign_watch private
+proc/test_traffic_scenarios.py a_cut_between_workers private
+proc/test_traffic_scenarios.py a_connection_counts private
+proc/test_private_leaks.py so_is_one_from_a_process
+proc/test_private_network.py pods_that_come_and_go 500
+proc/test_private_network.py two_clusters
+proc/test_private_network.py a_restarted_kubelet
 
 # Benchmarks are no part of the product. The tests of their arithmetic and the cheap benchmarks stay.
 bench/test_commands.py a_benchmark_gives_rows api federation containers volumes traffic failover soak

@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from cluster._base.addresses import dns_ip, machine_ip
+from cluster._base.addresses import machine_ip
 from cluster._experiments.scenario.parse_context import MANIFESTS
 from cluster._kubernetes.pki.ca import Subject, create_ca, issue_certificate
 from cluster._world import faults
@@ -35,9 +35,9 @@ RUN_ON = ("run-on", "--cluster-dns", "worker-1", "--")
 
 
 @pytest.fixture(scope="module")
-def kubectl(tmp_path_factory):
+def kubectl(tmp_path_factory, pod_network):
     options = "--workers=2 --dns --ingress --cloud"
-    with cluster(tmp_path_factory.mktemp("addons"), *options.split()) as one:
+    with cluster(tmp_path_factory.mktemp("addons"), *options.split(), *pod_network.options) as one:
         names = ("blue-and-green", "lesson-services", "lesson-ingress", "lesson-gateway")
         one.check(row("apply " + " ".join(f"-f '{MANIFESTS / name}.yaml'" for name in names), hides="Warning"))
         yield one
@@ -49,8 +49,8 @@ def curl(words, text):
 
 
 class User:
-    def __init__(self, shell):
-        self._shell = shell
+    def __init__(self, shell, plan):
+        self._shell, self.plan = shell, plan
 
     def run(self, *words):
         return self._shell.attempt(*words).text
@@ -58,18 +58,22 @@ class User:
     def get(self, what, text=""):
         return json.loads(shows(text, lambda: self.run("get", *what.split(), "-o", "json")))
 
+    def status(self, what):
+        """Waits until the object has the address of a load balancer."""
+        return self.get(what, '"' + self.plan.load_balancer_cidr.removesuffix("0/24"))["status"]
+
     def address(self, what):
-        return self.get(what, f'"127.{SUBNET}.14.')["status"]["loadBalancer"]["ingress"][0]["ip"]
+        return self.plan.as_shell_reaches(self.status(what)["loadBalancer"]["ingress"][0]["ip"])
 
     def in_pod(self, command, text):
         shows(text, lambda: self.run("exec", "client", "--", "sh", "-c", command))
 
 
 @pytest.fixture
-def user(kubectl, monkeypatch):
+def user(kubectl, pod_network, monkeypatch):
     monkeypatch.chdir(kubectl.folder)
-    one = User(kubectl.shell)
-    one.in_pod("echo [$(grep ^nameserver /etc/resolv.conf)]", f"[nameserver {dns_ip(SUBNET)}]")
+    one = User(kubectl.shell, pod_network.plan)
+    one.in_pod("echo [$(grep ^nameserver /etc/resolv.conf)]", f"[nameserver {one.plan.dns_ip}]")
     yield one
     one.run("heal")
 
@@ -78,15 +82,18 @@ def test_services_and_their_names(user):
     for name, pod in {"blue": "blue", "members": "blue", "alias": "green", "public:8080": "blue"}.items():
         user.in_pod(f"curl -sm 10 {name}", f"pod: {pod}")
     user.in_pod("curl -sm 10 broken; echo status $?", "status 7")
-    script = f'{sys.executable} -ISc "{NAME_SERVER}" | grep -q {dns_ip(SUBNET)} && curl --noproxy "*" -sm 10 green'
+    server = "cat /etc/resolv.conf" if user.plan.private else f'{sys.executable} -ISc "{NAME_SERVER}"'
+    script = f'{server} | grep -q {user.plan.dns_ip} && curl --noproxy "*" -sm 10 green'
     shows("pod: green", lambda: user.run(*RUN_ON, "sh", "-c", script))
 
 
-def test_a_load_balancer_with_the_policy_local_and_an_external_address(kubectl, user):
-    page = curl(f"{user.address('service public')}:8080", "client: 127.0.0.1")
+def test_a_load_balancer_with_the_policy_local_and_an_external_address(kubectl, user, pod_network):
+    page = curl(f"{user.address('service public')}:8080", f"client: {pod_network.outside}")
     port = user.get("service public")["spec"]["healthCheckNodePort"]
     for node in ("worker-0", "worker-1"):
-        curl(f"{machine_ip(SUBNET, node)}:{port}/healthz", "200 OK" if node in page else "503 Service")
+        health = "200 OK" if node in page else "503 Service"
+        curl(f"{machine_ip(SUBNET, node)}:{port}/healthz", health)
+        user.in_pod(f"curl -sim 10 {user.plan.machine_ip(node)}:{port}/healthz", health)
     shows("(1 of 1 healthy)", lambda: user.run("trace", "outside", "svc/public"))
     kubectl.check(
         row(f"expose deployment green --name=own --port=8080 --target-port=80 --external-ip=127.{SUBNET}.13.1")
@@ -101,7 +108,7 @@ def test_an_ingress_and_a_gateway(user):
     curl(f"-H Host:other.test {front}", "404 Not Found: no Ingress")
     curl(f"-H Host:app.test -H X-Version:green {front}", "pod: green")
     curl(f"-H Host:app.test {front}/old/x?y", "Location: http://app.test/new/x?y")
-    own = user.get("gateway front", f'"127.{SUBNET}.14.')["status"]["addresses"][0]["value"]
+    own = user.plan.as_shell_reaches(user.status("gateway front")["addresses"][0]["value"])
     curl(f"-H Host:app.test -H X-Version:green {own}:{local_port(80)}", "pod: green")
     curl(f"-H Host:shop.test {own}:{local_port(80)}", "404 Not Found: no HTTPRoute of the Gateway default/front")
     user.get("gateway front", '"reason": "Programmed"')

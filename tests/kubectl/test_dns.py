@@ -5,17 +5,16 @@ import shutil
 import socketserver
 import subprocess
 import threading
+from ipaddress import IPv4Network
 
 import pytest
 from dns import message, rrset
 
-from cluster._base.addresses import dns_ip
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.network import seccomp
 from nodes._runtime.runtime_client import RuntimeClient
 from tests.kubectl.kubectl import cluster
 from tests.kubectl.row import row
-from tests.subnets import SUBNET
 
 pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason=seccomp.unavailable())]
 
@@ -44,11 +43,11 @@ class Upstream(socketserver.DatagramRequestHandler):
 
 
 @pytest.fixture(scope="module")
-def kubectl(tmp_path_factory):
+def kubectl(tmp_path_factory, pod_network):
     with socketserver.UDPServer(("127.0.0.1", 0), Upstream) as upstream:
         threading.Thread(target=upstream.serve_forever, daemon=True).start()
         options = "--dns", "--dns-upstream", f"127.0.0.1:{upstream.server_address[1]}"
-        with cluster(tmp_path_factory.mktemp("dns"), *options) as one:
+        with cluster(tmp_path_factory.mktemp("dns"), *options, *pod_network.options) as one:
             one.check(row("run client --image=busybox -- sleep 900"))
             one.check(row("run web --image=whoami --port=80 --expose"))
             one.check(row("wait --for=condition=Ready pod/client pod/web --timeout=2m"))
@@ -57,7 +56,7 @@ def kubectl(tmp_path_factory):
 
 
 @pytest.fixture
-def client(kubectl, monkeypatch):
+def client(kubectl, pod_network, monkeypatch):
     """Repeats a command in the pod until it prints the text."""
 
     def run(command, text):
@@ -65,18 +64,19 @@ def client(kubectl, monkeypatch):
 
     monkeypatch.chdir(kubectl.folder)
     # This makes sure that no query will reach the machine's own server.
-    run("echo [$(grep ^nameserver /etc/resolv.conf)]", f"[nameserver {dns_ip(SUBNET)}]")
+    run("echo [$(grep ^nameserver /etc/resolv.conf)]", f"[nameserver {pod_network.plan.dns_ip}]")
     run("curl -sm 5 http://web", "pod: web")
     return run
 
 
-def test_services_members_and_outside_names(kubectl, client):
+def test_services_members_and_outside_names(kubectl, client, pod_network):
     kubectl.check(row("apply -f -", stdin=MEMBERS))
     kubectl.check(row("create service externalname far --external-name=db.example"))
     client("curl -s db-1.db", "pod: db-1")
     client("RES_OPTIONS=use-vc curl -s web.default.svc.cluster.local.", "pod: web")
     client("""python -c "import socket; print(socket.getfqdn('db-0.db'))" """, "db-0.db.default.svc.cluster.local")
-    client("nslookup kubernetes.default", f"kubernetes.default.svc.cluster.local\nAddress: 127.{SUBNET}.240.1\n")
+    first = IPv4Network(pod_network.plan.service_cidr)[1]
+    client("nslookup kubernetes.default", f"kubernetes.default.svc.cluster.local\nAddress: {first}\n")
     client("nslookup -type=srv _http._tcp.db", "service = 0 100 80 db-1.db.default.svc.cluster.local.")
     client("nslookup far", "db.example\nAddress: 127.0.0.99")
 

@@ -25,15 +25,17 @@ from types import SimpleNamespace
 
 LAUNCH = str(Path(__file__).resolve().parents[2] / "launch.py")
 CLUSTER = "cluster._world.proc"
+network = "machine"
+"""The network in which this process now starts its programs (tests/proc/own_network.py)."""
 
 
 def server():
-    """Returns the socket for requests to the server of this process and its present account (tests/accounts.py)."""
-    return _server(os.geteuid())
+    """Returns the socket for requests to the server of this process, its present account and its network."""
+    return _server(os.geteuid(), network)
 
 
 @functools.cache
-def _server(uid):
+def _server(uid, network):
     """Starts a server, which ends with its socket."""
     ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
     with theirs:

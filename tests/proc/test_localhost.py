@@ -1,10 +1,13 @@
 """A localhost for each pod, and calls under signals: an interceptor in this process, with programs as its pods.
 
+On the pod network `private` a server of namespaces takes its place.
 No data path runs here, since none of this may need one."""
 
 import errno
 import json
+import os
 import selectors
+import signal
 import socket
 import subprocess
 import sys
@@ -14,6 +17,9 @@ from contextlib import ExitStack
 import pytest
 
 from cluster._base.addresses import MACHINE_LOCALHOST
+from cluster._world.proc.netns import server as netns_server
+from cluster._world.proc.netns.client import PodNetwork
+from cluster._world.proc.netns.entering import enter_pod
 from cluster._world.proc.network import link, seccomp
 from cluster._world.proc.network.interceptor import Interceptor, Origin, _Caller
 from tests.proc.harness import until
@@ -89,7 +95,40 @@ def has_ipv6():
 needs_ipv6 = pytest.mark.skipif(not has_ipv6(), reason="this machine has no ::1")
 
 
-class Pods:
+def start(stack, prepare):
+    """Starts PROGRAM, and returns a function that has it evaluate code."""
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    process = stack.enter_context(subprocess.Popen([sys.executable, "-IS", "-c", PROGRAM], **pipes, preexec_fn=prepare))
+    stack.callback(process.kill)
+
+    def evaluate(code):
+        process.stdin.write(json.dumps(code).encode() + b"\n")
+        process.stdin.flush()
+        return json.loads(process.stdout.readline())
+
+    return evaluate
+
+
+class PrivatePods:
+    private = True
+
+    def __init__(self, stack, path):
+        self._stack, self._path = stack, str(path)
+        pid = netns_server.start(path, SUBNET)
+        stack.callback(os.waitpid, pid, 0)
+        stack.callback(os.kill, pid, signal.SIGKILL)
+
+    def ip(self, number):
+        return f"10.244.0.{number + 1}"
+
+    def container(self, number, contained=True):
+        pod = PodNetwork(self._path, str(number), "worker-0", self.ip(number), "10.240.1.1")
+        return start(self._stack, lambda: enter_pod(pod))
+
+
+class InterceptedPods:
+    private = False
+
     def __init__(self, stack, path):
         self._stack, self._ended = stack, False
         self._selector = stack.enter_context(selectors.DefaultSelector())
@@ -117,30 +156,24 @@ class Pods:
         """Starts a process of the pod with this number, and returns a function that has it evaluate code."""
         ours, theirs = socket.socketpair()
         with ours, theirs:
-            process = subprocess.Popen(
-                [sys.executable, "-IS", "-c", PROGRAM],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                preexec_fn=lambda: seccomp.hand_over(theirs, b".", [seccomp.install()]),
-            )
-            self._stack.enter_context(process)
-            self._stack.callback(process.kill)
+            evaluate = start(self._stack, lambda: seccomp.hand_over(theirs, b".", [seccomp.install()]))
             origin = Origin(self.ip(number), "worker-0", f"default/{number}", contained=contained)
             with self._lock:
                 self.interceptor.add(origin, socket.recv_fds(ours, 1, 1)[1][0])
-
-        def evaluate(code):
-            process.stdin.write(json.dumps(code).encode() + b"\n")
-            process.stdin.flush()
-            return json.loads(process.stdout.readline())
-
         return evaluate
 
 
 @pytest.fixture
-def pods(tmp_path_factory):
+def pods(tmp_path_factory, pod_network):
+    kind = PrivatePods if pod_network.private else InterceptedPods
     with ExitStack() as stack:
-        yield Pods(stack, tmp_path_factory.mktemp("run") / "network.sock")
+        yield kind(stack, tmp_path_factory.mktemp("run") / "network.sock")
+
+
+@pytest.fixture
+def intercepted(tmp_path_factory):
+    with ExitStack() as stack:
+        yield InterceptedPods(stack, tmp_path_factory.mktemp("run") / "network.sock")
 
 
 @pytest.fixture
@@ -162,9 +195,10 @@ def test_the_containers_of_a_pod_share_a_localhost_that_no_other_pod_sees(pods, 
         assert pod(f"udp({ip!r}, {port})") == f"{name} {seen} from {ip}"
         assert pod(f"udp({ip!r}, {port}, connected=True)") == f"{name} {seen}"
     assert sidecar(f"bound({ip!r}, {port})") == sidecar(f"bound({ip!r}, {port}, SOCK_DGRAM)") == IN_USE
-    assert other(f"ask({ip!r}, {port})") == other(f"ask(*{real['a']})") == b(f"ask(*{real['a']})") == REFUSED
+    assert other(f"ask({ip!r}, {port})") == other(f"ask(*{real['a']})") == REFUSED
+    assert b(f"ask(*{real['a']})") == (f"b {seen}" if pods.private else REFUSED)
     assert other(f"udp({ip!r}, {port}, connected=True)") == REFUSED
-    for outside in (ip, pods.ip(1)):
+    for outside in (ip,) if pods.private else (ip, pods.ip(1)):
         with pytest.raises(ConnectionRefusedError):
             socket.create_connection((outside, port))
 
@@ -183,8 +217,9 @@ def test_a_server_binds_both_families_and_sees_its_clients_as_local(pods, port, 
 @needs_ipv6
 def test_one_socket_for_both_families(pods, port):
     pod = pods.container(1)
+    six = "::1" if pods.private else "::ffff:127.0.0.1"
     pod(f"serve('both', '::', {port}), serve('java', '::ffff:127.0.0.1', 82)")
-    assert pod(f"ask('127.0.0.1', {port}), ask('::1', {port})") == ["both ::ffff:127.0.0.1"] * 2
+    assert pod(f"ask('127.0.0.1', {port}), ask('::1', {port})") == ["both ::ffff:127.0.0.1", f"both {six}"]
     assert pod("ask('127.0.0.1', 82)") == "java ::ffff:127.0.0.1"
     assert pod("ask('::1', 82)") == REFUSED
 
@@ -227,25 +262,29 @@ def test_a_udp_client_may_connect_before_its_server_is_there(pods, port, ip, con
     assert client("early.send(b'?')\nearly.recv(99).decode()") == "late 127.0.0.1"
 
 
-def test_only_a_process_falls_through_to_the_machine(pods, port):
+def test_only_a_process_falls_through_to_the_machine(intercepted, port):
     code = f"create_connection(('127.0.0.1', {port})).close() or 'open'"
     with socket.create_server(("127.0.0.1", port)):
-        assert (pods.container(1, contained=False)(code), pods.container(2)(code)) == ("open", REFUSED)
+        assert (intercepted.container(1, contained=False)(code), intercepted.container(2)(code)) == ("open", REFUSED)
 
 
-def test_a_container_answers_a_datagram_from_the_machine(pods, port):
-    pods.container(1)(f"serve('pod', '0.0.0.0', {port}, SOCK_DGRAM)")
+def test_a_container_answers_a_datagram_from_the_machine(intercepted, port):
+    intercepted.container(1)(f"serve('pod', '0.0.0.0', {port}, SOCK_DGRAM)")
     with socket.socket(type=socket.SOCK_DGRAM) as sock:
-        sock.sendto(b"?", (pods.ip(1), port))
+        sock.sendto(b"?", (intercepted.ip(1), port))
         assert sock.recv(99) == b"pod 127.0.0.1"
 
 
-def test_nothing_leaves_a_pod_while_no_data_path_has_started(pods, port, monkeypatch):
+def test_nothing_leaves_a_pod_while_no_data_path_has_started(intercepted, port, monkeypatch):
     monkeypatch.setattr(link, "TIMEOUT", 0.1)
-    client, server = pods.container(1), pods.container(2)
+    client, server = intercepted.container(1), intercepted.container(2)
     server(f"serve('server', '0.0.0.0', {port})")
     with socket.create_server(("127.0.0.1", port)):
-        assert client(f"ask({pods.ip(2)!r}, {port})") == client(f"ask({MACHINE_LOCALHOST!r}, {port})") == "ENETUNREACH"
+        assert (
+            client(f"ask({intercepted.ip(2)!r}, {port})")
+            == client(f"ask({MACHINE_LOCALHOST!r}, {port})")
+            == "ENETUNREACH"
+        )
 
 
 def test_fast_open_delivers_its_data(pods, port):
@@ -258,21 +297,21 @@ sent, [server.accept()[0].recv(9).decode() for _ in sent]"""
     assert pods.container(1)(code) == [[1, 2], ["a", "bc"]]
 
 
-def test_io_uring_is_refused_and_descriptors_still_pass(pods):
-    pod = pods.container(1)
+def test_io_uring_is_refused_and_descriptors_still_pass(intercepted):
+    pod = intercepted.container(1)
     assert pod("ctypes.CDLL(None, use_errno=True).syscall(425, 1, 0), ctypes.get_errno()") == [-1, errno.ENOSYS]
     assert pod("a, b = socketpair()\nsend_fds(a, [b'.'], [0])\nlen(recv_fds(b, 1, 1)[1])") == 1
 
 
-def test_a_connect_that_a_signal_ends_does_not_seem_to_succeed(pods, port):
-    pod = pods.container(1)
+def test_a_connect_that_a_signal_ends_does_not_seem_to_succeed(intercepted, port):
+    pod = intercepted.container(1)
     pod(f"server = bound('127.0.0.1', {port})\nserver.listen()\nask('127.0.0.1', 86)")
     pod("alarm = signal.signal(signal.SIGALRM, lambda *_: open(ALARMED, 'w').close())\n0")
-    marker = pods.interceptor._link._path.with_name("alarmed")
+    marker = intercepted.interceptor._link._path.with_name("alarmed")
     code = f"ALARMED = {str(marker)!r}\nsock = socket()\nsignal.setitimer(signal.ITIMER_REAL, 0.05, 0.05)\n"
     code += f"sock.connect(('127.0.0.1', {port})) or 'connected'"
     result = []
-    with pods._lock:  # the interceptor is busy, so the signal finds the call still waiting
+    with intercepted._lock:  # the interceptor is busy, so the signal finds the call still waiting
         waiting = threading.Thread(target=lambda: result.append(pod(code)))
         waiting.start()
         until(marker.exists)

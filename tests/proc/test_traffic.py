@@ -1,114 +1,52 @@
-"""The data path as programs in pods see it. Pods a and b are on worker-0, c on worker-1; Services select b and c.
+"""The data path as programs in pods see it, on both pod networks.
 
+Pods a and b are on worker-0, c on worker-1; Services select b and c.
 A time is only ever a lower limit, and a short timeout stands only where no answer may come."""
 
-import asyncio
 import json
 import os
 import signal
 import socket
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
-from pathlib import Path
 
 import pytest
 
-from cluster._base.addresses import MACHINE_LOCALHOST, machine_ip
-from cluster._experiments.execution.evidence import data_path_outages
+from cluster._base.addresses import machine_ip
 from cluster._world import faults
-from cluster._world.proc.journal import read_all
-from cluster._world.proc.layout import Layout
 from cluster._world.proc.network import seccomp
-from cluster._world.proc.supervisor.control_protocol import call_blocking
 from cluster._world.protocol_rules import DnsFault, HttpFault
 from nodes._network.ports import local_port
-from nodes._runtime.process import ProcessRuntime
-from tests.proc.harness import Shell, until
+from tests.proc.harness import until
+from tests.proc.own_network import ELSEWHERE
+from tests.proc.traffic import NEVER, Cluster, from_outside, pod, service
 from tests.subnets import OTHER_SUBNET, SUBNET, free_ports, free_subnet
 
 pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason=seccomp.unavailable())]
 
-NEVER = 0.2
 ACROSS = {"src": ("worker-0",), "dst": ("worker-1",)}
 WORKERS = [machine_ip(SUBNET, f"worker-{i}") for i in range(2)]
-NAMESERVER = f"127.{SUBNET}.240.53"
 NO_WAY_OUT = {"CAPSTAN_NETWORK": "", "CAPSTAN_INTERCEPT": "off", "CAPSTAN_POD_IP": "", "CAPSTAN_POD": "default/b"}
 """Variables with which a client tries to turn interception off. They must not take it out of any fault or policy."""
 
 
-def pod(name, node, app, **env):
-    container = {
-        "name": "main",
-        "image": "python",
-        "command": [sys.executable, "-IS", "-c", Path(__file__).with_name("traffic_agent.py").read_text()],
-        "env": [{"name": key, "value": value} for key, value in env.items()],
-        "startupProbe": {"tcpSocket": {"port": 80}, "periodSeconds": 1, "failureThreshold": 100},
-    }
-    metadata = {"name": name, "labels": {"app": app, "name": name}}
-    spec = {"nodeName": node, "containers": [container], "terminationGracePeriodSeconds": 0}
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
-
-
-def service(name, port=80, **spec):
-    ports = [{"name": p.lower(), "port": port, "targetPort": 80, "protocol": p} for p in ("TCP", "UDP")]
-    spec = {"selector": {"app": "web"}, "ports": ports, **spec}
-    return {"apiVersion": "v1", "kind": "Service", "metadata": {"name": name}, "spec": spec}
-
-
-class Cluster(Shell):
-    def apply(self, *objects):
-        self.run("apply", "-f", "-", stdin="\n---\n".join(map(json.dumps, objects)))
-
-    def data_path(self, op, **fields):
-        return call_blocking(Layout.of(self.home).network, op, **fields)
-
-    def outages(self):
-        return data_path_outages(read_all(Layout.of(self.home)))
-
-    def fault(self, rule):
-        return self.control("fault", rules=[faults.to_data(rule)])["ids"][0]
-
-    def timed(self, name, verb, *args, **options):
-        with socket.create_connection((self.ip[name], 9000), 60) as sock, sock.makefile() as answer:
-            sock.sendall(json.dumps([verb, args, options]).encode() + b"\n")
-            return json.load(answer)
-
-    def do(self, name, verb, *args, **options):
-        return self.timed(name, verb, *args, **options)[0]
-
-    def servers(self, name, service):
-        return {self.do(name, "ask", self.ip[service]).split()[0] for _ in range(30)}
-
-    def outcome(self, source, target):
-        ends = {"from": self.ip[source], "to": [self.ip[target], 80]}
-        return self.data_path("trace", protocol="TCP", **ends)["outcome"]
-
-    def learn_addresses(self):
-        items = json.loads(self.run("get", "pods,services", "-o", "json"))["items"]
-        self.specs = {i["metadata"]["name"]: i["spec"] for i in items}
-        self.ip = {i["metadata"]["name"]: i["spec"].get("clusterIP") or i["status"].get("podIP") for i in items}
-        pods = [i for i in items if i["kind"] == "Pod"]
-        return all(p["status"].get("containerStatuses", [{}])[0].get("ready") for p in pods)
-
-
 @pytest.fixture(scope="module")
-def shared(tmp_path_factory):
+def shared(tmp_path_factory, pod_network):
     cluster = Cluster(tmp_path_factory.mktemp("traffic"))
-    with cluster.up("--workers", "2"):
-        cluster.apply(service("dns", 53, selector={"name": "c"}, clusterIP=NAMESERVER))
+    with cluster.up("--workers", "2", *pod_network.options):
+        cluster.apply(service("dns", 53, selector={"name": "c"}))
         cluster.apply(
             *(pod("a", "worker-0", "client", **NO_WAY_OUT), pod("b", "worker-0", "web"), pod("c", "worker-1", "web")),
             service("web"),
             service("far", selector={"name": "c"}, type="NodePort"),
-            service("sticky", sessionAffinity="ClientIP"),
+            service("sticky", sessionAffinity="ClientIP", type="NodePort"),
             service("local", internalTrafficPolicy="Local", externalTrafficPolicy="Local", type="NodePort"),
             service("empty", selector={"app": "none"}),
         )
         until(cluster.learn_addresses)
         until(lambda: cluster.servers("a", "web") == {"b", "c"})
         until(lambda: {cluster.outcome(p, s) for p in "ac" for s in ("far", "sticky", "local")} == {"open"})
-        until(lambda: cluster.do("a", "ask", NAMESERVER, 53).startswith("c "))
+        until(lambda: cluster.do("a", "ask", cluster.ip["dns"], 53).startswith("c "))
         yield cluster
 
 
@@ -118,19 +56,18 @@ def cluster(shared):
     shared.control("heal")
 
 
-def from_outside(ip, port, timeout=20):
-    with socket.create_connection((ip, local_port(port)), timeout) as sock, sock.makefile() as answer:
-        sock.sendall(b"\n")
-        return answer.readline().strip()
+def door(cluster, pod_network, name):
+    """Returns the address at which the user's shell reaches a Service. On `private` only a NodePort leads in."""
+    return (WORKERS[0], cluster.specs[name]["ports"][0]["nodePort"]) if pod_network.private else (cluster.ip[name], 80)
 
 
 @pytest.mark.parametrize("target", ["c", "far"])
-def test_a_server_on_port_80_sees_the_clients_pod(cluster, target):
+def test_a_server_on_port_80_sees_the_clients_pod(cluster, pod_network, target):
     ip, expected = cluster.ip[target], f"c {cluster.ip['a']}"
     assert cluster.do("a", "ask", ip) == expected
     assert cluster.do("a", "ask", ip, timeout=None) == expected, "a blocking socket"
     assert cluster.do("a", "ask", f"::ffff:{ip}") == expected
-    assert cluster.do("a", "ask", ip, local_port(80)) == expected
+    assert cluster.do("a", "ask", ip, 80 if pod_network.private else local_port(80)) == expected
     assert cluster.do("a", "udp", ip) == cluster.do("a", "udp", ip, connected=True) == f"{expected} x"
 
 
@@ -155,15 +92,7 @@ def test_a_plain_process_has_its_localhost_and_port_53_is_its_name_server(tmp_pa
 
 
 def test_port_forward_reaches_a_pods_localhost(cluster):
-    async def forward(name):
-        runtime = ProcessRuntime("elsewhere", str(Layout.of(cluster.home).containers), str(cluster.folder / "unused"))
-        with closing(await runtime.dial(name, cluster.ip[name], 9001)) as pipe:
-            await pipe.write(b"\n")
-            answer = await pipe.read()
-        await runtime.close()
-        return answer.decode().strip()
-
-    assert [asyncio.run(forward(name)) for name in "ab"] == ["a 127.0.0.1", "b 127.0.0.1"]
+    assert [cluster.forward(name, 9001) for name in "ab"] == ["a 127.0.0.1", "b 127.0.0.1"]
     assert cluster.do("a", "ask", cluster.ip["b"], 9001) == "ConnectionRefusedError"
 
 
@@ -176,11 +105,12 @@ def test_every_way_to_send_a_datagram_has_its_sender(cluster, how, target):
 
 
 def test_musl_gets_its_answers_from_where_it_has_asked(cluster):
-    assert cluster.do("a", "batch", "musl", NAMESERVER, 53) == [f"c {cluster.ip['a']} xy"] * 2
+    assert cluster.do("a", "batch", "musl", cluster.ip["dns"], 53) == [f"c {cluster.ip['a']} xy"] * 2
 
 
-def test_egress_policies_hold_for_what_leaves_the_cluster(cluster):
-    outside, port = f"127.{OTHER_SUBNET}.9.9", free_ports(1)[0]
+def test_egress_policies_hold_for_what_leaves_the_cluster(cluster, pod_network):
+    outside, port = ELSEWHERE if pod_network.private else f"127.{OTHER_SUBNET}.9.9", free_ports(1)[0]
+    machine = pod_network.plan.as_pods_reach("127.0.0.1")
     spec = {"podSelector": {"matchLabels": {"name": "a"}}, "policyTypes": ["Egress"]}
     policy = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "e"}, "spec": spec}
     with (
@@ -189,17 +119,19 @@ def test_egress_policies_hold_for_what_leaves_the_cluster(cluster):
         socket.socket(type=socket.SOCK_DGRAM) as udp,
     ):
         udp.bind((outside, port))
-        assert [cluster.do("a", "connect", ip, port) for ip in (outside, MACHINE_LOCALHOST)] == ["open"] * 2
-        spec["egress"] = [{"to": [{"ipBlock": {"cidr": f"{MACHINE_LOCALHOST}/32"}}]}]
+        assert [cluster.do("a", "connect", ip, port) for ip in (outside, machine)] == ["open"] * 2
+        spec["egress"] = [{"to": [{"ipBlock": {"cidr": f"{machine}/32"}}]}]
         cluster.apply(policy)
         try:
             until(lambda: cluster.outcome("a", "b") == "denied")
             assert cluster.do("a", "connect", outside, port, timeout=NEVER) == "TimeoutError"
-            assert cluster.do("a", "connect", MACHINE_LOCALHOST, port) == "open"
+            assert cluster.do("a", "connect", machine, port) == "open"
             for connected in (False, True):
                 assert cluster.do("a", "udp", outside, port, timeout=0.01, connected=connected) == "TimeoutError"
-            cluster.do("b", "udp", outside, port, timeout=0.01, connected=True)
-            assert udp.recvfrom(9)[1][0] == cluster.ip["b"], "the first to arrive"
+            cluster.do("b", "udp", outside, port, timeout=0.01, connected=True, text="from b")
+            data, (sender, _) = udp.recvfrom(9)
+            assert data == b"from b", "the first to arrive"
+            assert sender == (outside if pod_network.private else cluster.ip["b"])
         finally:
             cluster.run("delete", "networkpolicy", "e")
         until(lambda: cluster.outcome("a", "b") == "open")
@@ -291,7 +223,7 @@ def test_dns_and_http_faults_reach_only_their_pods_and_also_open_connections(clu
     assert seconds >= 0.1
     assert cluster.do("a", "ask", cluster.ip["c"]).startswith("c "), "what is no HTTP passes"
     asked = [("a", "db"), ("a", "web"), ("b", "db")]
-    assert [cluster.do(pod, "lookup", NAMESERVER, name) for pod, name in asked] == [2, None, None]
+    assert [cluster.do(pod, "lookup", cluster.ip["dns"], name) for pod, name in asked] == [2, None, None]
     assert [(f["hit"], f["passed"]) for f in json.loads(cluster.run("faults", "-o", "json"))] == [(1, 1), (1, 0)]
     cluster.fault(HttpFault(dst=("pod/default/c",), phase="request", abort=True))
     cluster.do("a", "connect", cluster.ip["far"])
@@ -308,18 +240,19 @@ def test_a_fault_on_one_pod_in_faults_and_trace(cluster):
     assert cluster.run("faults").split()[-3:] == ["1", "0", "1/1"]
 
 
-def test_an_isolation_holds_for_clients_outside_and_for_run_on(cluster):
+def test_an_isolation_holds_for_clients_outside_and_for_run_on(cluster, pod_network):
     script = (
         "import socket, sys\nfor ip, port in {}: s = socket.socket(); s.settimeout({}); print(s.connect_ex((ip, port)))"
     )
     targets = [(cluster.ip["b"], 80), (machine_ip(SUBNET, "balancer"), 6443)]
     run_on = ("run-on", "worker-1", "--", sys.executable, "-IS", "-c")
     assert cluster.run(*run_on, script.format(targets, 20) + "\nsys.exit(7)", status=7).split() == ["0", "0"]
-    assert from_outside(cluster.ip["far"], 80) == "c 127.0.0.1"
+    seen = pod_network.plan.machine_ip("worker-0") if pod_network.private else pod_network.outside
+    assert from_outside(*door(cluster, pod_network, "far")) == f"c {seen}"
     cluster.run("isolate", "worker-1", "--kind", "tcp.*")
     assert cluster.run(*run_on, script.format(targets, NEVER)).split() == ["11", "11"]
     with pytest.raises(TimeoutError):
-        from_outside(cluster.ip["far"], 80, NEVER)
+        from_outside(*door(cluster, pod_network, "far"), NEVER)
 
 
 def test_exec_is_in_the_pods_network(cluster):
@@ -329,13 +262,13 @@ def test_exec_is_in_the_pods_network(cluster):
     assert f"c {cluster.ip['b']} " in cluster.run("exec", "b", "--", sys.executable, "-IS", "-c", script)
 
 
-def test_affinity_and_traffic_policies(cluster):
+def test_affinity_and_traffic_policies(cluster, pod_network):
     assert len(cluster.servers("a", "sticky")) == 1
-    assert len({from_outside(cluster.ip["sticky"], 80) for _ in range(30)}) == 1
+    assert len({from_outside(*door(cluster, pod_network, "sticky")) for _ in range(30)}) == 1
     assert (cluster.servers("a", "local"), cluster.servers("c", "local")) == ({"b"}, {"c"})
     far, local = (cluster.specs[name]["ports"][0]["nodePort"] for name in ("far", "local"))
-    assert from_outside(WORKERS[0], far) == f"c {WORKERS[0]}"
-    assert [from_outside(ip, local) for ip in WORKERS] == ["b 127.0.0.1", "c 127.0.0.1"]
+    assert from_outside(WORKERS[0], far) == f"c {pod_network.plan.machine_ip('worker-0')}"
+    assert [from_outside(ip, local) for ip in WORKERS] == [f"{name} {pod_network.outside}" for name in "bc"]
 
 
 def test_rules_outlast_their_proxy_which_applies_a_policy_when_it_is_back(cluster):
@@ -361,12 +294,13 @@ def test_rules_outlast_their_proxy_which_applies_a_policy_when_it_is_back(cluste
     assert [cluster.do("a", "ask", cluster.ip[name])[0] for name in "bc"] == ["b", "c"]
 
 
-def test_a_stopped_data_path_lets_nothing_through_and_is_reported(cluster):
+def test_a_stopped_data_path_lets_nothing_through_and_is_reported(cluster, pod_network):
     pid = cluster.data_path("status")["pid"]
     os.kill(pid, signal.SIGSTOP)
     try:
         with ThreadPoolExecutor() as pool:
-            waiting = pool.submit(cluster.do, "a", "ask", cluster.ip["b"])
+            seconds, error = (1, "TimeoutError") if pod_network.private else (20, "OSError")
+            waiting = pool.submit(cluster.do, "a", "ask", cluster.ip["b"], timeout=seconds)
             assert cluster.run("exec", "a", "--", "echo", "started").strip() == "started"
             assert cluster.do("b", "ask", "127.0.0.1").startswith("b ")
             said = (
@@ -375,7 +309,7 @@ def test_a_stopped_data_path_lets_nothing_through_and_is_reported(cluster):
                 cluster.run("trace", "pod/a", "svc/far", status=1),
             )
             assert all("the data path" in text and f"kill -CONT {pid}" in text for text in said), said
-            assert waiting.result() == "OSError"
+            assert waiting.result() == error
     finally:
         os.kill(pid, signal.SIGCONT)
     until(lambda: cluster.do("a", "ask", cluster.ip["b"]).startswith("b "))

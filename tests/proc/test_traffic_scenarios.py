@@ -15,6 +15,7 @@ capstan: 1
 cluster:
   masters: 1
   workers: 2
+  podNetwork: loopback
   profile: kubernetes
   objects:
   - {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}
@@ -32,8 +33,8 @@ checks: [{availability: {atMost: 0%, during: partition}}]
 """
 
 
-def test_a_cut_between_workers_is_confirmed_by_connections_and_drawn(tmp_path):
-    (tmp_path / "s.yaml").write_text(SCENARIO)
+def test_a_cut_between_workers_is_confirmed_by_connections_and_drawn(tmp_path, pod_network):
+    (tmp_path / "s.yaml").write_text(SCENARIO.replace("loopback", pod_network.name))
     Shell(tmp_path).run("run", "s.yaml", "--world", "proc", "--out", "run", status=2)
     assert "it would be ok: " in (tmp_path / "run/verdict.json").read_text()
     cut, reset = json.loads((tmp_path / "run/run.json").read_text())["strikes"]
@@ -69,8 +70,9 @@ def test_without_seccomp_the_commands_say_what_is_missed(tmp_path, monkeypatch):
         assert "faults cannot reach a command here" in shell.run("run-on", "worker-0", "true", status=1)
 
 
-def test_a_connection_counts_as_answered_only_if_it_has_reached_a_server(tmp_path):
+def test_a_connection_counts_as_answered_only_if_it_has_reached_a_server(tmp_path, pod_network):
     head = SCENARIO.partition("workload:")[0].replace("[{port: 80}]", "[{name: a, port: 80}, {name: b, port: 81}]")
+    head = head.replace("loopback", pod_network.name)
     options = {"open": "port: a", "deaf": "port: b", "asking": 'send: "GET / HTTP/1.0\\r\\n\\r\\n"'}
     clients = "".join(
         f"- {{type: tcp, name: {name}, clients: 1, rate: 10, timeout: 500ms, options: {{service: web, {more}}}}}\n"

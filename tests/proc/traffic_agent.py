@@ -12,6 +12,7 @@ from contextlib import suppress
 
 NAME = os.environ["HOSTNAME"]
 kept = {}
+clients = []
 
 
 class Server(socketserver.ThreadingTCPServer):
@@ -21,14 +22,18 @@ class Server(socketserver.ThreadingTCPServer):
 
 class Echo(socketserver.StreamRequestHandler):
     def handle(self):
+        clients.append(self.client_address)
         with suppress(OSError):
             for line in self.rfile:
                 self.wfile.write(f"{NAME} {self.client_address[0]} ".encode() + line)
+                if line == b"bye\n":
+                    return
 
 
 class EchoDatagram(socketserver.BaseRequestHandler):
     def handle(self):
         data, sock = self.request
+        clients.append(self.client_address)
         sock.sendto(f"{NAME} {self.client_address[0]} ".encode() + data, self.client_address)
 
 
@@ -52,14 +57,14 @@ def ask(ip, port=80, timeout=20):
         return sock.makefile().readline().strip()
 
 
-def udp(ip, port=80, timeout=20, connected=False, answers=1):
+def udp(ip, port=80, timeout=20, connected=False, answers=1, text="x"):
     with socket.socket(type=socket.SOCK_DGRAM) as sock:
         sock.settimeout(timeout)
         if connected:
             sock.connect((ip, port))
-            sock.send(b"x")
+            sock.send(text.encode())
         else:
-            sock.sendto(b"x", (ip, port))
+            sock.sendto(text.encode(), (ip, port))
         return ", ".join(sock.recv(100).decode() for _ in range(answers))
 
 
@@ -95,18 +100,33 @@ def batch(how, ip, port=80, timeout=20):
         return [sock.recv(100).decode() for _ in "12"]
 
 
+def evaluate(code):
+    """Runs lines of Python, and returns the value of the last."""
+    *before, last = code.strip().splitlines()
+    exec("\n".join(before), globals())
+    return eval(last)
+
+
+def ping(ip, timeout=20):
+    with socket.socket(type=socket.SOCK_DGRAM, proto=socket.IPPROTO_ICMP) as sock:
+        sock.settimeout(timeout)
+        sock.sendto(struct.pack("!B5xH", 8, 1) + b"echo", (ip, 0))
+        answer, (sender, _) = sock.recvfrom(99)
+        return f"{answer[8:].decode()} from {sender}"
+
+
 class Orders(socketserver.StreamRequestHandler):
     def handle(self):
         verb, args, options = json.loads(self.rfile.readline())
         began = time.monotonic()
         try:
-            verbs = {"connect": connect, "say": say, "ask": ask, "udp": udp, "batch": batch, "lookup": lookup}
-            result = verbs[verb](*args, **options)
+            result = globals()[verb](*args, **options)
         except OSError as error:
             result = type(error).__name__
         self.wfile.write(json.dumps([result, time.monotonic() - began]).encode())
 
 
+socketserver.UDPServer.max_packet_size = 1 << 16
 local = Server(("127.0.0.1", 9001), Echo)
 orders = Server(("", 9000), Orders)
 for server in (socketserver.UDPServer(("", 80), EchoDatagram), Server(("", 80), Echo), local):
