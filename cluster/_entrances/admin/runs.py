@@ -40,6 +40,7 @@ from cluster._experiments.scenario.components import (
     with_pod_network,
 )
 from cluster._experiments.scenario.model import WORLDS, Scenario
+from cluster._experiments.scenario.parse_context import SHIPPED
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
 from cluster._kubernetes.topology import member_spec
 from cluster._world.proc.layout import Layout
@@ -247,7 +248,7 @@ def pod_network_of_hunt(scenario: Scenario, file: str, world: str) -> str:
     shape = scenario.shape
     if world != "proc" or scenario.nemesis is None or shape.pod_network or shape.only == "store" or shape.pack:
         return ""
-    if not file or files.find(file).absolute().parent != files.SHIPPED / "hunt":
+    if not file or files.find(file).absolute().parent != SHIPPED / "hunt":
         return ""
     name, sentence = best_pod_network()
     notice(f"note: {sentence}")

@@ -33,7 +33,7 @@ from cluster._entrances.cli.exit_status import INTERRUPTED
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution import run_directory
-from cluster._experiments.execution.cluster_setup import check_supported
+from cluster._experiments.execution.cluster_setup import check_pod_network_fits, check_supported
 from cluster._experiments.execution.context import RunEnvironment, cluster_spec
 from cluster._experiments.execution.runner import Runner, simulate
 from cluster._experiments.history.run import Run
@@ -123,7 +123,8 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     scenario, more = with_pod_network(scenario, network), (*flags["more"], *pod_network_options(network))
     scenario = runs.drawn(scenario, seed, chosen, running=bool(flags["on"]))
     if flags["on"]:
-        runs.spec_to_run_on(cluster_folder(flags["on"]))  # UsageError before anything is written
+        running = runs.spec_to_run_on(cluster_folder(flags["on"]))  # UsageError before anything is written
+        check_pod_network_fits(scenario.shape.pod_network, running, scenario.place)
     for name in ("keep", "jobs"):
         if flags[name] not in ("", "auto"):
             raise UsageError("is for a campaign, and this is one run", place=f"--{name}", remedy="add --seeds N")
