@@ -1,0 +1,98 @@
+"""The commands, the Python API and the live page on one cluster with the pod network `private`."""
+
+import re
+import socket
+import subprocess
+import sys
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+
+import capstan
+from tests.proc.harness import LAUNCH, PATIENCE, Shell, until
+from tests.proc.test_ui import serving
+from tests.subnets import SUBNET
+
+pytestmark = pytest.mark.proc
+
+OBJECTS = """
+{apiVersion: v1, kind: Pod, metadata: {name: web, labels: {app: web}}, spec: {containers: [{name: a, image: nginx}]}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: inner}, spec: {selector: {app: web}, ports: [{port: 80}]}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: outer}
+spec: {type: NodePort, selector: {app: web}, ports: [{port: 80}]}
+"""
+
+
+def answers(address):
+    ip, _, port = address.partition(":")
+    with suppress(ConnectionError), socket.create_connection((ip, int(port)), PATIENCE) as sock:
+        sock.sendall(b"GET / HTTP/1.0\r\n\r\n")
+        return b"pod: web" in sock.makefile("rb").read()
+
+
+@pytest.fixture(scope="module")
+def shell(own_network, tmp_path_factory):
+    shell = Shell(tmp_path_factory.mktemp("private"))
+    with shell.up("--pod-network", "private") as printed:
+        assert f"worker-0 (10.240.1.1) at 127.{SUBNET}.1.1" in printed
+        shell.run("apply", "-f", shell.file("web.yaml", OBJECTS))
+        [shell.port] = (capstan.ExposedPort(**each) for each in shell.data("status")["exposed_ports"])
+        until(lambda: answers(shell.port.address))
+        yield shell
+
+
+def test_get_and_status_name_the_address_that_answers(shell):
+    printed = shell.attempt("get", "svc")
+    assert f"service/outer at {shell.port.address} " in printed.error
+    assert "port-forward" in printed.error
+    assert "127." not in printed.out
+    assert re.search(rf"default/outer .* {shell.port.address}\n.*pod network: private", shell.run("status"), re.DOTALL)
+
+
+def test_python_gives_the_same_address(shell):
+    """It runs in a process of its own, because the bus's sockets of this one are not in the test's network."""
+    script = f"""
+import capstan
+with capstan.Cluster.connect(directory={str(shell.folder)!r}) as cluster:
+    print(cluster.exposed_ports("inner"), cluster.exposed_ports("outer"), cluster.exposed_ports())
+"""
+    printed = subprocess.check_output([sys.executable, "-c", script], cwd=Path(LAUNCH).parent, text=True)
+    assert printed == f"[] {[shell.port]} {[shell.port]}\n"
+
+
+@pytest.mark.parametrize(
+    ("words", "status", "text"),
+    [
+        ("worker-0 svc/inner", 0, "sees the client as 10.240.1.1"),
+        ("worker-0 pod/web:81", 1, "nothing listens there"),
+        ("pod/web svc/kubernetes", 0, "10.240.0.250:6443"),
+        ("pod/web 192.0.2.7:443", 0, "outside of the cluster"),
+        ("outside worker-0:8080", 1, "it is no NodePort or hostPort"),
+        ("outside svc/inner", 2, "a ClusterIP is not reached"),
+    ],
+)
+def test_trace(shell, words, status, text):
+    assert text in shell.run("trace", *words.split(), status=status)
+
+
+def test_trace_from_outside_begins_at_the_address_that_the_shell_dials(shell):
+    assert shell.port.address in shell.run("trace", "outside", "worker-0:" + shell.port.address.partition(":")[2])
+
+
+def test_a_worker_without_an_address_is_refused(shell):
+    assert "at most 224 workers" in shell.run("node", "add", "worker-224", status=2)
+    assert not [name for name in shell.control("hosts") if "224" in name]
+
+
+def test_the_page_asks_a_service_from_a_node_and_keeps_the_network_in_its_scenario(shell):
+    with serving(shell) as ui:
+        ui.do("requests", id="Service/default/inner", on=True)
+        until(lambda: re.search(r"^10\.240\.1\.1 .*GET / HTTP/1.1", shell.run("logs", "web"), re.MULTILINE))
+        ui.do("strike", entry={"pause": "proxy-0", "for": "1s"})
+        ui.do("save", name="kept")
+    assert "podNetwork: private" in (shell.folder / "kept.yaml").read_text()
