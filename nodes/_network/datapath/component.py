@@ -338,7 +338,7 @@ class DataPath:
     def _open(self, message: Message) -> Message:
         source, to = self._ends(message)
         leaves = self._router.leaves(to)
-        reply = to.protocol == "UDP" and (to.ip, to.port) in self._wire.reply_addresses
+        reply = to.protocol == "UDP" and (to.ip, to.port) in self._datagrams.reply_addresses
         own = to.ip == source.ip and not self._router.is_service(to)
         if reply or own or (leaves and self._router.may_leave(source, to)):
             return {"port": local_port(to.port)}

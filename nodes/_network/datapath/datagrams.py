@@ -62,9 +62,10 @@ class _Session:
 
 
 class Datagrams:
-    def __init__(self, readers: Readers, router: Router, faults: TrafficFaults, wire: Wire) -> None:
+    def __init__(self, readers: Readers, router: Router, faults: TrafficFaults, wire: Wire | None = None) -> None:
         self.listeners = Listeners(readers, self._from_listener)
-        self._wire = wire
+        self._wire = wire or Wire(readers)
+        self.reply_addresses = self._wire.reply_addresses
         self._loop = readers.loop
         self._router = router
         self._faults = faults

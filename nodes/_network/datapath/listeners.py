@@ -60,8 +60,8 @@ class Listeners:
         self._public: dict[ServiceAddress, Listener] = {}
         self._private: dict[ServiceAddress, Listener] = {}
 
-    def publish(self, address: ServiceAddress, ip: str) -> None:
-        """Serves a Service's port at this address of the machine. OSError if the port is taken."""
+    def publish(self, address: ServiceAddress, ip: str = "") -> None:
+        """Serves a Service's port at `ip`, or else at its own address. OSError if the port is taken."""
         if address not in self._public:
             self._public[address] = self._open(address, local_port(address.port), ip)
 

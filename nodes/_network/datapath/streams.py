@@ -60,14 +60,14 @@ class Attempt:
 
 
 class Streams:
-    def __init__(self, readers: Readers, router: Router, faults: TrafficFaults, wire: Wire) -> None:
+    def __init__(self, readers: Readers, router: Router, faults: TrafficFaults, wire: Wire | None = None) -> None:
         self.listeners = Listeners(readers, self._accept)
         self.relays: dict[Relay, Route] = {}
         self._readers = readers
         self._loop = readers.loop
         self._router = router
         self._faults = faults
-        self._wire = wire
+        self._wire = wire or Wire(readers)
         self._waiting: dict[Attempt, None] = {}
         self._expected: dict[tuple[ServiceAddress, str], deque[Attempt]] = {}
         self.members: OrderedDict[tuple[str, int, str], str] = OrderedDict()
