@@ -1,4 +1,4 @@
-"""Builds image archives from the Debian packages of this machine, without any network.
+"""Builds image archives from the programs of this machine, without any network.
 
 `archive("redis")` returns a file as `docker save` writes it, of the image `redis:debian` (see NAMES). Each is built
 once and then kept in the temporary folder, until this file or one of its programs changes.
@@ -13,9 +13,12 @@ once and then kept in the temporary folder, until this file or one of its progra
 | etcd | etcd and etcdctl in /usr/local/bin, and no shell, as in the official image; it is not among NAMES |
 | nats | nats-server as the entrypoint, and no shell, as in the official image; it is not among NAMES |
 | python | python3 with sqlite3, json and the modules that these import; it is not among NAMES |
+| erlang | escript and epmd, with the applications kernel, stdlib and compiler; it is not among NAMES |
+| mongo | mongod and the shell mongo, from conda-forge; it is not among NAMES |
+| consul | consul, from conda-forge; it is not among NAMES |
 
-nginx, redis, postgres and python stand on the layer of busybox and on one with glibc, util-linux's setpriv and
-`gosu USER COMMAND...`.
+All but busybox, etcd and nats stand on the layer of busybox and on one with glibc, util-linux's setpriv and
+`gosu USER COMMAND...`. Debian has neither MongoDB nor Consul, so their programs are looked for on PATH.
 """
 
 import fcntl
@@ -303,6 +306,41 @@ def _python(layer, glibc):
     return {"Cmd": ["python3"]}
 
 
+def _erlang(layer, glibc):
+    home = program("escript", "erlang-base").resolve().parent.parent
+    [runtime] = home.glob("erts-*/bin")
+    names = ("beam.smp", "erlexec", "erl_child_setup", "inet_gethost", "epmd")
+    layer.programs([home / "bin/escript", *(runtime / name for name in names)], glibc)
+    for pattern in ("bin/erl", "bin/*.boot", *(f"lib/{name}-*/ebin/*" for name in ("kernel", "stdlib", "compiler"))):
+        for path in sorted(home.glob(pattern)):
+            layer.copy(path)
+    return {"Env": [f"PATH={PATH}:{home}/bin:{runtime}"]}
+
+
+def _from_conda(layer, glibc, package, *names):
+    """Copies programs of a conda environment, with their libraries, to the same places below /usr/local."""
+    for name in names:
+        found = shutil.which(name) or pytest.skip(f"needs {name} on PATH, from conda-forge's package {package}")
+        path = Path(found).resolve()
+        linked = subprocess.run(["ldd", path], capture_output=True, text=True).stdout  # it fails on a static program
+        for each in (path, *(Path(os.path.normpath(each)) for each in re.findall(r"(/\S+) \(0x", linked))):
+            inside = each.is_relative_to(path.parents[1])
+            target = "usr/local" / each.relative_to(path.parents[1]) if inside else each.relative_to("/")
+            if str(target) not in layer.paths | glibc.paths:
+                layer.copy(each, target)
+
+
+def _mongo(layer, glibc):
+    _from_conda(layer, glibc, "mongodb=5.0", "mongod", "mongo")
+    layer.folder("data/db")
+    return {"Cmd": ["mongod"]}
+
+
+def _consul(layer, glibc):
+    _from_conda(layer, glibc, "consul", "consul")
+    return {"Cmd": ["consul"]}
+
+
 def _etcd():
     layer = _accounts(Layer()).folder("tmp", 0o1777).file("etc/nsswitch.conf", "hosts: files dns\n")
     layer.programs([program("etcd", "etcd-server"), program("etcdctl", "etcd-client")], into="usr/local/bin")
@@ -324,8 +362,9 @@ def _build(name):
     layers, config = [_busybox_layer()], {"Cmd": ["sh"], "Env": [f"PATH={PATH}"]}
     if name != "busybox":
         layers += [_glibc_layer(), Layer()]
-        fill = {"nginx": _nginx, "redis": _redis, "postgres": _postgres, "python": _python}[name]
-        config |= fill(layers[2], layers[1])
+        fills = {"nginx": _nginx, "redis": _redis, "postgres": _postgres, "python": _python}
+        fills |= {"erlang": _erlang, "mongo": _mongo, "consul": _consul}
+        config |= fills[name](layers[2], layers[1])
     return docker_archive(f"{name}:debian", layers, **config)
 
 
