@@ -5,23 +5,22 @@ No data path runs here, since none of this may need one."""
 
 import errno
 import json
-import os
 import selectors
-import signal
 import socket
 import subprocess
 import sys
 import threading
-from contextlib import ExitStack
+import uuid
+from contextlib import ExitStack, suppress
 
 import pytest
 
 from cluster._base.addresses import MACHINE_LOCALHOST
-from cluster._world.proc.netns import server as netns_server
-from cluster._world.proc.netns.client import PodNetwork
+from cluster._world.proc.netns.client import PodNetwork, open_connection
 from cluster._world.proc.netns.entering import enter_pod
 from cluster._world.proc.network import link, seccomp
 from cluster._world.proc.network.interceptor import Interceptor, Origin, _Caller
+from tests.lanes import ROOT
 from tests.proc.harness import until
 from tests.subnets import SUBNET, free_ports
 
@@ -113,16 +112,13 @@ class PrivatePods:
     private = True
 
     def __init__(self, stack, path):
-        self._stack, self._path = stack, str(path)
-        pid = netns_server.start(path, SUBNET)
-        stack.callback(os.waitpid, pid, 0)
-        stack.callback(os.kill, pid, signal.SIGKILL)
+        self._stack, self._path, self._test = stack, str(path), uuid.uuid4()
 
     def ip(self, number):
         return f"10.244.0.{number + 1}"
 
     def container(self, number, contained=True):
-        pod = PodNetwork(self._path, str(number), "worker-0", self.ip(number), "10.240.1.1")
+        pod = PodNetwork(self._path, f"{self._test}-{number}", "worker-0", self.ip(number), "10.240.1.1")
         return start(self._stack, lambda: enter_pod(pod))
 
 
@@ -163,17 +159,34 @@ class InterceptedPods:
         return evaluate
 
 
-@pytest.fixture
-def pods(tmp_path_factory, pod_network):
-    kind = PrivatePods if pod_network.private else InterceptedPods
-    with ExitStack() as stack:
-        yield kind(stack, tmp_path_factory.mktemp("run") / "network.sock")
+@pytest.fixture(scope="module")
+def netns_server(tmp_path_factory, pod_network):
+    """Yields the socket of a server of namespaces, or None on `loopback`."""
+    if not pod_network.private:
+        yield None
+        return
+    path = tmp_path_factory.mktemp("run") / "netns.sock"
+    code = f"from cluster._world.proc.netns import server\nserver.start({str(path)!r}, 1)\nopen(0).read()"
+    with subprocess.Popen([sys.executable, "-c", code], stdin=subprocess.PIPE, cwd=ROOT):
+        until(lambda: accepts(path))
+        yield path
+
+
+def accepts(path):
+    with suppress(OSError), open_connection(path):
+        return True
 
 
 @pytest.fixture
 def intercepted(tmp_path_factory):
     with ExitStack() as stack:
         yield InterceptedPods(stack, tmp_path_factory.mktemp("run") / "network.sock")
+
+
+@pytest.fixture
+def pods(request, netns_server):
+    with ExitStack() as stack:
+        yield PrivatePods(stack, netns_server) if netns_server else request.getfixturevalue("intercepted")
 
 
 @pytest.fixture

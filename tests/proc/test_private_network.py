@@ -11,7 +11,7 @@ import signal
 import socket
 import struct
 import sys
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
@@ -19,6 +19,8 @@ import pytest
 from cluster._base.address_plan import ROUTER, USERS_MACHINE
 from cluster._base.addresses import MACHINE_NAME, machine_ip
 from cluster._world import faults
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.netns import client as netns
 from tests.kubectl.kubectl import Kubectl
 from tests.kubectl.row import row
 from tests.proc.harness import until
@@ -155,6 +157,20 @@ for turn in range(40):
     while ":1B58 " in open("/proc/net/tcp").read(): time.sleep(0.001)
 list(answers)"""
     assert cluster.evaluate("a", again) == [cluster.ip["a"]]
+
+
+def test_the_data_path_keeps_no_listener_for_a_port_that_nobody_dials(cluster):
+    def is_free():
+        request = netns.socket_request("", socket.SOCK_STREAM)
+        with netns.as_socket(netns.ask(Layout.of(cluster.home).netns, **request)[1]) as sock, suppress(OSError):
+            sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            sock.setsockopt(socket.IPPROTO_IP, 15, 1)  # IP_FREEBIND
+            sock.bind((cluster.ip["c"], 80))
+            return True
+
+    until(lambda: cluster.do("a", "connect", cluster.ip["c"]) == "open" and not is_free())
+    until(is_free)
+    assert cluster.do("a", "say") == cluster.do("a", "ask", cluster.ip["c"]) == f"c {cluster.ip['a']}"
 
 
 def test_abstract_sockets_are_the_pods_own(cluster):
@@ -441,6 +457,15 @@ def test_a_restarted_kubelet_keeps_the_networks_of_its_pods(cluster):
         assert cluster.do("late", "ask", cluster.ip["c"]) == f"c {cluster.ip['late']}"
     assert cluster.do("a", "say") == f"c {cluster.ip['a']}"
     assert cluster.forward("c", 9001) == "c 127.0.0.1"
+
+
+def test_a_restarted_kubelet_releases_the_network_of_a_pod_that_was_deleted_meanwhile(cluster):
+    before = holdings(cluster)
+    with having(cluster, agent("missed")):
+        cluster.control("crash", name="kubelet-0")
+    assert holdings(cluster) - before
+    cluster.control("restart", name="kubelet-0")
+    until(lambda: holdings(cluster) <= before, lambda: holdings(cluster) - before)
 
 
 def test_a_data_path_that_was_killed_brings_back_host_ports_datagrams_and_pings(cluster):

@@ -12,7 +12,6 @@ from dataclasses import dataclass
 from functools import partial
 
 from cluster._world.proc.network.sockets import SocketAddress
-from nodes._network.datapath.listeners import MAX_PRIVATE
 from nodes._network.datapath.private.fabric import Fabric
 from nodes._network.datapath.private.packets import Packet
 from nodes._network.datapath.relay import Readers, reset
@@ -40,7 +39,6 @@ class Handshakes:
         self._streams = streams
         self._openings: dict[tuple[SocketAddress, SocketAddress], _Opening] = {}
         self._listeners: dict[SocketAddress, socket.socket] = {}
-        """The one that was used last comes last."""
 
     def receive(self, syn: Packet, source: End) -> None:
         opening = self._openings.get((syn.source, syn.target))
@@ -65,6 +63,9 @@ class Handshakes:
         now = self._loop.time()
         for opening in [each for each in self._openings.values() if each.ends_at < now]:
             self._give_up(opening)
+        # A listener is quickly made again, and its pod may have gone.
+        for address in self._listeners.keys() - {target for _, target in self._openings}:
+            self._close(address)
 
     def _dial(self, opening: _Opening) -> None:
         try:
@@ -90,13 +91,9 @@ class Handshakes:
             self._refuse(opening, errno.ECONNREFUSED)
 
     def _listen(self, address: SocketAddress) -> None:
-        if address in self._listeners:
-            self._listeners[address] = self._listeners.pop(address)
-            return
-        listener = self._listeners[address] = self._fabric.listen(address)
-        self._readers.add(listener, partial(self._accept, address))
-        if len(self._listeners) > MAX_PRIVATE:
-            self._close(next(iter(self._listeners)))
+        if address not in self._listeners:
+            listener = self._listeners[address] = self._fabric.listen(address)
+            self._readers.add(listener, partial(self._accept, address))
 
     def _close(self, address: SocketAddress) -> None:
         listener = self._listeners.pop(address)
