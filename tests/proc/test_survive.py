@@ -13,7 +13,7 @@ pytestmark = pytest.mark.proc
 
 
 @pytest.fixture
-def shell(tmp_path):
+def shell(tmp_path, own_network):
     if why := support.unavailable():
         pytest.skip(f"namespaces are forbidden: {why}")
     return Shell(tmp_path)
@@ -37,6 +37,7 @@ def test_a_flaw_of_a_program_is_named_and_its_twin_has_none(name, fault, helped,
     )
     answer = json.loads(done.out)
     assert (answer["world"], flaws(answer)) == ("proc", {(name, name)}), done.text
+    assert answer["podNetwork"] == "private"
     assert (answer["findings"][0]["proof"] or {}).get("helped") is helped
 
 
