@@ -86,7 +86,8 @@ class PrivateWire(Wire):
 
     def visitor(self, listener: Listener, client: SocketAddress, ip: str) -> str:
         asked = listener.address.ip
-        if not is_private(asked) and (self._is_machine(asked) or asked in self._router.hosts):
+        is_of_host = not is_private(asked) and (self._is_machine(asked) or asked in self._router.hosts)
+        if is_of_host and not self._router.is_service(listener.address):
             return ip  # the hosts of masters talk to each other on loopback
         return USERS_MACHINE if account_of(listener.sock, client) in (0, os.geteuid()) else ""
 
