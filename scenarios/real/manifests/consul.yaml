@@ -1,4 +1,4 @@
-# Three servers of Consul. None is told its address: each looks for a private one among its interfaces.
+# Three servers of Consul. Each looks for a private address among its interfaces, since no setting gives it one.
 apiVersion: v1
 kind: Service
 metadata:

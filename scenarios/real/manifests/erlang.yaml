@@ -23,7 +23,7 @@ data:
             {ok, Addresses} -> [spawn(net_kernel, connect_node, [name(Each)]) || Each <- Addresses];
             {error, _} -> []
         end,
-        %% The leader is the process that holds this name. Of two that meet, the second loses the name and is told so.
+        %% The leader is the process that holds this name. When two meet, one loses the name and gets a message.
         global:register_name(leader, self(), fun global:random_notify_name/3),
         Role = case global:whereis_name(leader) =:= self() of true -> leader; false -> follower end,
         ok = file:write_file("/tmp/next", io_lib:format("~s of ~b~n", [Role, 1 + length(nodes())])),
