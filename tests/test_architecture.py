@@ -136,6 +136,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._kubernetes.api": ("cluster._base.errors",),
     "cluster._experiments.scenario": (
+        "cluster._base.address_plan",
         "cluster._world.container_rules",
         "cluster._world.power",
         "cluster._base.formats",
@@ -161,6 +162,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._world.proc",
     ),
     "cluster._experiments.history": (
+        "cluster._base.address_plan",
         "cluster._world.power",
         "cluster._base.cluster_names",
         "cluster._base.spool",
@@ -214,6 +216,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     ),
     "cluster._kubernetes.scheduler": REACH,
     "cluster._experiments.report": (
+        "cluster._base.address_plan",
         "cluster._world.power",
         "cluster._base.formats",
         "cluster._base.cluster_names",
@@ -254,6 +257,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._base.units",
     ),
     "cluster._experiments.survival": (
+        "cluster._base.address_plan",
         "cluster._base.config",
         "cluster._base.documents",
         "cluster._base.errors",

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import errno
-import os
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -47,7 +46,7 @@ def as_failures() -> Iterator[None]:
     except OSError as error:
         if error.errno in OUR_LIMITS:
             raise
-        raise failure(RESET if isinstance(error, ConnectionError) else os.strerror(error.errno or 0)) from None
+        raise failure(RESET if isinstance(error, ConnectionError) else error.strerror or RESET) from None
 
 
 @contextmanager
