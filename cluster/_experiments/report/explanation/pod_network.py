@@ -38,7 +38,10 @@ class _Sign:
 
 _SIGNS = (
     _Sign(r"all map to this node", _ADDRESSES),  # MongoDB
-    _Sign(r"(?:no|multiple) private (?:ipv4|ip) address", "a pod has no interface with its own address"),  # memberlist
+    _Sign(  # memberlist finds no address, or its members announce that of localhost to each other
+        r"(?:no|multiple) private (?:ipv4|ip) address|EventMemberJoin: \S+ 127\.0\.0\.1\b",
+        "a pod has no interface with its own address",
+    ),
     _Sign(r"permission denied \(you must be root\)", "no container may change the network, which is the machine's"),
     _Sign(
         rf"\beth0\b.*(?:no such|does not exist|not found)|(?:no such|{_FAILS}.* (?:find|get)\b).*\beth0\b",

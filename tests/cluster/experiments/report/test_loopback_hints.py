@@ -14,6 +14,7 @@ CERTAIN = [
     MONGO,
     "Failed to get final advertise address: No private IP address found, and explicit IP not provided",
     "==> No private IPv4 address found",
+    "[INFO]  agent.server.serf.lan: serf: EventMemberJoin: consul-1 127.0.0.1",
     "==> Multiple private IPv4 addresses found. Please configure one with 'bind' and/or 'advertise'.",
     "iptables v1.8.9 (nf_tables): Could not fetch rule set generation id: Permission denied (you must be root)",
 ]
