@@ -86,6 +86,12 @@ proc/test_traffic_scenarios.py a_connection_counts private
 proc/test_private_leaks.py so_is_one_from_a_process
 proc/test_private_network.py pods_that_come_and_go 500
 proc/test_private_network.py two_clusters
+proc/test_private_network.py an_admission_webhook
+proc/test_private_network.py a_data_path_that_was_killed
+proc/test_private_network.py all_containers_of_a_pod
+proc/test_traffic.py a_stopped_data_path private
+proc/test_traffic.py a_data_path_that_is_back private
+proc/test_traffic.py a_cut_holds private-loss
 proc/test_private_network.py a_restarted_kubelet
 
 # Benchmarks are no part of the product. The tests of their arithmetic and the cheap benchmarks stay.

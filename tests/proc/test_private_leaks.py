@@ -13,6 +13,7 @@ from contextlib import suppress
 import pytest
 
 from cluster._base.address_plan import PRIVATE_RANGES, ROUTER, USERS_MACHINE
+from cluster._base.errors import StatusError
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.network.client import connect
 from cluster._world.proc.network.resolver import resolve
@@ -88,7 +89,7 @@ def use_capstans_clients(cluster):
             for ip in (cluster.ip["web"], cluster.ip["b"], NOBODYS[0]):
                 with suppress(OSError):
                     (await asyncio.wait_for(connect(ip, 80, source, path), 0.05)).close()
-        with suppress(OSError):
+        with suppress(OSError, StatusError):
             await asyncio.wait_for(resolve("web.", "10.96.0.10", USERS_MACHINE, path), 0.05)
 
     asyncio.run(as_workloads())

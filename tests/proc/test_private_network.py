@@ -2,6 +2,7 @@
 
 Pods a and b are on worker-0, and c is on worker-1. A short timeout stands only where no answer may come."""
 
+import errno
 import fcntl
 import itertools
 import os
@@ -302,6 +303,13 @@ def test_an_ephemeral_container_is_in_its_pods_network(cluster, name):
     assert cluster.evaluate(name, "os.readlink('/proc/self/ns/net')") in said
 
 
+def test_root_cannot_undo_the_mounts_although_it_shares_their_user_namespace(cluster):
+    unmount = "libc = ctypes.CDLL(None, use_errno=True)\nlibc.umount2(b'/proc/sys', 2), ctypes.get_errno()"
+    assert cluster.evaluate("a", unmount) == [-1, errno.EPERM]
+    paths = ["/proc/sys/net/ipv4/ip_forward", "/sys/class/net/eth0/mtu"]
+    assert cluster.evaluate("a", f"[os.statvfs(path).f_flag & os.ST_RDONLY for path in {paths}]") == [1, 1]
+
+
 def test_an_admission_webhook_in_a_pod(cluster):
     server, *others = webhook_objects("worker-1", timeoutSeconds=2)
     attempt = "create", "configmap", "hooked", "--dry-run=server"
@@ -443,7 +451,7 @@ def test_pods_that_come_and_go_leave_nothing(cluster, count):
             *(brief | {"metadata": {"name": f"p{batch}-{i}", "labels": {"brief": ""}}} for i in range(at_once))
         )
         until(lambda: cluster.run("get", "pods", "-l", "brief").count("Completed") == at_once)
-        assert holdings(cluster) > before
+        assert len(holdings(cluster) - before) >= at_once
         cluster.run("delete", "pods", "-l", "brief")
     until(lambda: holdings(cluster) <= before, lambda: holdings(cluster) - before)
     until(lambda: all(map(int.__le__, descriptors(), open_before)), lambda: (open_before, descriptors()))
