@@ -4,15 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import json
-import socket
 from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 
-from cluster._base.address_plan import is_private, to_loopback
 from cluster._kubernetes.api import meta
 from cluster._world.host import Host
 from cluster._world.proc.layout import NETNS_SOCKET
-from cluster._world.proc.netns import client as netns
+from cluster._world.proc.netns.client import bind_on_node
 from nodes.proxy.table import Object, ServiceTable
 
 REQUEST_SECONDS = 10.0
@@ -46,25 +44,12 @@ class HealthServers:
         while True:
             try:
                 with ExitStack() as stack:
-                    for sock in await self._bind(port, stack):
+                    for sock in await bind_on_node(self._netns, self._node_ip, port, stack):
                         stack.enter_context(closing(await asyncio.start_server(answer, sock=sock)))
                     await asyncio.Future()
             except OSError as error:
                 self._host.note("listen-failed", {"ip": self._node_ip, "port": port, "error": str(error)})
                 await asyncio.sleep(RETRY_SECONDS)
-
-    async def _bind(self, port: int, stack: ExitStack) -> list[socket.socket]:
-        """Returns a socket on the machine's loopback, and on a private pod network also one in the node's namespace."""
-        ip, sockets = self._node_ip, {}
-        if is_private(ip):
-            answer, fds = await netns.ask_later(self._netns, **netns.socket_request(ip, socket.SOCK_STREAM))
-            sockets[ip] = stack.enter_context(netns.as_socket(fds))
-            ip = to_loopback(ip, answer["subnet"])
-        sockets[ip] = stack.enter_context(socket.socket())
-        for address, sock in sockets.items():
-            sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            sock.bind((address, port))
-        return list(sockets.values())
 
 
 def _response(key: str, count: int) -> bytes:

@@ -160,7 +160,7 @@ list(answers)"""
     assert cluster.evaluate("a", again) == [cluster.ip["a"]]
 
 
-def test_the_data_path_keeps_no_listener_for_a_port_that_nobody_dials(cluster):
+def test_the_data_path_keeps_no_listener_for_an_idle_port(cluster):
     def is_free():
         request = netns.socket_request("", socket.SOCK_STREAM)
         with netns.as_socket(netns.ask(Layout.of(cluster.home).netns, **request)[1]) as sock, suppress(OSError):

@@ -15,11 +15,12 @@ import errno
 import os
 import socket
 from collections.abc import Mapping
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from cluster._base.address_plan import is_private, to_loopback
 from cluster._world.wire import pack, unpack
 
 MOST_SOCKETS = 64
@@ -113,6 +114,21 @@ def socket_request(ip: str, kind: int, family: int = socket.AF_INET, protocol: i
 async def socket_at(path: Path, ip: str, kind: int = socket.SOCK_STREAM, family: int = socket.AF_INET) -> socket.socket:
     """Returns a socket that does not block, in the namespace of the pod or node that has this address."""
     return as_socket((await ask_later(path, **socket_request(ip, kind, family)))[1])
+
+
+async def bind_on_node(path: Path, ip: str, port: int, stack: ExitStack) -> list[socket.socket]:
+    """Returns TCP sockets for a server on a node, which `stack` closes. One is on the machine's loopback, and for a
+    private address another is in the node's namespace."""
+    sockets = {}
+    if is_private(ip):
+        answer, fds = await ask_later(path, **socket_request(ip, socket.SOCK_STREAM))
+        sockets[ip] = stack.enter_context(as_socket(fds))
+        ip = to_loopback(ip, answer["subnet"])
+    sockets[ip] = stack.enter_context(socket.socket())
+    for address, sock in sockets.items():
+        sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        sock.bind((address, port))
+    return list(sockets.values())
 
 
 def as_socket(fds: list[int]) -> socket.socket:

@@ -57,7 +57,7 @@ class Arrivals:
         self._datagrams = datagrams
         self._first_queries = first_queries
         self._strangers: list[Packet] = []
-        """Packets from addresses that nobody is known to have. A pod's first packet may overtake the news of it."""
+        """Packets from addresses that no known pod or machine has. A pod's first packet may overtake its news."""
         fabric.watch(self._receive)
 
     def pods_changed(self) -> None:

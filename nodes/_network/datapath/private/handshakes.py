@@ -63,7 +63,7 @@ class Handshakes:
         now = self._loop.time()
         for opening in [each for each in self._openings.values() if each.ends_at < now]:
             self._give_up(opening)
-        # A listener is quickly made again, and its pod may have gone.
+        # The pod of an idle listener may have gone, and a new listener is quickly made.
         for address in self._listeners.keys() - {target for _, target in self._openings}:
             self._close(address)
 
@@ -105,7 +105,7 @@ class Handshakes:
             client, peer = self._listeners[address].accept()
         except BlockingIOError:
             return
-        except OSError:  # too many open files: those who wait are reset
+        except OSError:  # too many open files: the waiting clients are reset
             self._close(address)
             return
         opening = self._openings.get((peer, address))
