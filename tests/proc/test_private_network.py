@@ -6,6 +6,7 @@ import errno
 import fcntl
 import itertools
 import os
+import re
 import shlex
 import shutil
 import signal
@@ -24,6 +25,7 @@ from cluster._world.proc.layout import Layout
 from cluster._world.proc.netns import client as netns
 from tests.kubectl.kubectl import Kubectl
 from tests.kubectl.row import row
+from tests.lanes import ROOT
 from tests.proc.harness import until
 from tests.proc.traffic import NEVER, Cluster, from_outside, pod, service, webhook_objects
 from tests.subnets import OTHER_SUBNET, SUBNET, free_ports
@@ -31,7 +33,7 @@ from tests.subnets import OTHER_SUBNET, SUBNET, free_ports
 pytestmark = pytest.mark.proc
 
 NODES = ["10.240.1.1", "10.240.1.2"]
-DOORS = [machine_ip(SUBNET, f"worker-{i}") for i in range(2)]
+ON_LOOPBACK = [machine_ip(SUBNET, f"worker-{i}") for i in range(2)]
 ACROSS = {"src": ("worker-0",), "dst": ("worker-1",)}
 NET_ADMIN = {"securityContext": {"capabilities": {"add": ["NET_ADMIN"]}}}
 PATH = os.pathsep.join(("/usr/sbin", "/sbin", os.defpath))
@@ -218,10 +220,10 @@ def test_a_host_port_leads_to_its_pod_and_is_free_after_it(cluster):
     with having(cluster, agent("porter", container=host_port(9001))):
         assert cluster.do("c", "ask", NODES[0], 9001) == f"porter {cluster.ip['c']}"
         assert cluster.do("a", "udp", NODES[0], 9001) == f"porter {cluster.ip['a']} x"
-        assert from_outside(DOORS[0], 9001) == f"porter {USERS_MACHINE}"
-        assert datagram(DOORS[0], 9001) == f"porter {USERS_MACHINE} x"
+        assert from_outside(ON_LOOPBACK[0], 9001) == f"porter {USERS_MACHINE}"
+        assert datagram(ON_LOOPBACK[0], 9001) == f"porter {USERS_MACHINE} x"
         assert cluster.do("c", "connect", NODES[1], 9001) == "ConnectionRefusedError"
-    until(lambda: is_refused(DOORS[0], 9001))
+    until(lambda: is_refused(ON_LOOPBACK[0], 9001))
     assert cluster.do("c", "connect", NODES[0], 9001) == "ConnectionRefusedError"
     with cluster.socket_at(NODES[0]) as successor:
         successor.bind(("", 9001))
@@ -340,6 +342,34 @@ def test_an_init_container_redirects_with_iptables(cluster):
         assert cluster.do("meshed", "ask", cluster.ip["c"]).startswith("c ")
 
 
+def test_only_net_admin_may_write_the_sysctls_of_its_own_network(cluster):
+    write = "os.system('echo 77 > /proc/sys/{}')".format
+    with having(cluster, agent("admin", container=NET_ADMIN)):
+        assert cluster.evaluate("admin", write("net/core/somaxconn")) == 0
+        assert cluster.evaluate("admin", "open('/proc/sys/net/core/somaxconn').read()") == "77\n"
+        assert cluster.evaluate("admin", "os.statvfs('/proc/sys/kernel').f_flag & os.ST_RDONLY")
+    assert cluster.evaluate("a", write("net/core/somaxconn")) != 0
+    assert cluster.evaluate("a", "open('/proc/sys/net/core/somaxconn').read()") != "77\n"
+
+
+@needs_ip
+def test_the_lesson_shows_what_the_manual_says(cluster):
+    def shapes(text):
+        return {" ".join(re.sub(r"\d+", "N", line).split()) for line in text.splitlines()}
+
+    lesson = ROOT / "scenarios/manifests/lesson-pod-network.yaml"
+    steps = re.findall(r"^    \$ \w+ (.*)\n((?:    [^$].*\n)+)", (ROOT / "docs/pod-network.md").read_text(), re.M)
+    assert len(steps) == 5
+    cluster.run("apply", "-f", lesson)
+    try:
+        until(lambda: cluster.attempt("trace", "pod/here", "svc/there").status == 0)
+        until(lambda: cluster.attempt("exec", "here", "--", "true").status == 0)
+        for command, shown in steps:
+            assert shapes(shown) <= shapes(cluster.run(*command.split()))
+    finally:
+        cluster.run("delete", "-f", lesson)
+
+
 @needs_ip
 def test_net_admin_is_no_way_past_a_policy_or_a_partition(cluster):
     a, b, ports = cluster.ip["a"], cluster.ip["b"], itertools.count(7000)
@@ -377,7 +407,7 @@ def test_net_admin_is_no_way_past_a_policy_or_a_partition(cluster):
 
 def test_a_second_account_reaches_no_pod(cluster, other_account):
     """Nor can it leave a message by closing its socket before the data path has looked at it."""
-    address = DOORS[1], cluster.specs["far"]["ports"][0]["nodePort"]
+    address = ON_LOOPBACK[1], cluster.specs["far"]["ports"][0]["nodePort"]
     code = f"""
 import socket
 for kind in socket.SOCK_STREAM, socket.SOCK_DGRAM:
@@ -481,7 +511,7 @@ def test_a_data_path_that_was_killed_brings_back_host_ports_datagrams_and_pings(
         cluster.do("a", "connect", cluster.ip["c"])
         os.kill(cluster.data_path("status")["pid"], signal.SIGKILL)
         until(lambda: cluster.do("c", "ask", NODES[0], 9002, timeout=2).startswith("porter "))
-        assert from_outside(DOORS[0], 9002) == f"porter {USERS_MACHINE}"
+        assert from_outside(ON_LOOPBACK[0], 9002) == f"porter {USERS_MACHINE}"
         until(lambda: cluster.do("a", "udp", cluster.ip["far"], timeout=1) == f"c {cluster.ip['a']} x")
         assert cluster.do("a", "ping", cluster.ip["c"]).startswith("echo")
         assert cluster.do("a", "say") in ("", "ConnectionResetError"), "its connections have ended with it"

@@ -58,7 +58,10 @@ def enter_root(sandbox: Sandbox, cwd: str, terminals: int, own_system: int = -1)
     for name, target in LINKS.items():
         os.symlink(target, f"/dev/{name}")
     os.mkdir("/dev/shm")
-    _mount_all([_take(Bind(path, path), read_only=True) for path in KERNEL_SETTINGS if os.path.exists(path)])
+    settings = [_take(Bind(path, path), read_only=True) for path in KERNEL_SETTINGS if os.path.exists(path)]
+    if sandbox.rules_network and "NET_ADMIN" in sandbox.capabilities:  # these are the pod's own
+        settings.append(_take(Bind("/proc/sys/net", "/proc/sys/net")))
+    _mount_all(settings)
     # A volume becomes read-only last, since another one may need a mount point in it.
     sealed = _mount_all(binds, seal={bind.target for bind in sandbox.binds if bind.read_only})
     with kernel.doing(f"make the working directory {cwd}"):
