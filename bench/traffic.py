@@ -136,7 +136,7 @@ def _measure(prefix: tuple[str, ...], ip: str, relay: int, connections: int, sec
 
 
 def _compare(service: str, node: str, server: str, options: Options, network: str) -> list[Row]:
-    """`network` ends the name of each row."""
+    """Measures all ways in turn. `network` ends the name of each row."""
     ways = {
         "ours": (IN_CLIENT, service, call_blocking(Layout.of(folder(NAME)).network, "status")["pid"]),
         "plain": ((), server, 0),

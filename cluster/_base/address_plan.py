@@ -36,7 +36,7 @@ _SECOND_OCTETS = frozenset(map(str, (*range(96, 112), *range(192, 224), 240, 244
 _FIRST_POD_RANGE = 16
 _MACHINE_RANGES = (0, 1, 13, 14)
 _MEMBER_RANGES = (*_MACHINE_RANGES, *range(240, 244), *range(_FIRST_POD_RANGE, _FIRST_POD_RANGE + 24))
-"""For each /24 of a member's range, the third octet on loopback."""
+"""This gives the third octet on loopback for each /24 of a member's range."""
 _TEN = re.compile(r"10\.(\d+)\.\d+\.\d+")
 
 

@@ -56,7 +56,7 @@ def cluster(shared):
     shared.control("heal")
 
 
-def door(cluster, pod_network, name):
+def exposed(cluster, pod_network, name):
     """Returns the address at which the user's shell reaches a Service. On `private` only a NodePort leads in."""
     return (WORKERS[0], cluster.specs[name]["ports"][0]["nodePort"]) if pod_network.private else (cluster.ip[name], 80)
 
@@ -248,11 +248,11 @@ def test_an_isolation_holds_for_clients_outside_and_for_run_on(cluster, pod_netw
     run_on = ("run-on", "worker-1", "--", sys.executable, "-IS", "-c")
     assert cluster.run(*run_on, script.format(targets, 20) + "\nsys.exit(7)", status=7).split() == ["0", "0"]
     seen = pod_network.plan.machine_ip("worker-0") if pod_network.private else pod_network.outside
-    assert from_outside(*door(cluster, pod_network, "far")) == f"c {seen}"
+    assert from_outside(*exposed(cluster, pod_network, "far")) == f"c {seen}"
     cluster.run("isolate", "worker-1", "--kind", "tcp.*")
     assert cluster.run(*run_on, script.format(targets, NEVER)).split() == ["11", "11"]
     with pytest.raises(TimeoutError):
-        from_outside(*door(cluster, pod_network, "far"), NEVER)
+        from_outside(*exposed(cluster, pod_network, "far"), NEVER)
 
 
 def test_exec_is_in_the_pods_network(cluster):
@@ -264,7 +264,7 @@ def test_exec_is_in_the_pods_network(cluster):
 
 def test_affinity_and_traffic_policies(cluster, pod_network):
     assert len(cluster.servers("a", "sticky")) == 1
-    assert len({from_outside(*door(cluster, pod_network, "sticky")) for _ in range(30)}) == 1
+    assert len({from_outside(*exposed(cluster, pod_network, "sticky")) for _ in range(30)}) == 1
     assert (cluster.servers("a", "local"), cluster.servers("c", "local")) == ({"b"}, {"c"})
     far, local = (cluster.specs[name]["ports"][0]["nodePort"] for name in ("far", "local"))
     assert from_outside(WORKERS[0], far) == f"c {pod_network.plan.machine_ip('worker-0')}"
