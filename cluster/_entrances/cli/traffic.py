@@ -45,6 +45,8 @@ udp_option = click.option("--udp", is_flag=True, help="UDP instead of TCP.")
 async def warn_of_unreached(session: Session) -> None:
     for why in await why_not_enforced(session.folder):
         print(f"note: faults and policies miss connections that pods open: {why}", file=sys.stderr)
+    for why in (await data_path.ask(Layout.of(session.folder).network, "status")).get("missed", ()):
+        print(f"note: a fault in force misses a pod: {why}", file=sys.stderr)
 
 
 def explain_low_ports(session: Session) -> None:

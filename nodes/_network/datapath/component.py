@@ -179,6 +179,8 @@ class DataPath:
         self._streams.rules_changed()
         self._datagrams.rules_changed()
         self._note_missed_rules()
+        for rule, why in self._router.on_host_network(self._network.rules.rules).items():
+            self._host.note("unreached", {"rules": [rule], "why": why})
 
     def _note_missed_rules(self) -> None:
         """For the evidence of a run: the rules that should hold for pods whose connections may pass by."""
@@ -273,6 +275,7 @@ class DataPath:
         return {}
 
     def _poweroff(self, message: Message) -> None:
+        self._streams.poweroff(message["machine"])
         node = self._router.nodes.pop(message["machine"], None)
         if node is not None:
             self._publish(node.rules)
@@ -299,7 +302,7 @@ class DataPath:
 
     def _pods(self, message: Message) -> None:
         for pod in message["pods"]:
-            self._router.pods[pod["ip"]] = End(pod["ip"], pod["machine"], pod["pod"])
+            self._router.add_pod(End(pod["ip"], pod["machine"], pod["pod"]))
             self._note_unreached(pod["unreached"])
             self._forward_host_ports(self._router.pods[pod["ip"]], pod.get("host_ports", ()))
         if self._arrivals is not None:
@@ -384,5 +387,6 @@ class DataPath:
             "pid": os.getpid(),
             "connections": len(self._streams.relays),
             "unreached": sorted(self._unreached),
+            "missed": sorted({*self._router.on_host_network(self._network.rules.rules).values()}),
             "nodes": sorted(self._router.nodes),
         }

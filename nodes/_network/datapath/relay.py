@@ -95,6 +95,12 @@ class Relay:
         else:
             self.close(abort=True)
 
+    def lose_power(self, direction: int) -> None:
+        """The sender of this direction is about to be killed by a power cut. Its kernel closes the connection as usual,
+        which would make a part of an answer look whole. So the other side gets a reset in place of that end."""
+        if self._pipes and not self._pipes[direction].ended:
+            self._pipes[direction].was_reset = True
+
     def pipe_ended(self) -> None:
         if all(pipe.done for pipe in self._pipes):
             self.close(abort=False)

@@ -6,7 +6,7 @@ names here (cluster/_base/cluster_names.py), and a node's policies those of its 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from ipaddress import ip_address, ip_network
 from random import Random
@@ -17,8 +17,9 @@ from cluster._base.address_plan import is_private, is_users_machine
 from cluster._base.addresses import API_PORT
 from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from, split
 from cluster._kubernetes.api.network_policy import Decision, Direction, Peer, PolicySet
-from cluster._world.faults import OUTSIDE, POD
+from cluster._world.faults import OUTSIDE, POD, Link, Rule
 from cluster._world.host import Bus
+from cluster._world.protocol_rules import PROTOCOL_RULES
 from nodes._network.datapath.contacts import ContactBook, Way
 from nodes._proxy.balance import EndpointBalancer
 from nodes.proxy.table import Endpoint, ForwardingRule, ServiceAddress
@@ -111,6 +112,8 @@ class Router:
         self.machines: dict[str, End] = {}
         self.pods: dict[str, End] = {}
         """Both by address."""
+        self._host_pods: dict[str, End] = {}
+        """The pods with hostNetwork, by their names in fault rules."""
         self.hosts: dict[str, End] = {}
         """The hosts that have an address of their own, by that address."""
         self.host_ports: dict[ServiceAddress, tuple[End, int]] = {}
@@ -153,6 +156,24 @@ class Router:
         for kind, name, value in message["objects"]:
             node.policies.set(kind, name, value)
         return [*removed, *rules]
+
+    def add_pod(self, pod: End) -> None:
+        self.pods[pod.ip] = pod
+        self._host_pods.pop(pod.name, None)
+        if pod.ip in self.machines:
+            self._host_pods[pod.name] = pod
+
+    def on_host_network(self, rules: Iterable[Rule]) -> dict[str, str]:
+        """Returns the IDs of the rules for traffic that name a pod with hostNetwork but not its node, each with why it
+        misses that pod."""
+        return {
+            rule.id: f"{pod.pod} has hostNetwork, so its traffic is its node's; name {pod.machine} in a network fault"
+            for rule in rules
+            if rule.TYPE in PROTOCOL_RULES or rule.matches_traffic(_some_link(rule))
+            for side in (rule.src, rule.dst)
+            for name in side
+            if (pod := self._host_pods.get(name)) and pod.machine not in side
+        }
 
     def end(self, ip: str, machine: str = "") -> End:
         return self.machines.get(ip) or self.pods.get(ip) or self.hosts.get(ip) or End(ip, machine or OUTSIDE)
@@ -299,6 +320,11 @@ class Router:
 
     def allows(self, route: Route) -> bool:
         return self.decide(route, "Egress").allowed and self.decide(route, "Ingress").allowed
+
+
+def _some_link(rule: Rule) -> Link:
+    """Returns a link between the rule's two sides, which it matches if it is about traffic at all."""
+    return Link(next(iter(rule.src), ""), "one", next(iter(rule.dst), ""), "another")
 
 
 def _in_world(cluster: str, rule: ForwardingRule) -> ForwardingRule:

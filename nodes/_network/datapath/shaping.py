@@ -10,7 +10,7 @@ import math
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from itertools import pairwise, product
+from itertools import chain, pairwise, product
 from random import Random
 
 from cluster._base.addresses import BALANCER
@@ -80,11 +80,25 @@ class TrafficFaults:
         """TCP discards duplicates, and slows down before a queue overflows."""
         tcp = protocol == "tcp"
         kinds = ("tcp.syn", "tcp.data") if tcp else (f"{protocol}.data",)
-        for (src, dst), rule in product(pairwise(hops), self.rules.rules):
+        for (src, dst), rule in chain(product(pairwise(hops), self.rules.rules), self._between_ends(hops)):
             felt = not isinstance(rule, Duplicate if tcp else ConnectionFault) and any(map(rule.matches_kind, kinds))
             if felt and src != dst and self._matches(rule, src, dst):
                 state = self._state(rule, src, dst)
                 yield replace(rule, queue_seconds=math.inf) if tcp and isinstance(rule, Bandwidth) else rule, state
+
+    def _between_ends(self, hops: Sequence[End]) -> list[tuple[tuple[End, End], Rule]]:
+        """Returns the rules that name a pod at an end of a way through another node's NodePort, and that match neither
+        of its two links. A detour may avoid a fault between machines, but not one of a pod."""
+        if len(hops) < 3:
+            return []
+        ends = hops[0], hops[-1]
+        return [
+            (ends, rule)
+            for rule in self.rules.rules
+            if any(end.pod and end.name in (*rule.src, *rule.dst) for end in ends)
+            and self._matches(rule, *ends)
+            and not any(src != dst and self._matches(rule, src, dst) for src, dst in pairwise(hops))
+        ]
 
     def _matches(self, rule: Rule, src: End, dst: End) -> bool:
         link = Link(src.name if src.pod else src.host, src.machine, dst.name if dst.pod else dst.host, dst.machine)

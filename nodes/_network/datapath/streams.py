@@ -23,7 +23,7 @@ from nodes._network.datapath.http_faults import filters, rules_on
 from nodes._network.datapath.listeners import Listener, Listeners, listen, open_socket
 from nodes._network.datapath.relay import Readers, Relay, reset
 from nodes._network.datapath.routing import End, NoRoute, Route, Router
-from nodes._network.datapath.shaping import Flow, TrafficFaults
+from nodes._network.datapath.shaping import BACK, FORTH, Flow, TrafficFaults
 from nodes._network.datapath.wire import Wire
 from nodes.proxy.table import ServiceAddress
 
@@ -102,6 +102,12 @@ class Streams:
     def routes_changed(self) -> None:
         for attempt in [a for a in self._waiting if a.gate is not None and a.flow is None]:
             self._retry(attempt)
+
+    def poweroff(self, machine: str) -> None:
+        for relay, route in self.relays.items():
+            for direction, sender in ((FORTH, route.hops[0]), (BACK, route.hops[-1])):
+                if sender.machine == machine:
+                    relay.lose_power(direction)
 
     def expire(self) -> None:
         now = self._loop.time()

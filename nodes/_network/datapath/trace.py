@@ -39,7 +39,7 @@ def describe(
     router: Router, faults: TrafficFaults, source: End, route: Route | NoRoute, protocol: str
 ) -> dict[str, Any]:
     """{client, protocol, outcome: "open" or how it stops, hops: [...], server: [ip, port] or None}"""
-    links = [_link(faults, src, dst, protocol) for src, dst in pairwise(route.links)]
+    links = _links(faults, route.links, protocol)
     if isinstance(route, NoRoute):
         place = (route.hops or (source,))[-1].machine
         hops = [*links, Hop("service", place, route.reason, stops="refused" if route.refused else "dropped")]
@@ -52,7 +52,7 @@ def describe(
             *([*service, *egress, *links] if len(links) <= 1 else [*egress, links[0], *service, links[1]]),
             *_policy(router, route, "Ingress"),
             Hop("server", server.name, f"{server.ip}:{route.port}, {sees}"),
-            *(_link(faults, src, dst, protocol) for src, dst in pairwise(route.links[::-1])),
+            *_links(faults, route.links[::-1], protocol),
         ]
     hops = hops[: next((at + 1 for at, hop in enumerate(hops) if hop.stops), None)]
     for before, hop in pairwise(hops):
@@ -86,8 +86,19 @@ def _policy(router: Router, route: Route, direction: Direction) -> list[Hop]:
     return [hop] if decision.reason else []
 
 
-def _link(faults: TrafficFaults, src: End, dst: End, protocol: str) -> Hop:
-    ids = {rule.id for rule, _ in Flow(faults, (src, dst), protocol).effects[FORTH]}
+def _links(faults: TrafficFaults, hops: tuple[End, ...], protocol: str) -> list[Hop]:
+    """A rule between the two ends of a longer way is shown on its last link."""
+
+    def acting(way: tuple[End, ...]) -> set[str]:
+        return {rule.id for rule, _ in Flow(faults, way, protocol).effects[FORTH]}
+
+    by_link = [acting(pair) for pair in pairwise(hops)]
+    if by_link:
+        by_link[-1] |= acting(hops).difference(*by_link)
+    return [_link(faults, *pair, ids) for pair, ids in zip(pairwise(hops), by_link, strict=True)]
+
+
+def _link(faults: TrafficFaults, src: End, dst: End, ids: set[str]) -> Hop:
     rules = [r for r in faults.rules.rules if r.id in ids]
     seconds = sum(rule.seconds for rule in rules if isinstance(rule, Delay))
     stops = min(filter(None, map(_stops, rules)), default="")

@@ -4,6 +4,9 @@ from random import Random
 
 import pytest
 
+from cluster._world.container_rules import PauseContainer
+from cluster._world.faults import Partition
+from cluster._world.protocol_rules import HttpFault
 from nodes._network.datapath.routing import End, LoadBalancer, Router
 from nodes._network.datapath.trace import trace
 from nodes.proxy.table import SCHEDULER, ForwardingRule, ServiceAddress, ServiceTable
@@ -121,3 +124,19 @@ def test_an_external_address_passes_to_the_next_service_that_wants_it():
         table.service(None, each)
     assert (table.rules[shared].service, len(table.rules)) == ("default/s1", 3)
     assert table.service(first, None).set[shared].service == "default/s2"
+
+
+def test_a_fault_of_traffic_is_known_to_miss_a_pod_with_host_network():
+    router, on_node = Router(Random(0)), End("10.240.1.1", "worker-0", "ns/h")
+    router.machines[on_node.ip] = End(on_node.ip, "worker-0")
+    router.add_pod(on_node)
+    rules = [
+        Partition(id="cut", src=(on_node.name,)),
+        HttpFault(id="http", dst=(on_node.name,)),
+        Partition(id="with its node", src=(on_node.name, "worker-0")),
+        Partition(id="another", src=("pod/ns/a",)),
+        PauseContainer(id="no traffic", src=(on_node.name,)),
+    ]
+    assert sorted(router.on_host_network(rules)) == ["cut", "http"]
+    router.add_pod(End("10.244.0.2", "worker-0", "ns/h"))
+    assert router.on_host_network(rules) == {}
