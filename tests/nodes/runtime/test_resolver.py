@@ -2,6 +2,7 @@
 
 import pytest
 
+from cluster._base.address_plan import AddressPlan
 from nodes._kubelet.isolation import isolation_of
 from nodes._kubelet.runtime import RuntimeFailure
 from nodes._runtime import container_runtime
@@ -11,11 +12,11 @@ CLUSTER, MACHINE, OWN = "127.9.240.10", "127.255.0.53", "127.9.0.7"
 
 @pytest.fixture
 def resolver(monkeypatch):
-    monkeypatch.setattr(container_runtime, "machine_resolver", lambda: f"nameserver {MACHINE}\n")
+    monkeypatch.setattr(container_runtime, "machine_resolver", lambda plan: f"nameserver {MACHINE}\n")
 
     def lines(policy, cluster_dns=CLUSTER, **config):
         pod = {"metadata": {"name": "a", "namespace": "default"}, "spec": {"dnsPolicy": policy, "dnsConfig": config}}
-        return container_runtime._resolver(isolation_of(pod, {}, "worker-0", cluster_dns)).splitlines()
+        return container_runtime._resolver(isolation_of(pod, {}, "worker-0", cluster_dns), AddressPlan(9)).splitlines()
 
     return lines
 

@@ -330,4 +330,6 @@ def _cwd(message: Mapping[str, Any]) -> str:
 
 
 def _origin(message: Mapping[str, Any]) -> Origin | None:
-    return Origin(**message["origin"]) if message.get("origin") else None
+    if not (given := message.get("origin")):
+        return None
+    return Origin(**{**given, "host_ports": tuple(map(tuple, given.get("host_ports", ())))})
