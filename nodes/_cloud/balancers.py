@@ -23,14 +23,20 @@ class Balancers:
         self._misses: Counter[str] = Counter()
         self._serves: dict[str, Collection[str]] = {}
 
-    def ensure(self, wanted: Object, *, pretend: bool = False) -> str:
-        """Its address. `pretend`: a new one gets no nodes, and an old one stays as it is."""
-        old = self.by_id.get(wanted["id"], {})
-        taken = {each["ip"] for each in self.by_id.values() if each is not old}
+    def ensure(self, request: Object, *, pretend: bool = False) -> str:
+        """Returns the balancer's address. With `pretend` a new one gets no nodes, and an old one stays as it is.
+
+        The request's `published` has the address in each Service's status, by ID. Those are kept for their Services,
+        because a cluster that was restored from a backup has a cloud that knows none of them."""
+        wanted = dict(request)
+        published = wanted.pop("published", {})
+        old, had = self.by_id.get(wanted["id"], {}), published.get(wanted["id"])
+        kept = {ip for owner, ip in published.items() if owner not in self.by_id} - {had, old.get("ip")}
+        taken = kept | {each["ip"] for each in self.by_id.values() if each is not old}
         free = [ip for ip in map(str, IPv4Network(self._cidr).hosts()) if ip not in taken]
         if not free:
             raise StatusError("Forbidden", f"all addresses of {self._cidr} are in use")
-        ip: str = wanted["ip"] or old.get("ip") or free[0]
+        ip: str = wanted["ip"] or old.get("ip") or (had if had in free else free[0])
         if ip not in free:
             raise StatusError("Invalid", f"spec.loadBalancerIP {ip} is not a free address of {self._cidr}")
         if not all(node_port for _, _, node_port in wanted["ports"]):

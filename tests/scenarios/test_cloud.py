@@ -10,6 +10,7 @@ from cluster._kubernetes.api.views import taints
 from cluster._kubernetes.controllers.cloud.node import SHUTDOWN, UNINITIALIZED
 from cluster._world.faults import ApiFault, CloudFault, Partition
 from cluster._world.interface import eventually
+from nodes._cloud.balancers import Balancers
 from tests.scenarios.clusters import run_steady
 
 NAME = "my-nginx"
@@ -118,3 +119,9 @@ async def test_a_node_follows_its_instance(c):
     for host in ("kubelet-2", "proxy-2"):
         await c.world.remove(host)
     await c.until(lambda: not c.event_log.one("Node", "worker-2"), "deleted")
+
+
+def test_a_new_cloud_keeps_the_addresses_that_services_have_published():
+    cloud, published = Balancers("10.0.0.0/24", {}), {"a": "10.0.0.2", "b": "10.0.0.1", "moved": "10.9.0.1"}
+    requests = ({"id": name, "ip": "", "ports": [], "published": published} for name in ("new", "a", "moved", "b"))
+    assert list(map(cloud.ensure, requests)) == ["10.0.0.3", "10.0.0.2", "10.0.0.4", "10.0.0.1"]

@@ -35,8 +35,17 @@ class Call:
             self.due = context.monotonic + (Backoff(period, LONGEST_RETRY * period).delay(self.failures) or valid)
         return max(0.0, round(self.due - context.monotonic, 6))
 
-    def ask(self, failed: Callable[[str], Action], before: Sequence[Action] = (), after: Sequence[Action] = ()) -> Plan:
-        """The next reconciliation, which follows at once, finds the outcome here."""
+    def ask(
+        self,
+        failed: Callable[[str], Action],
+        before: Sequence[Action] = (),
+        after: Sequence[Action] = (),
+        *,
+        hints: Object | None = None,
+    ) -> Plan:
+        """The next reconciliation, which follows at once, finds the outcome here. `hints` are sent with the request,
+        but a change of them is no reason to ask again."""
+        request = {**self.request, **(hints or {})}
 
         def then(answers: Sequence[Object | StatusError]) -> Sequence[Action]:
             (answer,), self.due = answers, None
@@ -46,7 +55,7 @@ class Call:
             self.answer, self.failures = answer, 0
             return after
 
-        return Plan((*before, Ask((lambda client: self.send(self.verb, self.request),), then)), 0.0)
+        return Plan((*before, Ask((lambda client: self.send(self.verb, request),), then)), 0.0)
 
 
 class Calls:

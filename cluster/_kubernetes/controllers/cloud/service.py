@@ -39,7 +39,8 @@ def reconcile(view: View, key: str, context: Context) -> Plan:
         call, words = calls.of(key, "delete-balancer", {"id": meta.uid_of(service)}, context), ("Deleting", "Deleted")
     if not (wait := call.wait(context, context.timing.resync)):
         news = [[Emit(service, "Normal", f"{word}LoadBalancer", f"{word} load balancer")] for word in words]
-        return call.ask(partial(_failed, service), *(news if call.answer is None else ()))
+        before, after = news if call.answer is None else ((), ())
+        return call.ask(partial(_failed, service), before, after, hints={"published": _published(view)})
     if call.answer is None:
         return Plan((), wait)
     status = service.get("status") or {}
@@ -67,6 +68,16 @@ def _balancer(view: View, service: Object) -> Object:
         "local": spec.get("externalTrafficPolicy") == "Local",
         "sticky": spec.get("sessionAffinity") == "ClientIP",
         "sources": spec.get("loadBalancerSourceRanges") or [],
+    }
+
+
+def _published(view: View) -> dict[str, str]:
+    """Returns the address in the status of each Service that wants a balancer, by the Service's UID."""
+    return {
+        meta.uid_of(service): point["ip"]
+        for service in view.by_index("Service", _balanced, True)
+        for point in ((service.get("status") or {}).get("loadBalancer") or {}).get("ingress") or ()
+        if point.get("ip")
     }
 
 
