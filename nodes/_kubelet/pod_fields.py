@@ -152,7 +152,8 @@ BOTH, PROCESS, CONTAINER = ("container", "process"), ("process",), ("container",
 @dataclass(frozen=True, slots=True)
 class Gap:
     """Fields, each as Struct.field, that `runtimes` do not apply. `when` narrows that down, for the manual.
-    `asks_privately` takes the place of `asks` on the pod network `private`."""
+    `asks_privately` takes the place of `asks` on the pod network `private`. With `by_entry` it is asked about each
+    entry of a list, since that network applies some of them."""
 
     fields: str
     runtimes: tuple[str, ...]
@@ -160,6 +161,7 @@ class Gap:
     asks: Asks = is_set
     when: str = ""
     asks_privately: Asks | None = None
+    by_entry: bool = False
 
 
 def _security(*names: str) -> str:
@@ -170,6 +172,10 @@ def _security(*names: str) -> str:
 _NO_PRIVILEGES = "a container gets no rights beyond those of the user who runs the cluster"
 _ONLY_OWN_NETWORK = (
     f"{_NO_PRIVILEGES}; with `--pod-network private` and without hostNetwork, root gets NET_ADMIN and NET_RAW"
+)
+_BEYOND_OWN_NETWORK = (
+    "beyond the pod's own network: `privileged` or NET_ADMIN does let root change that network, for example with "
+    "iptables, but gives no rights on the machine"
 )
 _NO_HOST_PORT = "the scheduler reserves the node's port, but only `--pod-network private` forwards it, on all addresses"
 _ONE_OWNER = "all files belong to one user and one group"
@@ -252,7 +258,8 @@ GAPS = (
         BOTH,
         "the kernel's parameters are the machine's, except for those of the network with `--pod-network private`",
         when="except for the network's on the pod network `private`",
-        asks_privately=lambda sysctls, spec: not all(map(is_of_network, sysctls)),
+        asks_privately=lambda sysctl, spec: not is_of_network(sysctl),
+        by_entry=True,
     ),
     Gap("PodSpec.hostPID PodSpec.hostIPC", CONTAINER, "a pod always has its own processes and IPC"),
     Gap("VolumeMount.mountPropagation", BOTH, _PLAIN_MOUNTS, _other_than("None"), "unless it is None"),
@@ -330,10 +337,18 @@ def _walk(
             field, gap = type.field(name), _GAP_OF.get((runtime, f"{type.name}.{name}"))
             if field is None or inner is None:
                 continue
-            if gap is not None and ((private and gap.asks_privately) or gap.asks)(inner, spec):
-                yield f"{path}.{name}", gap.why
+            if gap is not None and (found := _in_gap(gap, inner, f"{path}.{name}", spec, private)):
+                yield from found
             else:
                 yield from _walk(field.type, inner, f"{path}.{name}", spec, runtime, private)
+
+
+def _in_gap(gap: Gap, value: Any, path: str, spec: Object, private: bool) -> list[tuple[str, str]]:
+    """Returns the paths of what is not applied of one field, each with the reason."""
+    asks = (private and gap.asks_privately) or gap.asks
+    is_granted = private and gap.why == _ONLY_OWN_NETWORK and _root_of_own_network(spec)
+    parts = {f"{path}[{at}]": each for at, each in enumerate(value)} if private and gap.by_entry else {path: value}
+    return [(at, _BEYOND_OWN_NETWORK if is_granted else gap.why) for at, part in parts.items() if asks(part, spec)]
 
 
 def event_message(fields: Mapping[str, str], runtime: str) -> str:

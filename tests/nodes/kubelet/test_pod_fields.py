@@ -151,13 +151,23 @@ ADD = "containers[0].securityContext.capabilities.add"
         ({"securityContext": NET_ADMIN}, {"hostNetwork": True}, ADD),
         ({"securityContext": {"capabilities": {"add": ["SYS_ADMIN"]}}}, {}, ADD),
         ({}, {"securityContext": {"sysctls": [{"name": "net.core.somaxconn", "value": "9"}]}}, ""),
-        ({}, {"securityContext": {"sysctls": [{"name": "kernel.msgmax", "value": "9"}]}}, "securityContext.sysctls"),
+        ({}, {"securityContext": {"sysctls": [{"name": "net.a"}, {"name": "kernel.b"}]}}, "securityContext.sysctls[1]"),
     ],
 )
 def test_a_private_network_applies_more(container, spec, path):
     asking = pod({"name": "c", **container}, **spec)
     assert list(not_applied(asking, "container", private=True)) == ([f"spec.{path}"] if path else [])
     assert not_applied(asking, "container")
+
+
+def test_the_event_says_when_a_privileged_container_can_change_its_network():
+    def is_told(private=True, **spec):
+        privileged = pod({"name": "c", "securityContext": {"privileged": True}}, **spec)
+        [why] = not_applied(privileged, "container", private=private).values()
+        return "does let root change that network" in why
+
+    assert is_told()
+    assert not any((is_told(private=False), is_told(hostNetwork=True), is_told(securityContext={"runAsUser": 5})))
 
 
 def test_the_message_groups_fields_by_their_reason():
