@@ -90,6 +90,9 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         raise UsageError(f"unknown profile {profile!r}", place="--profile", remedy=f"one of {', '.join(PROFILES)}")
     if engine not in ENGINES:
         raise UsageError(f"unknown store engine {engine!r}", place="--store", remedy=f"one of {', '.join(ENGINES)}")
+    if flags.get("pod_network") == PRIVATE and flags.get("pack"):
+        text = "packed workers have simulated pods, and the pod network private needs containers"
+        raise UsageError(text, place="--pack", remedy="--pack 0, or a new cluster with --pod-network loopback")
     if flags.get("pod_network") == PRIVATE and flags["runtime"] in ("process", "simulated"):
         remedy = "--runtime container, or a new cluster with --pod-network loopback"
         raise UsageError(

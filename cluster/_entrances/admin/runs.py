@@ -318,7 +318,7 @@ async def in_cluster(
 
     if context.cluster != HUB:
         raise _not_in_member(context.cluster, "in the hub")
-    loaded, file = _load(scenario)
+    loaded, file = _load(scenario, context.spec.addons)
     loaded = drawn(loaded, seed, context.environment.name, running=True)
     await context.shape()
     standing = _with_members(replace(context.environment, spec=context.spec), context.environment.members)
@@ -333,14 +333,14 @@ async def in_cluster(
     return _result(done, loaded, place)
 
 
-def _load(given: Scenario | str | os.PathLike[str]) -> tuple[Scenario, str]:
+def _load(given: Scenario | str | os.PathLike[str], addons: tuple[str, ...] = ()) -> tuple[Scenario, str]:
     """Returns the scenario, and the absolute path of its file or ""."""
     if isinstance(given, Scenario):
         scenario, file = given, ""
     elif isinstance(given, str) and ("\n" in given or given.startswith("{")):
-        scenario, file = files.parse(textwrap.dedent(given), "scenario", Path.cwd(), CHECKS), ""
+        scenario, file = files.parse(textwrap.dedent(given), "scenario", Path.cwd(), CHECKS, addons), ""
     else:
-        scenario, file = files.load(os.fspath(given), CHECKS), str(files.find(os.fspath(given)).absolute())
+        scenario, file = files.load(os.fspath(given), CHECKS, addons), str(files.find(os.fspath(given)).absolute())
     return with_own_images(scenario), file
 
 

@@ -160,7 +160,10 @@ def load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path, 
         raise UsageError("is for the clients of --url", place="--at-least", remedy="add --url http://SERVICE/")
     at_least = parse_share(share, place="--at-least") if share else None
     own, stand_ins = not flags["on"] or flags["on"].startswith("dask:"), flags.get("stand_ins", ())
-    scenario = files.load_with_application(file, CHECKS, manifests, url, at_least, own_cluster=own, stand_ins=stand_ins)
+    addons = () if own else _addons_of(flags["on"])
+    scenario = files.load_with_application(
+        file, CHECKS, manifests, url, at_least, own_cluster=own, stand_ins=stand_ins, addons=addons
+    )
     for note in files.conversion_notes(scenario):
         print(printable(f"note: {note}"), file=sys.stderr)
     given = [*(("-f", Path(each)) for each in manifests), ("--url", url), ("--at-least", share)]
@@ -181,6 +184,13 @@ def load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path, 
     for note in notes:
         print(printable(f"note: {note.strip()}"), file=sys.stderr)
     return with_own_images(changed), (*words, *(word for lab in labs for word in ("--lab", Path(lab))))
+
+
+def _addons_of(cluster: str) -> tuple[str, ...]:
+    try:
+        return runs.spec_to_run_on(cluster_folder(cluster)).addons
+    except UsageError:  # it is reported after what is wrong with the file and the options
+        return ()
 
 
 def _plain_for_labs(scenario: Scenario) -> None:

@@ -19,11 +19,11 @@ from cluster._experiments.scenario.parse_context import SHIPPED, CheckSchemas
 from cluster._experiments.scenario.yaml_source import YamlPart
 
 
-def load(path: str | Path, known: CheckSchemas | None = None) -> Scenario:
+def load(path: str | Path, known: CheckSchemas | None = None, addons: tuple[str, ...] = ()) -> Scenario:
     """The scenario in a file of any format, recognized by its content. UsageError (a FileError for what is in it) with
-    all that is wrong. `known`: as for `reader.read`."""
+    all that is wrong. `known`, `addons`: as for `reader.read`."""
     file = find(path)
-    return parse(read_text(file), str(path), file.parent, known)
+    return parse(read_text(file), str(path), file.parent, known, addons)
 
 
 def load_with_application(
@@ -35,6 +35,7 @@ def load_with_application(
     *,
     own_cluster: bool,
     stand_ins: Sequence[str] = (),
+    addons: tuple[str, ...] = (),
 ) -> Scenario:
     """Loads a scenario, and adds manifests and clients for a URL. Its text then holds all of that, so that the run's
     folder is enough to repeat or judge it. `own_cluster`: nothing else will be in the cluster."""
@@ -42,7 +43,7 @@ def load_with_application(
     text = read_text(file)
     scenario = _parse_resources(yaml_source.compose_all(text, path), text, path, objects, url)
     if scenario is None:
-        scenario = application.with_objects(parse(text, path, file.parent, known), objects)
+        scenario = application.with_objects(parse(text, path, file.parent, known, addons), objects)
     elif own_cluster and not scenario.shape.objects and (wanted := _selected_pods(scenario)):
         remedy = "bring the application along with -f MANIFEST, or name a running cluster with --on"
         remedy += "; for Capstan's own components, select `namespaces: [kube-system]`"
@@ -76,7 +77,9 @@ def conversion_notes(scenario: Scenario) -> list[str]:
     return re.findall(r"Note: (.+?)\.(?= Note: |$)", scenario.teaches) if scenario.teaches.startswith("Note: ") else []
 
 
-def parse(text: str, place: str, folder: Path | None = None, known: CheckSchemas | None = None) -> Scenario:
+def parse(
+    text: str, place: str, folder: Path | None = None, known: CheckSchemas | None = None, addons: tuple[str, ...] = ()
+) -> Scenario:
     parts = yaml_source.compose_all(text, place)
     if (scenario := _parse_resources(parts, text, place)) is not None:
         return scenario
@@ -84,7 +87,7 @@ def parse(text: str, place: str, folder: Path | None = None, known: CheckSchemas
         from cluster._experiments.scenario.chaostoolkit import reader as chaostoolkit_reader
 
         return chaostoolkit_reader.read(text, place)
-    return reader.read(text, place, folder, known)
+    return reader.read(text, place, folder, known, addons)
 
 
 def _parse_resources(

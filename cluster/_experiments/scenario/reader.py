@@ -45,10 +45,33 @@ from cluster._kubernetes.api.formats import label_value
 __all__ = ["FileError", "entry", "read"]
 
 
-def read(text: str, place: str, folder: str | Path | None = None, known: CheckSchemas | None = None) -> Scenario:
+def read(
+    text: str,
+    place: str,
+    folder: str | Path | None = None,
+    known: CheckSchemas | None = None,
+    addons: tuple[str, ...] = (),
+) -> Scenario:
     """The scenario in `text`. `place` names the file in messages; `folder` is where its manifests are looked for first;
     `known`: the checks that exist (`cluster._experiments.checkers.registry.CHECKS`; None: names and options of checks
-    are not looked at). FileError (a UsageError) with every problem of the file."""
+    are not looked at). FileError (a UsageError) with every problem of the file.
+
+    `addons` are those of the running cluster that the scenario is for. A file that needs one without naming it gets
+    them, and a text that says so, since the run's folder is judged without that cluster."""
+    try:
+        return _read(text, place, folder, known, ())
+    except FileError:
+        if not addons:
+            raise
+    from cluster._experiments.scenario import writer  # most runs do without this import
+
+    scenario = _read(text, place, folder, known, addons)
+    return replace(scenario, text=writer.dump(scenario))
+
+
+def _read(
+    text: str, place: str, folder: str | Path | None, known: CheckSchemas | None, addons: tuple[str, ...]
+) -> Scenario:
     reading = ParseContext(place, None if folder is None else Path(folder), known)
     part = yaml_source.compose(text, place)
     if not part.is_mapping:
@@ -61,6 +84,9 @@ def read(text: str, place: str, folder: str | Path | None = None, known: CheckSc
         if name not in TOP:
             reading.problems.unknown(item, name, TOP)
     scenario = _assemble(given, part, reading)
+    if (shape := scenario.shape).only != "store":
+        more = [name for name in addons if name not in shape.addons and (name != "dns" or shape.dns is not False)]
+        scenario = replace(scenario, shape=replace(shape, addons=(*shape.addons, *more)))
     semantics.validate_scenario(scenario, part, reading)
     reading.problems.raise_if_any()
     return replace(scenario, text=text)

@@ -18,6 +18,7 @@ from cluster._entrances.admin.federation import processes, request
 from cluster._entrances.admin.session import folder, load_spec
 from cluster._entrances.admin.stored_objects import objects
 from cluster._entrances.cli import ways_in
+from cluster._experiments.scenario import reader
 from cluster._kubernetes.addons import ingress
 from cluster._kubernetes.api.meta import key_of
 from cluster._world.proc.netns import support
@@ -45,6 +46,8 @@ def a_users_machine(monkeypatch):
         ({"pod_network": "bridge"}, "--pod-network: unknown pod network 'bridge'; loopback or private"),
         ({"runtime": "process"}, "--runtime process: .* needs containers; --runtime container"),
         ({"runtime": "simulated"}, "--runtime simulated: .* needs containers"),
+        ({"pack": 2}, "--pack: .* needs containers; --pack 0, or a new cluster with --pod-network loopback$"),
+        ({"pack": 2, "runtime": "simulated"}, "--pack: .* needs containers"),
         ({"workers": 225}, "worker-224; at most 224 workers"),
     ],
 )
@@ -186,3 +189,11 @@ def test_an_ingress_and_a_gateway_are_reached_through_the_services_that_serve_th
         "this shell reaches ingress/ours at 127.9.240.80:20080 (port 80/TCP)",
         "this shell reaches gateway/shop at 127.9.1.1:30081 (port 80/TCP)",
     ]
+
+
+def test_a_scenario_need_not_name_the_add_ons_of_a_running_cluster():
+    text = "capstan: 1\nworlds: [proc]\nworkload: {type: http, options: {service: db, resolve: true}}\n"
+    text += "checks: [availability]\n"
+    with pytest.raises(UsageError, match="needs an add-on"):
+        reader.read(text, "file", addons=("cloud",))
+    assert reader.read(reader.read(text, "file", addons=("dns",)).text, "record").shape.addons == ("dns",)
