@@ -72,6 +72,7 @@ with capstan.Cluster.connect(directory={str(shell.folder)!r}) as cluster:
         ("worker-0 pod/web:81", 1, "nothing listens there"),
         ("pod/web svc/kubernetes", 0, "10.240.0.250:6443"),
         ("pod/web 192.0.2.7:443", 0, "outside of the cluster"),
+        ("pod/web host.capstan.internal:1", 1, "10.240.254.1:1, outside of the cluster; nothing listens"),
         ("outside worker-0:8080", 1, "it is no NodePort or hostPort"),
         ("outside svc/inner", 2, "a ClusterIP is not reached"),
     ],
@@ -96,3 +97,15 @@ def test_the_page_asks_a_service_from_a_node_and_keeps_the_network_in_its_scenar
         ui.do("strike", entry={"pause": "proxy-0", "for": "1s"})
         ui.do("save", name="kept")
     assert "podNetwork: private" in (shell.folder / "kept.yaml").read_text()
+
+
+def test_on_a_node_only_the_commands_that_need_the_bus_are_refused(shell):
+    on_node = ("run-on", "worker-0", "--", sys.executable, str(LAUNCH))
+    assert "use kubectl on the node" in shell.run(*on_node, "get", "nodes", status=1)
+    shell.run(*on_node, "heal")
+
+
+def test_trace_says_that_a_machine_is_off(shell):
+    shell.control("poweroff", machine="worker-0")
+    until(lambda: "worker-0 is off" in shell.attempt("trace", "master-0", "worker-0:80").out)
+    shell.control("poweron", machine="worker-0")

@@ -6,13 +6,13 @@ import asyncio
 import sys
 from collections.abc import AsyncIterator, Collection, Mapping
 from contextlib import asynccontextmanager, suppress
-from ipaddress import IPv4Address
+from ipaddress import IPv4Address, IPv4Network
 from typing import Any
 
 import click
 
 from cluster._base.address_plan import AddressPlan, is_in_cluster, is_private, is_users_machine
-from cluster._base.addresses import API_PORT, PORT_SHIFT
+from cluster._base.addresses import API_PORT, MACHINE_NAME, PORT_SHIFT, pod_cidr
 from cluster._base.cluster_names import HUB, split
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import program
@@ -24,12 +24,13 @@ from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._kubernetes.api import addon_hints, meta, network_policy, views
 from cluster._kubernetes.api.federation.names import IMPORTED_SERVICE, imported_service
-from cluster._kubernetes.api.network_policy import Peer, PolicySet
+from cluster._kubernetes.api.network_policy import PolicySet
 from cluster._world.faults import OUTSIDE
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.network import client as data_path
 from cluster._world.proc.network import seccomp
 from cluster._world.proc.network.ports import local_port, unprivileged_start
+from cluster._world.proc.supervisor.control_protocol import call_blocking
 
 Object = Mapping[str, Any]
 KINDS = {"pod": "Pod", "pods": "Pod", "po": "Pod", "svc": "Service", "service": "Service", "services": "Service"}
@@ -107,7 +108,7 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
         to = name
         if imported := imported_service(name.removeprefix("svc/"), namespace):
             to = await _derived_service(session, _cluster_of_end(session, source), *imported)
-        ip, ports = _outer_address(name, source) or await _resolve(
+        ip, ports = _outer_address(plan, name, source) or await _resolve(
             session, plan, to, namespace, protocol, outside=source == OUTSIDE
         )
         port = int(given) if given.isdecimal() else ports.get(given, 0) if colon else next(iter(ports.values()), 0)
@@ -122,11 +123,13 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
             remedy = f"{suggest(session.folder, 'up --runtime container')}, with a worker"
             raise UsageError("this cluster has no data path", remedy=remedy, status=1)
         await warn_of_unreached(session)
+    if way["outcome"] == "open":
+        hosts, powered = call_blocking(layout.control, "hosts"), await data_path.ask(layout.network, "status")
+        if off := worker_that_is_off(plan.as_shell_reaches(way["server"][0]), hosts, powered.get("nodes", ())):
+            _end_at_server(way, f"{off} is off", "dropped" if plan.private and source != OUTSIDE else "refused")
     unserved = plan.private and source == OUTSIDE and way["server"] == [ip, port]
     if way["outcome"] == "open" and not udp and not await _listens(layout, plan, *way["server"], unserved=unserved):
-        server = next(hop for hop in way["hops"] if hop["step"] == "server")
-        server["detail"] += "; it is no NodePort or hostPort" if unserved else "; nothing listens there"
-        way["outcome"] = server["stops"] = "refused"
+        _end_at_server(way, "it is no NodePort or hostPort" if unserved else "nothing listens there", "refused")
     if output == "json":
         print(out.to_json(way))
     else:
@@ -136,14 +139,33 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
     return int(way["outcome"] != "open")
 
 
-def _outer_address(word: str, source: str) -> tuple[str, dict[str, int]] | None:
+def worker_that_is_off(ip: str, hosts: Mapping[str, Object], powered: Collection[str]) -> str:
+    """Returns the worker without power that has this address in 127/8 or gives it to its pods, or "". `powered` are
+    those that the data path knows: their pods run on, even if all their hosts were killed."""
+    on = {*powered, *(host["machine"] for host in hosts.values() if host["state"] not in ("dead", "exited"))}
+    for machine, own in {host["machine"]: host["ip"] for host in hosts.values()}.items():
+        if machine not in on and (name := split(machine)[1]).startswith("worker-"):
+            pods = IPv4Network(pod_cidr(int(own.split(".")[1]), name))
+            if ip == own or IPv4Address(ip or 0) in pods:
+                return str(machine)
+    return ""
+
+
+def _end_at_server(way: dict[str, Any], why: str, outcome: str) -> None:
+    server = next(hop for hop in way["hops"] if hop["step"] == "server")
+    server["detail"] += f"; {why}"
+    way["outcome"] = server["stops"] = outcome
+
+
+def _outer_address(plan: AddressPlan, word: str, source: str) -> tuple[str, dict[str, int]] | None:
     """Returns what `_resolve` does for an address outside of the cluster, or None if the word is no address."""
     try:
-        ip = str(IPv4Address(word))
+        ip = plan.as_pods_reach("127.0.0.1") if word == MACHINE_NAME else str(IPv4Address(word))
     except ValueError:
         return None
-    if is_in_cluster(ip) or source == OUTSIDE:
-        remedy = "name it as pod/NAME, svc/NAME or a machine" if is_in_cluster(ip) else "trace from a pod or a machine"
+    is_inner = is_in_cluster(ip) and not (plan.private and is_users_machine(ip))
+    if is_inner or source == OUTSIDE:
+        remedy = "name it as pod/NAME, svc/NAME or a machine" if is_inner else "trace from a pod or a machine"
         raise UsageError(
             "an address is traced only from inside of the cluster to the outside", place=word, remedy=remedy
         )
@@ -328,9 +350,5 @@ async def table_command(
 
 def _pair(policies: PolicySet, source: Object, target: Object, port: int | None, protocol: str) -> dict[str, Any]:
     port = port or next(iter(_pod_ports(target, protocol).values()), 80)
-    a, b = (Peer(views.pod_ip(pod), meta.key_of(pod)) for pod in (source, target))
-    ways: tuple[network_policy.Direction, ...] = ("Egress", "Ingress") if a != b else ()
-    decisions = {way: policies.decide(way, a, b, port, protocol) for way in ways}
-    why = "; ".join(f"{way.lower()} {found.reason}" for way, found in decisions.items() if found.reason)
-    allowed = all(found.allowed for found in decisions.values())
-    return {"from": a.pod, "to": b.pod, "port": port, "allowed": allowed, "why": why or "no policy applies"}
+    allowed, why = network_policy.between_pods(policies, source, target, port, protocol)
+    return {"from": meta.key_of(source), "to": meta.key_of(target), "port": port, "allowed": allowed, "why": why}

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from ipaddress import ip_address, ip_network
 from typing import Any, Literal
 
-from cluster._kubernetes.api import meta
+from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.selectors import from_label_selector
 
 Object = Mapping[str, Any]
@@ -101,6 +101,22 @@ class PolicySet:
             pod = self.objects["Pod"].get(target.pod)
             return pod is not None and pod["ports"].get(f"{wanted}/{protocol}") == port
         return wanted is None or bool(wanted <= port <= (entry.get("endPort") or wanted))
+
+
+def between_pods(policies: PolicySet, source: Object, target: Object, port: int, protocol: str) -> tuple[bool, str]:
+    """Returns whether one pod may connect to another, and why. A pod with hostNetwork counts as its node: no selector
+    matches it, and it reaches all pods of that node."""
+    specs = [pod.get("spec") or {} for pod in (source, target)]
+    a, b = (
+        Peer(views.pod_ip(pod), "" if spec.get("hostNetwork") else meta.key_of(pod))
+        for pod, spec in zip((source, target), specs, strict=True)
+    )
+    if not a.pod and b.pod and specs[0].get("nodeName") and specs[0]["nodeName"] == specs[1].get("nodeName"):
+        return True, "it has hostNetwork, and a node always reaches its own pods"
+    owners: dict[Direction, Peer] = {"Egress": a, "Ingress": b}
+    found = {way: policies.decide(way, a, b, port, protocol) for way, own in owners.items() if own.pod and a != b}
+    why = "; ".join(f"{way.lower()} {each.reason}" for way, each in found.items() if each.reason)
+    return all(each.allowed for each in found.values()), why or "no policy applies"
 
 
 def _types(spec: Object) -> list[str]:

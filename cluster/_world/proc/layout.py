@@ -29,6 +29,8 @@ from cluster._base.formats import check_format, version_in
 from cluster._base.program import cluster_command
 from cluster._base.state_folder import PRIVATE, make_private_folder
 
+ON_NODE = "CAPSTAN_ON_NODE"
+"""A program in the network namespace of a node has this variable. It holds the `Layout.netns` of that cluster."""
 FORMAT = 1
 """The version of the folder, and of all in it that has none of its own, such as volumes, keys and links to members."""
 VERSION = f"capstan {FORMAT}"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import socket
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -23,7 +24,7 @@ from cluster._world.member_world import MemberWorld
 from cluster._world.power import CrashProgress, PowerCut, VolumeLoss
 from cluster._world.proc.host import HostHandle, build_host
 from cluster._world.proc.journal import GATHER, read_all, read_one
-from cluster._world.proc.layout import Layout
+from cluster._world.proc.layout import ON_NODE, Layout
 from cluster._world.proc.process_table import root_processes
 from cluster._world.proc.supervisor.control_protocol import ControlClient, call_blocking, encode_frame, error_from
 from cluster._world.proc.supervisor.standstill import StandstillWatch
@@ -194,6 +195,9 @@ class ProcWorld:
         return [any_rule_from_data(data) for data in await self.call("rules")]
 
     async def join(self, name: Address, machine: str) -> Host:
+        if ON_NODE in os.environ and os.environ[ON_NODE] == str(self.layout.netns.resolve()):
+            text = "this needs the cluster's message bus, which does not reach into a node of the pod network private"
+            raise UsageError(text, remedy="use kubectl on the node, or call this outside of `run-on`", status=1)
         sock = socket.socket(socket.AF_UNIX)
         sock.setblocking(False)
         loop = asyncio.get_running_loop()

@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from cluster._base.errors import UsageError
+from cluster._world.proc.layout import ON_NODE
 from cluster._world.proc.netns.entering import enter_node
 from cluster._world.proc.supervisor.os_process import die_with
 
@@ -29,7 +30,7 @@ def start_on_node(
     with open(reasons, "rb") as said:
         try:
             with open(reason, "wb"):
-                return subprocess.Popen(argv, env=env, preexec_fn=prepare)
+                return subprocess.Popen(argv, env={**env, ON_NODE: str(server.resolve())}, preexec_fn=prepare)
         except OSError as error:
             raise UsageError(str(error.strerror), place=argv[0], remedy="name a program", status=127) from None
         except subprocess.SubprocessError:

@@ -4,7 +4,7 @@ from itertools import permutations
 
 import pytest
 
-from cluster._kubernetes.api.network_policy import Peer, PolicySet, essentials
+from cluster._kubernetes.api.network_policy import Peer, PolicySet, between_pods, essentials
 
 PODS = {n + p: Peer(f"127.7.{i}.{j}", f"{n}/{p}") for i, n in enumerate("xyz") for j, p in enumerate("abc")}
 POD_A, POD_B = ({"podSelector": {"matchLabels": {"pod": name}}} for name in "ab")
@@ -63,3 +63,16 @@ def test_policies_add_up():
 def test_a_pod_that_the_node_does_not_know_yet_is_closed_where_there_are_policies():
     decisions = [policies(POD_A).decide("Ingress", PODS["za"], Peer("", new), 80, "TCP") for new in ("x/d", "y/d")]
     assert [decision.allowed for decision in decisions] == [False, True]
+
+
+def test_a_pod_with_host_network_counts_as_its_node():
+    def at(name, node, **spec):
+        return {"metadata": {"name": name, "namespace": "n"}, "spec": {"nodeName": node, **spec}}
+
+    b, near, far = at("b", "w0"), at("near", "w0", hostNetwork=True), at("far", "w1", hostNetwork=True)
+    found = PolicySet()
+    found.set("NetworkPolicy", "n/only-pods", {"ingress": [{"from": [{"podSelector": {}}]}]})
+    for name in ("b", "near", "far"):
+        found.set("Pod", f"n/{name}", {"labels": {}, "ports": {}})
+    pairs = (near, b), (far, b), (far, near)
+    assert [between_pods(found, *pair, 80, "TCP")[0] for pair in pairs] == [True, False, True]
