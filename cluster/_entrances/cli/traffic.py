@@ -12,7 +12,7 @@ from typing import Any
 import click
 
 from cluster._base.address_plan import AddressPlan, is_in_cluster, is_private, is_users_machine
-from cluster._base.addresses import API_PORT, MACHINE_NAME, PORT_SHIFT, pod_cidr
+from cluster._base.addresses import API_PORT, MACHINE_NAME, PORT_SHIFT, on_users_machine, pod_cidr
 from cluster._base.cluster_names import HUB, split
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import program
@@ -163,7 +163,7 @@ def _outer_address(plan: AddressPlan, word: str, source: str) -> tuple[str, dict
         ip = plan.as_pods_reach("127.0.0.1") if word == MACHINE_NAME else str(IPv4Address(word))
     except ValueError:
         return None
-    is_inner = is_in_cluster(ip) and not (plan.private and is_users_machine(ip))
+    is_inner = is_in_cluster(ip) and not (is_users_machine(ip) if plan.private else on_users_machine(ip) != ip)
     if is_inner or source == OUTSIDE:
         remedy = "name it as pod/NAME, svc/NAME or a machine" if is_inner else "trace from a pod or a machine"
         raise UsageError(
@@ -275,7 +275,7 @@ async def _listens(layout: Layout, plan: AddressPlan, ip: str, port: int, *, uns
     elif not ip.startswith("127."):
         return True
     try:
-        (await asyncio.wait_for(data_path.connect(ip, port, source, layout.network), 2.0)).close()
+        (await asyncio.wait_for(data_path.connect(on_users_machine(ip), port, source, layout.network), 2.0)).close()
     except OSError as error:
         return isinstance(error, TimeoutError)
     return True

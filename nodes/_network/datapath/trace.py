@@ -7,7 +7,7 @@ from itertools import pairwise
 from typing import Any
 
 from cluster._base.address_plan import is_in_cluster
-from cluster._base.addresses import CLOUD
+from cluster._base.addresses import CLOUD, on_users_machine
 from cluster._kubernetes.api.network_policy import Direction
 from cluster._world.faults import Corrupt, Delay, Loss, Partition, Reset, Rule, to_data
 from nodes._network.datapath.routing import End, NoRoute, Route, Router
@@ -29,7 +29,8 @@ class Hop:
 
 
 def trace(router: Router, faults: TrafficFaults, source: End, to: ServiceAddress, now: float) -> dict[str, Any]:
-    if not is_in_cluster(to.ip) and router.leaves(to):  # on loopback the kernel makes that connection, not the router
+    is_outer = not is_in_cluster(to.ip) or on_users_machine(to.ip) != to.ip
+    if is_outer and router.leaves(to):  # on loopback the kernel makes that connection, not the router
         route = Route((source, router.end(to.ip)), source, to.port, to.protocol, leaves=True)
         return describe(router, faults, source, route, to.protocol)
     return describe(router, faults, source, router.route(source, to, now, peek=True), to.protocol)

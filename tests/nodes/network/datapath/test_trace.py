@@ -26,6 +26,11 @@ def test_only_egress_policies_decide_about_an_address_outside(ip):
     assert [hop["step"] for hop in ways[0]["hops"]] == ["egress", "server"]
 
 
+def test_the_users_machine_is_outside_on_loopback_too():
+    way = trace(Router(Random(0)), network(), A, ServiceAddress("127.255.0.1", 5432, "TCP"), 0.0)
+    assert (way["outcome"], way["server"]) == ("open", ["127.255.0.1", 5432])
+
+
 @pytest.mark.parametrize(
     ("sides", "outcome"),
     [
