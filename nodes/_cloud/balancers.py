@@ -23,12 +23,12 @@ class Balancers:
         self._misses: Counter[str] = Counter()
         self._serves: dict[str, Collection[str]] = {}
 
-    def ensure(self, request: Object, *, pretend: bool = False) -> str:
+    def ensure(self, wanted: Object, *, pretend: bool = False) -> str:
         """Returns the balancer's address. With `pretend` a new one gets no nodes, and an old one stays as it is.
 
-        The request's `published` has the address in each Service's status, by ID. Those are kept for their Services,
+        `wanted["published"]` has the address in each Service's status, by ID. Those are kept for their Services,
         because a cluster that was restored from a backup has a cloud that knows none of them."""
-        wanted = dict(request)
+        wanted = dict(wanted)
         published = wanted.pop("published", {})
         old, had = self.by_id.get(wanted["id"], {}), published.get(wanted["id"])
         kept = {ip for owner, ip in published.items() if owner not in self.by_id} - {had, old.get("ip")}
