@@ -23,6 +23,7 @@ class PodManager:
 
     def adopt(self, containers: Sequence[Container]) -> None:
         """The containers that the runtime had at boot. Call it before the first `observe`."""
+        self._found.update((uid, []) for uid in self._context.runtime.pods_with_files())
         for container in containers:
             self._found.setdefault(container.key.pod, []).append(container)
 

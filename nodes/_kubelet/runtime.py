@@ -286,6 +286,10 @@ class Runtime(Protocol):
         """Connect to the runtime. Returns every container that it has, running or not. From now on it calls `on_exit`,
         in the loop, when a container ends."""
 
+    def pods_with_files(self) -> list[str]:
+        """Returns the uids of the pods that have files on the node. Some may have only volumes, and no container."""
+        return []
+
     async def pull(self, image: str, policy: str = "IfNotPresent", secrets: tuple[bytes, ...] = ()) -> Image:
         """Makes an image present on the node. `secrets` hold logins for registries, each in the form of Docker's
         config.json. Raises RuntimeFailure ErrImagePull if there is no such image, ErrImageNeverPull or

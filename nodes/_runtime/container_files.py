@@ -87,6 +87,13 @@ class ContainerFiles:
         """Removes symbolic links and not their targets: the data of claims stays."""
         remove_tree(self.root / pod)
 
+    def remove_containers(self, pod: str) -> None:
+        """Removes all of a pod's files but its volumes, which last for as long as the pod is on the node."""
+        folder = self.root / pod
+        for path in list(folder.iterdir()) if (folder / VOLUMES).exists() else [folder]:
+            if path.name != VOLUMES:
+                remove_tree(path)
+
     def pods(self) -> list[str]:
         """Uids of the pods that have a folder, sorted."""
         try:

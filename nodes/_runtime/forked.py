@@ -132,8 +132,11 @@ class ForkedRuntime(ABC):
         known = {container.key.pod for container in self._table.all()}
         for pod in self._files.pods():
             if pod not in known:  # its processes ended with the machine: only files are left
-                await asyncio.to_thread(self._files.remove_pod, pod)
+                await asyncio.to_thread(self._files.remove_containers, pod)
         return self._table.all()
+
+    def pods_with_files(self) -> list[str]:
+        return self._files.pods()
 
     async def pull(self, image: str, policy: str = "IfNotPresent", secrets: tuple[bytes, ...] = ()) -> Image:
         if not short_name(image):

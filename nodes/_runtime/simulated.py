@@ -166,6 +166,9 @@ class SimulatedRuntime:
         self._apply_faults()
         return [self._container(record) for record in self._records.values()]
 
+    def pods_with_files(self) -> list[str]:
+        return []
+
     async def pull(self, image: str, policy: str = "IfNotPresent", secrets: tuple[bytes, ...] = ()) -> Image:
         behaviour = find_behaviour(self._stages, image, ())
         if behaviour.missing:

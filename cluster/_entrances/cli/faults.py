@@ -205,6 +205,7 @@ class HostCommand:
             text = f"{listed(names)} {'is' if len(names) == 1 else 'are'} {found}"
             right = " or ".join(filter(None, (", ".join(self.states[:-1]), self.states[-1])))
             remedy = f"{self.action} is for hosts that are {right}"
+            remedy += "; `heal --all` brings dead ones back" * (found == "dead")
             raise UsageError(text, place=self.action, remedy=remedy, status=1)
         chosen = select_amount(usable, target, Random()) if choose else usable
         by_role = len(names) > 1 and any(term.role != "name" or term.machine for term in target.included)

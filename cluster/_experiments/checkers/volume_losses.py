@@ -18,7 +18,7 @@ _SPARED = {
 def why_spared(loss: VolumeLoss) -> tuple[str, str]:
     """Returns why a volume could lose nothing, and what would allow it."""
     if loss.obstacle:
-        return f"it cannot be tracked: {loss.obstacle}", "use the runtime `container` where /dev/fuse can be opened"
+        return f"it cannot be tracked: {loss.obstacle}", "your account needs /dev/fuse and namespaces for that"
     return _SPARED[loss.spared]
 
 

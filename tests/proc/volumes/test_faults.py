@@ -6,11 +6,14 @@ import mmap
 import os
 import struct
 import threading
+from dataclasses import replace
+from pathlib import Path
 from random import Random
 
 import pytest
 
 from cluster._world.container_rules import CrashPoint
+from cluster._world.proc.sandbox.served import fetch_tree
 from tests.proc.volumes.disks import Disk, save, sync
 
 pytestmark = pytest.mark.proc
@@ -119,6 +122,24 @@ def test_a_sync_that_lies_makes_nothing_durable(disk):
     save(disk.mount / "f", b"acknowledged")
     disk.cut()
     assert (disk.mount / "f").read_bytes() == DATA
+
+
+@pytest.mark.parametrize("fault", [{"way": "lie", "error": 0}, {"calls": ("sync",), "error": errno.EIO}])
+@pytest.mark.parametrize("aim", [{"files": ("f",)}, {"volume": "/data"}])
+def test_a_whole_sync_leaves_out_only_what_the_fault_covers(disk, fault, aim):
+    folder, done = disk.folder.with_name("other"), []
+    folder.mkdir()
+    other = replace(disk.volume, target="/other", source=str(folder), volume=str(folder))
+    tree = fetch_tree(disk.servers.attach("container", [other], has_namespaces=True)["/other"])
+    disk.strike(**fault, **aim)
+    (disk.mount / "f").write_bytes(b"lost")
+    Path(f"/proc/self/fd/{tree}/new").write_bytes(b"kept")
+    os.close(tree)
+    disk.servers.sync(disk.volume, done.append)
+    disk.until(lambda: done)
+    disk.cut()
+    assert (disk.folder / "f").read_bytes() == DATA
+    assert (folder / "new").read_bytes() == b"kept"
 
 
 def test_a_sync_that_drops_its_pages_fails_once_and_the_cache_hides_the_loss(disk):

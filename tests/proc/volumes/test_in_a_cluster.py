@@ -31,7 +31,9 @@ spec:
     - {name: data, mountPath: /data}
     - {name: data, mountPath: /part, subPath: part, readOnly: true}
     - {name: host, mountPath: /host}
+    - {name: empty, mountPath: /empty}
   volumes:
+  - {name: empty, emptyDir: {}}
   - {name: data, persistentVolumeClaim: {claimName: data}}
   - {name: host, hostPath: {path: /srv/db, type: DirectoryOrCreate}}
 """
@@ -115,7 +117,10 @@ def down(shell):
     shell.run("down")
     assert servers(shell) == []
     assert not any((shell.home / "containers/.unsynced").iterdir())
+    orphan = shell.home / "containers/worker-0/uid-of-a-deleted-pod"
+    (orphan / ".volumes/empty").mkdir(parents=True)
     shell.run("up")
+    until(lambda: not orphan.exists())
 
 
 def kill_capstan(shell):
@@ -127,8 +132,8 @@ def kill_capstan(shell):
 @pytest.mark.parametrize("end", [kill_container, kill_servers, down, kill_capstan])
 def test_nothing_else_loses_what_was_written(shell, end):
     name = end.__name__
-    inside(shell, f"echo unsynced | tee /data/{name} /host/{name}")
+    inside(shell, f"echo unsynced | tee /data/{name} /host/{name} /empty/{name}")
     with restart(shell):
         end(shell)
-    assert inside(shell, f"cat /data/{name} /host/{name}").split() == ["unsynced", "unsynced"]
+    assert inside(shell, f"cat /data/{name} /host/{name} /empty/{name}").split() == ["unsynced"] * 3
     assert len(servers(shell)) == 2

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from random import Random
 
@@ -71,6 +71,19 @@ class Durability:
     def sync_all(self) -> None:
         self.names.commit_until(self._step)
         self._forget_all()
+
+    def unsynced_paths(self) -> list[bytes]:
+        """Returns the paths of the files and folders that have unsynced changes."""
+        return [path for inode in self._unsynced() if (path := _name(inode))]
+
+    def sync_except(self, is_left_out: Callable[[bytes], bool]) -> None:
+        """Syncs each file and folder, except those whose paths are left out."""
+        for inode in self._unsynced():
+            if not is_left_out(_name(inode)):
+                self.sync(inode)
+
+    def _unsynced(self) -> list[Inode]:
+        return [*self._logs, *dict.fromkeys(each for change in self.names.pending.values() for each in change.folders)]
 
     def _forget_all(self) -> None:
         for inode in list(self._logs):

@@ -21,12 +21,13 @@ View = tuple[MountedVolume, str]
 @dataclass(slots=True)
 class Effect:
     """The call waits for `seconds`, and then fails with `error`. A sync that `lies` succeeds without effect, and one
-    that `drops` loses the file's unsynced writes."""
+    that `drops` loses the file's unsynced writes. `thwarted_by` has the rules that fail it or let it lie."""
 
     seconds: float = 0.0
     error: int = 0
     lies: bool = False
     drops: bool = False
+    thwarted_by: tuple[VolumeFault, ...] = ()
 
 
 def fills(rule: VolumeFault) -> bool:
@@ -81,6 +82,15 @@ class DiskFaults:
             views = [view for view in views if (view[0].pod, view[0].container) == caller]
         return self.meet_views(call, views, paths[0] if is_dirty else b"")
 
+    def meet_whole_sync(self, caller: tuple[str, str], unsynced: Iterable[bytes]) -> Effect:
+        """Returns what the rules do to a sync(2) of a container, which concerns its volumes and all unsynced files."""
+        views = [(each, "") for some in self.mounts.values() for each in some]
+        views += (view for path in unsynced for view in self.views(path))
+        return self.meet_views("sync", [view for view in views if (view[0].pod, view[0].container) == caller])
+
+    def is_covered(self, rules: Sequence[VolumeFault], path: bytes) -> bool:
+        return any(volume.is_met_by(rule, inside) for volume, inside in self.views(path) for rule in rules)
+
     def meet_views(self, call: str, views: Sequence[View], dirty_file: bytes = b"") -> Effect:
         effect = Effect()
         for rule in self.rules:
@@ -104,6 +114,8 @@ class DiskFaults:
         else:
             effect.seconds, effect.error = effect.seconds + rule.seconds, effect.error or rule.error
             outcome = "fail" if rule.error else "delayed"
+        if rule.error or rule.way in SYNC_WAYS:
+            effect.thwarted_by += (rule,)
         return self.count(rule, volume, f"had {'an' if call == 'open' else 'a'} {call} {outcome}")
 
     def _advance(self, rule: CrashPoint, call: str, view: View) -> None:

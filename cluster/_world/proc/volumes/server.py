@@ -25,6 +25,7 @@ import traceback
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import asdict
+from functools import partial
 from pathlib import Path
 from typing import NoReturn
 
@@ -227,15 +228,16 @@ class Server:
 
     def _sync(self, order: Message) -> None:
         self._flush_mappings()
-        caller = order["pod"], order["container"]
+        caller, durability = (order["pod"], order["container"]), self._files.durability
         while True:
             with self._requests.lock:
                 if not self._faults.is_stalled:
-                    mounts = (each for some in self._faults.mounts.values() for each in some)
-                    views = [(each, "") for each in mounts if (each.pod, each.container) == caller]
-                    effect = self._faults.meet_views("sync", views)
-                    if not (effect.error or effect.lies):
-                        self._files.durability.sync_all()
+                    unsynced = durability.unsynced_paths() if self._faults.rules else ()
+                    effect = self._faults.meet_whole_sync(caller, unsynced)
+                    if effect.thwarted_by:
+                        durability.sync_except(partial(self._faults.is_covered, effect.thwarted_by))
+                    else:
+                        durability.sync_all()
                     break
             time.sleep(0.02)
         self._wake_up()
