@@ -25,6 +25,10 @@ steadyState:
     prints PRIMARY,SECONDARY,SECONDARY = 3
 duration: 1s
 timeline:
+# A first primary that is cut off before its first commit has no state to roll back to, and crashes on its return.
+- await: >-
+    pods app=mongo where "mongo --quiet --eval 'db.hello().isWritablePrimary
+    && db.first.insertOne({}, {writeConcern: {w: 3, j: true}}).acknowledged'" prints true = 1
 - partition: the pod of app=mongo where "mongo --quiet --eval 'db.hello().isWritablePrimary'" prints true | pods:app=mongo
 - say: Two members have a primary and miss the third, which has stepped down and misses them both.
 - await: >-
