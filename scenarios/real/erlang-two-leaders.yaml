@@ -19,8 +19,9 @@ steadyState:
   after: 2m
   conditions:
   # A node's status has its role, and the number of nodes in its cluster.
-  - pods app=erlang where "cat /tmp/status" prints "leader of 3" = 1
+  # Each begins as a leader, so the true one is known only when the other two follow.
   - pods app=erlang where "cat /tmp/status" prints "follower of 3" = 2
+  - pods app=erlang where "cat /tmp/status" prints "leader of 3" = 1
 duration: 1s
 timeline:
 - partition: the pod of app=erlang where "cat /tmp/status" prints "leader of 3" | pods:app=erlang
