@@ -82,6 +82,9 @@ class World(Protocol):
 
         Returns what `cut` has done to each volume that a real container has mounted there since the last power cut."""
 
+    async def sync_volumes(self) -> None:
+        """Lets all that has been written to tracked volumes count as durable."""
+
     async def crash_points(self) -> Mapping[str, CrashProgress]:
         """Returns how far each `CrashPoint` has counted, by its id, healed rules included."""
 

@@ -52,6 +52,9 @@ class MemberWorld:
     async def poweroff(self, machine: str, cut: PowerCut | None = None) -> Sequence[VolumeLoss]:
         return await self.whole.poweroff(self._outward(machine), cut)
 
+    async def sync_volumes(self) -> None:
+        await self.whole.sync_volumes()
+
     async def crash_points(self) -> Mapping[str, CrashProgress]:
         found = await self.whole.crash_points()
         return {id: replace(each, machine=each.machine and self._inward(each.machine)) for id, each in found.items()}

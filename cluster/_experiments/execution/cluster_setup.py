@@ -32,7 +32,7 @@ from cluster._kubernetes.api.scheduling.configuration import profiles_of
 from store.client.client import prefix_end
 from store.engines import engine
 
-CONTROL_ACTIONS = ("wait", "await", "heal", "parallel", "sequence", "say")
+CONTROL_ACTIONS = ("wait", "await", "heal", "parallel", "sequence", "say", "sync")
 """Actions that the timeline carries out itself."""
 WORKER_ACTIONS = ("join", "leave", "cordon", "drain", "evict")
 """Actions on worker machines, which a cluster of the store alone does not have."""

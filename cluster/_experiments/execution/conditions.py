@@ -182,7 +182,7 @@ class ConditionEvaluator:
             await self._until_it_may_differ(condition, left)
 
     async def _until_it_may_differ(self, condition: Condition, left: float) -> None:
-        if condition.query:
+        if condition.query or condition.subject == "steady":
             await asyncio.sleep(min(_QUERY_INTERVAL, left))
         elif condition.subject == "operations" and condition.name:  # many such waits must not wake each other
             ended: asyncio.Future[None] = asyncio.get_running_loop().create_future()
@@ -561,6 +561,13 @@ class ConditionEvaluator:
         up = any(status.state != "down" for status in hosts)
         return None if not hosts else up is (c.predicate == "is up")
 
+    async def steady_state(self, _: Condition) -> ConditionValue:
+        conditions = self.observer.context.scenario.steady.conditions
+        for each in conditions:
+            if not (held := await self.holds(each)):
+                return held
+        return True if conditions else None
+
     async def operations(self, c: Condition) -> ConditionValue:
         if c.predicate in ("answering", "failing"):
             (read, streak), ended = self._streaks.get(id(c), (0, None)), self.observer.context.log.answered
@@ -596,6 +603,7 @@ SUBJECT: Mapping[str, Callable[[ConditionEvaluator, Condition], Awaitable[Condit
     "host": ConditionEvaluator.host,
     "machine": ConditionEvaluator.machine,
     "replicas": ConditionEvaluator.replicas,
+    "steady": ConditionEvaluator.steady_state,
     "operations": ConditionEvaluator.operations,
 }
 WORKLOADS = {

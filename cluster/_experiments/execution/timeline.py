@@ -154,6 +154,9 @@ class Timeline:
                 await asyncio.sleep(float(step.args["for"]))
             case "say":
                 self._log.add_timeline_event(str(step.args["text"]), step.place)
+            case "sync":
+                await self.context.world.sync_volumes()
+                self._log.add_timeline_event("all volumes are synced", step.place)
             case "await":
                 await self._await(step)
             case "heal":

@@ -51,7 +51,7 @@ def realize(scenario: Scenario, plan: Plan) -> Scenario:
     Raises UsageError if what the file states does not go together with what was drawn."""
     document = document_of(scenario, plan)
     text = yaml.dump(document, Dumper=_Dumper, sort_keys=False, default_flow_style=None, allow_unicode=True, width=160)
-    folder = next((each.client.folder for each in scenario.workloads if each.client), None)
+    folder = next((each.client.folder for each in scenario.workloads if each.client), scenario.folder)
     try:
         fixed = reader.read(text, f"<plan of seed {plan.seed}>", folder or None, CHECKS)
     except UsageError as error:

@@ -625,6 +625,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
     ),
     "parallel": ActionSpec("Start several entries at the same time.", "control", {}, blocking=True),
     "sequence": ActionSpec("Carry out entries one after the other.", "control", {}, blocking=True),
+    "sync": ActionSpec("Make all that pods have written so far durable, so that no power cut loses it.", "control", {}),
     "say": ActionSpec(
         "Add a line to the report.", "control", {"text": FieldSpec("text", "the line", required=True, short=True)}
     ),

@@ -255,6 +255,10 @@ SUBJECTS: Mapping[str, Subject] = {
         "the members' key spaces",
         {"agree": Predicate("every member answers with one revision and one hash", "", "replicas agree")},
     ),
+    "steady": Subject(
+        "the scenario's steady state",
+        {"state holds": Predicate("all conditions of `steadyState` hold", "", "steady state holds")},
+    ),
     "operations": Subject(
         "of all workloads, or of one by its name, since the timeline began",
         {
@@ -270,9 +274,10 @@ SUBJECTS: Mapping[str, Subject] = {
     ),
 }
 
-OF_THE_WHOLE = ("cluster", "placement", "operations")
+OF_THE_WHOLE = ("steady", "cluster", "placement", "operations")
 """These subjects belong to no member of a federation."""
 UNCOUNTED = ("nodes", "pods", "endpoints", "placement", "operations")
 """Subjects whose `count` may be left out."""
-CLUSTER_ONLY = tuple(s for s in SUBJECTS if s not in ("store", "role", "host", "machine", "replicas", "operations"))
+_WITHOUT_API = ("store", "role", "host", "machine", "replicas", "steady", "operations")
+CLUSTER_ONLY = tuple(s for s in SUBJECTS if s not in _WITHOUT_API)
 """Subjects that need apiservers: nothing to ask in a cluster of the store alone."""

@@ -274,3 +274,7 @@ class Scenario:
     own_images: tuple[str, ...] = ()
     """Names of built-in images, such as nginx, under which the user has an image of their own. No file states them."""
     nemesis: Nemesis | None = None
+    folder: str = field(default="", compare=False)
+    """The absolute path of the folder in which its programs run, or "" for the current one."""
+    states_folder: bool = False
+    """Whether the file names that folder. Otherwise it is the file's own."""

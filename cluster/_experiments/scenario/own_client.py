@@ -11,6 +11,8 @@ from cluster._experiments.scenario.model import Scenario, Workload
 from cluster._experiments.scenario.ready_clients import READY_CLIENTS
 
 TYPES = ("register", "append")
+USUAL_CHECKS = {"register": ("linearizable", "lost-writes"), "append": ("list-append", "lost-writes")}
+"""The checks that a hunt makes for each type of workload, unless its scenario names others."""
 NOT_SIMULATED = "a client is a real program, and the simulator runs none"
 
 

@@ -83,6 +83,8 @@ def _read(
     for name, item in given.items():
         if name not in TOP:
             reading.problems.unknown(item, name, TOP)
+    if "folder" in given:
+        _enter_folder(given["folder"], reading)
     scenario = _assemble(given, part, reading)
     if (shape := scenario.shape).only != "store":
         more = [name for name in addons if name not in shape.addons and (name != "dns" or shape.dns is not False)]
@@ -119,6 +121,12 @@ def _format(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseContext
         reading.problems.add(given["capstan"], f"format {said!r} is not known", remedy)
 
 
+def _enter_folder(part: YamlPart, reading: ParseContext) -> None:
+    """The folder need not exist, because the record of a run is also read on other machines."""
+    if (name := fields.parse_field(TOP["folder"], part, reading)) is not fields.INVALID:
+        reading.folder = (reading.folder or Path()) / name
+
+
 def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseContext) -> Scenario:
     plain = {}
     for name in ("name", "title", "teaches", "worlds", "seed", "duration", "settle", "standIns", "realImages"):
@@ -148,6 +156,8 @@ def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseConte
         checks=_checks(given["checks"], reading) if "checks" in given else (),
         stand_ins=tuple(plain.get("standIns", ())),
         real_images=plain.get("realImages", False),
+        folder=str(reading.folder.absolute()) if reading.folder else "",
+        states_folder="folder" in given,
     )
     return replace(scenario, nemesis=nemesis_section.read(part, reading)) if "nemesis" in given else scenario
 

@@ -14,6 +14,7 @@ from cluster._experiments.scenario.actions import FieldSpec
 from cluster._experiments.scenario.http_options import DEFAULT_STATUS
 from cluster._experiments.scenario.model import WORLDS, ClusterShape, OwnClient, SteadyState, Workload, WorldName
 from cluster._experiments.scenario.ready_clients import READY_CLIENTS
+from cluster._world.power import ORDERS
 
 FORMAT = 1
 """The value of `capstan` in a file."""
@@ -27,6 +28,7 @@ TOP: Mapping[str, FieldSpec] = {
     "teaches": FieldSpec("text", "what the scenario shows, in a few sentences", ""),
     "worlds": FieldSpec("words", "worlds in which it can run", WORLDS, choices=WORLDS),
     "seed": FieldSpec("integer", "seed of all random choices; `run --seed` overrides it", 0),
+    "folder": FieldSpec("text", "folder that has its manifests, and in which its programs run; default: the file's"),
     "cluster": FieldSpec("mapping", "the cluster", {}),
     "workload": FieldSpec("workloads", "clients that send requests until the end; a type, a mapping or a list", ()),
     "workloads": FieldSpec("workloads", "the same as `workload`", ()),
@@ -117,6 +119,17 @@ CLIENT: Mapping[str, FieldSpec] = {
     ),
 }
 
+FAULT_MODEL: Mapping[str, FieldSpec] = {
+    "pods": FieldSpec("text", "labels of the pods to break, such as app=db; default: all that run no client"),
+    "leader": FieldSpec("text", 'how to ask a pod whether it leads: where "COMMAND" prints TEXT'),
+    "down": FieldSpec("word", "pods that may be down at once: a number, `minority` or `all`; default: `minority`"),
+    "lostDisks": FieldSpec("integer", "pods that may lose their disks in a run; default: none", least=0, most=1000),
+    "clockError": FieldSpec("duration", "largest error of a pod's clock; default: 10s"),
+    "order": FieldSpec("word", "as for `poweroff`; default: `ext4`", choices=ORDERS),
+    "scaling": FieldSpec("flag", "a workload may get one replica more or less; default: no"),
+}
+"""The fields of `nemesis` that make it break an application on real containers."""
+
 NEMESIS: Mapping[str, FieldSpec] = {
     "themes": FieldSpec("words", "themes from which a seed draws one; default: all that fit the cluster", ()),
     "without": FieldSpec("words", "faults of the themes, or actions, that are never drawn", ()),
@@ -125,6 +138,7 @@ NEMESIS: Mapping[str, FieldSpec] = {
     "calm": FieldSpec("duration", "longest pause between two faults of a lane; default: drawn", most=3600),
     "federation": FieldSpec("flag", "the cluster is a hub, and each seed draws two or three members", False),
     "addChecks": FieldSpec("flag", "add the checks that fit the plan; default: only if the file has no checks"),
+    **FAULT_MODEL,
 }
 
 STEADY: Mapping[str, FieldSpec] = {

@@ -55,6 +55,7 @@ def validate_scenario(scenario: Scenario, part: YamlPart, reading: ParseContext)
         elif condition.subject == "operations" and condition.name and condition.name not in names:
             remedy = suggest(condition.name, names) if names else "a workload"
             reading.problems.add(where, f"there is no workload {condition.name!r}", remedy)
+    _steady_references(scenario, reading)
     _checks(scenario, given.get("checks", part), reading)
     parts = {where.place: where for _, where in (*reading.workloads, *reading.steps, *reading.checks)}
     for place, text, remedy in islice(inspection.refusals(scenario, "sim" if "sim" in scenario.worlds else "proc"), 1):
@@ -66,6 +67,14 @@ def validate_scenario(scenario: Scenario, part: YamlPart, reading: ParseContext)
             if condition.subject in CLUSTER_ONLY:
                 text = f"{condition.subject} in a cluster of the store alone"
                 reading.problems.add(where, text, "cluster.only: cluster")
+
+
+def _steady_references(scenario: Scenario, reading: ParseContext) -> None:
+    for where in (part for condition, part in reading.conditions if condition.subject == "steady"):
+        if where.path.startswith("steadyState"):
+            reading.problems.add(where, "the steady state cannot rest on itself", "leave this condition out")
+        elif not scenario.steady.conditions and scenario.nemesis is None:
+            reading.problems.add(where, "there is no steady state", "add `steadyState`")
 
 
 def _clusters(scenario: Scenario, reading: ParseContext) -> None:

@@ -69,6 +69,8 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
         result["worlds"] = list(scenario.worlds)
     if scenario.seed:
         result["seed"] = scenario.seed
+    if scenario.states_folder:
+        result["folder"] = scenario.folder
     shape = {name: getattr(scenario.shape, SHAPE_NAMES.get(name, name)) for name in CLUSTER}
     stated = {name: value for name, value in shape.items() if name in (scenario.shape.stated or ())}
     if scenario.shape.members and scenario.shape.masters != HUB_MASTERS:

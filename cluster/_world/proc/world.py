@@ -164,6 +164,9 @@ class ProcWorld:
         losses = await self.call("poweroff", machine=machine, cut=asdict(cut or PowerCut()))
         return [VolumeLoss.from_data(each) for each in losses or ()]
 
+    async def sync_volumes(self) -> None:
+        await self.call("sync-volumes")
+
     async def crash_points(self) -> Mapping[str, CrashProgress]:
         return {id: CrashProgress(**each) for id, each in (await self.call("crash-points")).items()}
 

@@ -220,6 +220,9 @@ class SimWorld:
             host.disk_state.lose(VOLATILE)
         return ()
 
+    async def sync_volumes(self) -> None:
+        """Simulated containers write no files."""
+
     async def crash_points(self) -> Mapping[str, CrashProgress]:
         return {}
 

@@ -6,6 +6,7 @@ Operations, each {op, req, ...} -> ok:
     start {name, machine, target, config} -> {pid, boot}     crash | restart | remove | pause | resume {name} -> {}
     (restart {wipe}: with an empty disk)                     ended {name} -> {}, once it does not run
     poweroff {machine, cut} -> [VolumeLoss]                  crash-points {} -> {rule: CrashProgress}
+    sync-volumes {}
     poweron {machine} -> {}                                  skew {machine, offset, rate} -> {}
     drift {machine, rate} -> {}                              evidence {} -> {rule: [[src, dst, hit, passed], ...]}
     fault {rules: [data], for: seconds} -> {ids, silent}     heal {id: str | None} -> {healed, silent}
@@ -122,6 +123,7 @@ class ControlServer:
             "pause": lambda c, m: held.pause(m),
             "resume": lambda c, m: held.resume(m),
             "poweroff": lambda c, m: held.poweroff(m),
+            "sync-volumes": lambda c, m: s.fork.call("sync-volumes"),
             "crash-points": lambda c, m: s.crash_points(),
             "poweron": lambda c, m: held.poweron(m),
             "skew": lambda c, m: held.skew(m),

@@ -8,6 +8,7 @@ The supervisor's requests come over a socketpair (control_protocol.py):
     {op: signal, req, pid, signal, group} -> {req, ok: true}, or ok: false when it has ended
     {op: poweroff, req, machine, forget, cut}  -> {req, ok: [VolumeLoss]}; without a PowerCut nothing is lost
     {op: crash-points, req}               -> {req, ok: {rule: CrashProgress}}
+    {op: sync-volumes, req}               -> {req, ok}
     {op: container-faults, req, version, rules}  -> {req, ok: {settled, counts}}     see container_faults.py
     {op: shutdown, req}                   -> {req, ok: true} after all have been killed and reaped
     event: {event: exited, pid, code, signal, at, cpu, maxrss}    a child has ended; cpu in seconds, maxrss in bytes
@@ -125,6 +126,8 @@ class ForkServer:
     def _handle(self, peer: SelectorConnection, message: Message) -> None:
         if message["op"] == "poweroff":
             return self._poweroff(message)
+        if message["op"] == "sync-volumes":
+            return self._containers.volumes.sync_all(lambda: peer.send({"req": message["req"], "ok": True}))
         verbs: dict[str, Callable[[Message], Any]] = {
             "spawn": self._spawn,
             "signal": self._signal,

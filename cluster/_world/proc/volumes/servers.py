@@ -184,6 +184,10 @@ class VolumeServers:
         order = {"op": "sync", "pod": volume.pod, "container": volume.container}
         self._ask(disks, order, lambda answers: done(max([0, *(each["error"] for each in answers if each)])))
 
+    def sync_all(self, done: Callable[[], None]) -> None:
+        """Syncs every disk in no container's name, so that no fault meets it."""
+        self._ask(list(self._disks.values()), {"op": "sync", "pod": "", "container": ""}, lambda _: done())
+
     # ── faults ───────────────────────────────────────────────────────────────────────────────────────────────
 
     def update(self, version: int, rules: Iterable[Rule], added: Iterable[Rule]) -> None:
