@@ -17,7 +17,10 @@ from tests.subnets import SUBNET
 pytestmark = pytest.mark.proc
 
 OBJECTS = """
-{apiVersion: v1, kind: Pod, metadata: {name: web, labels: {app: web}}, spec: {containers: [{name: a, image: nginx}]}}
+apiVersion: v1
+kind: Pod
+metadata: {name: web, labels: {app: web}}
+spec: {containers: [{name: a, image: nginx, ports: [{containerPort: 80, hostPort: 7005}]}]}
 ---
 {apiVersion: v1, kind: Service, metadata: {name: inner}, spec: {selector: {app: web}, ports: [{port: 80}]}}
 ---
@@ -74,6 +77,7 @@ with capstan.Cluster.connect(directory={str(shell.folder)!r}) as cluster:
         ("pod/web 192.0.2.7:443", 0, "outside of the cluster"),
         ("pod/web host.capstan.internal:1", 1, "10.240.254.1:1, outside of the cluster; nothing listens"),
         ("outside worker-0:8080", 1, "it is no NodePort or hostPort"),
+        ("outside worker-0:7005", 1, "kept for Capstan's kubelet-0"),
         ("outside svc/inner", 2, "a ClusterIP is not reached"),
     ],
 )
@@ -83,6 +87,39 @@ def test_trace(shell, words, status, text):
 
 def test_trace_from_outside_begins_at_the_address_that_the_shell_dials(shell):
     assert shell.port.address in shell.run("trace", "outside", "worker-0:" + shell.port.address.partition(":")[2])
+
+
+def test_trace_advises_only_a_node_port_that_exists(shell):
+    assert "NodePort" not in shell.run("trace", "outside", "svc/inner", status=2)
+    assert "worker-0:" + shell.port.address.partition(":")[2] in shell.run("trace", "outside", "svc/outer", status=2)
+
+
+def test_a_killed_host_keeps_its_port_from_a_pod(shell):
+    shell.run("kill", "kubelet-0")
+    # A new Service at the same address has the data path try again at once.
+    spec = "{externalIPs: [10.240.1.1], ports: [{port: 7005}]}"
+    shell.run(
+        "apply", "-f", shell.file("a.yaml", f"{{apiVersion: v1, kind: Service, metadata: {{name: a}}, spec: {spec}}}")
+    )
+    assert "kept for Capstan's kubelet-0" in shell.run("trace", "outside", "worker-0:7005", status=1)
+    shell.run("restart", "kubelet-0")
+    shell.run("delete", "svc", "a")
+
+
+def test_commands_say_that_the_users_own_server_has_a_port(shell):
+    port = 30001 + shell.port.address.endswith(":30001")
+    spec = f"{{type: NodePort, selector: {{app: web}}, ports: [{{port: 80, nodePort: {port}}}]}}"
+    manifest = shell.file("b.yaml", f"{{apiVersion: v1, kind: Service, metadata: {{name: b}}, spec: {spec}}}")
+    text = f"does not reach svc/default/b (10.240.1.1:{port}/TCP) at 127.{SUBNET}.1.1:{port}: another program"
+    with socket.create_server(("0.0.0.0", port)):
+        shell.run("apply", "-f", manifest)
+        until(lambda: text in shell.attempt("get", "svc", "b").error)
+        status = shell.data("status")
+        assert [each["service"] for each in status["exposed_ports"]] == ["default/outer"]
+        assert text in "".join(status["problems"])
+        assert text in shell.run("trace", "outside", f"worker-0:{port}", status=1)
+        assert text in shell.attempt("doctor").out
+    shell.run("delete", "svc", "b")
 
 
 def test_a_worker_without_an_address_is_refused(shell):

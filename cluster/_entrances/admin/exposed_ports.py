@@ -10,6 +10,7 @@ from cluster._base.config import ClusterSpec
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.topology import workers
+from cluster._world.proc.network.blocked_ports import BlockedPort
 from cluster._world.proc.network.ports import local_port
 
 Way = Literal["LoadBalancer", "ClusterIP", "ExternalIP", "NodePort"]
@@ -44,6 +45,12 @@ def exposed_ports(spec: ClusterSpec, services: Iterable[Object]) -> list[Exposed
         for way, ip, at in _addresses(service, port, nodes)
         if (exposed := plan.exposed_at(ip, meta.key_of(service)))
     ]
+
+
+def reachable(ports: Iterable[ExposedPort], blocked: Iterable[BlockedPort]) -> list[ExposedPort]:
+    """Returns the ports without those at whose address something else would answer."""
+    lost = {(port.in_cluster, port.protocol) for port in blocked}
+    return [port for port in ports if (port.in_cluster, port.protocol) not in lost]
 
 
 def _addresses(service: Object, port: views.ServicePort, nodes: Iterable[str]) -> Iterator[tuple[Way, str, int]]:

@@ -14,7 +14,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin import boot, changes, faults, options, startup, waiting
 from cluster._entrances.admin.certificates import KUBECONFIG
 from cluster._entrances.admin.context import LiveContext
-from cluster._entrances.admin.exposed_ports import ExposedPort, exposed_ports
+from cluster._entrances.admin.exposed_ports import ExposedPort, exposed_ports, reachable
 from cluster._entrances.admin.fault_list import current_status
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.objects import access
@@ -30,6 +30,8 @@ from cluster._experiments.scenario.actions import ACTIONS
 from cluster._kubernetes.api.kinds import kind_key
 from cluster._kubernetes.api.meta import Object
 from cluster._world.faults import to_data
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.network.blocked_ports import blocked_ports
 from cluster._world.proc.world import by_fault, faults_in
 
 if TYPE_CHECKING:
@@ -198,7 +200,8 @@ class AsyncCluster:
         else:
             found = (await client.list("Service", namespace))["items"]
         await self._running.live.shape()  # another command may have changed the workers
-        return exposed_ports(self.spec, found)
+        ports = exposed_ports(self.spec, found)
+        return reachable(ports, await blocked_ports(Layout.of(self.folder))) if ports else []
 
     async def find(self, target: str) -> tuple[str, ...]:
         """Returns the hosts, machines or pods that a target such as `leader:store` means now."""

@@ -109,20 +109,23 @@ async def status_command(cluster: str, output: str, every_row: bool = False) -> 
     On a private pod network it also shows where this shell reaches Services.
 
     Beyond 50 workers it shows the masters, a row for each pack or kind of host, and the hosts that do not run."""
-    from cluster._entrances.cli import ways_in  # a slow import that `up` does without
+    # These are slow imports that `up` does without.
+    from cluster._entrances.admin.doctor.blocked import check_blocked
+    from cluster._entrances.cli import ways_in
 
     async with Session(cluster) as session:
         status = dict(await current_status(session))
         await session.rpc()
         status["pod_network"], private = session.spec.pod_network, session.spec.addresses.private
+        blocked = await ways_in.blocked_now(session, STATUS_TIMEOUT)
         status["leader"], unreadable, ports = await asyncio.gather(
             running.store_leader(session, status, STATUS_TIMEOUT),
             running.check_unreadable(session, status, STATUS_TIMEOUT),
-            ways_in.ports_now(session, STATUS_TIMEOUT) if private else asyncio.sleep(0),
+            ways_in.ports_now(session, STATUS_TIMEOUT, blocked) if private else asyncio.sleep(0),
         )
         if private:
             status["exposed_ports"] = None if ports is None else [asdict(port) for port in ports]
-        problems = [*running.check_failures(session.folder, status), *unreadable]
+        problems = [*running.check_failures(session.folder, status), *unreadable, *check_blocked(blocked)]
         status["problems"] = [str(found) for found in problems]
         status["hosts"] = list(status["hosts"].values())
     if hidden := hides_faults(session.folder):

@@ -6,6 +6,7 @@ import asyncio
 import sys
 from collections.abc import AsyncIterator, Collection, Mapping
 from contextlib import asynccontextmanager, suppress
+from dataclasses import asdict
 from ipaddress import IPv4Address, IPv4Network
 from typing import Any
 
@@ -17,6 +18,7 @@ from cluster._base.cluster_names import HUB, split
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import program
 from cluster._base.units import format_duration, format_share, format_size
+from cluster._entrances.admin.doctor.blocked import explain_blocked
 from cluster._entrances.admin.doctor.running import check_data_path
 from cluster._entrances.admin.policies import why_not_enforced
 from cluster._entrances.admin.session import Session, load_spec, suggest
@@ -29,6 +31,7 @@ from cluster._world.faults import OUTSIDE
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.network import client as data_path
 from cluster._world.proc.network import seccomp
+from cluster._world.proc.network.blocked_ports import BlockedPort, blocked_ports
 from cluster._world.proc.network.ports import local_port, unprivileged_start
 from cluster._world.proc.supervisor.control_protocol import call_blocking
 
@@ -114,9 +117,13 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
         port = int(given) if given.isdecimal() else ports.get(given, 0) if colon else next(iter(ports.values()), 0)
         if not 0 < port < 65536:
             raise UsageError(f"which {protocol} port?", place=target, remedy=f"such as {name}:80")
-        dialled = _dialled_from_outside(plan, name, namespace, ip, port) if source == OUTSIDE else f"{ip}:{port}"
+        dialled, blocked = f"{ip}:{port}", None
+        if source == OUTSIDE:
+            blocked = {(p.in_cluster, p.protocol): p for p in await blocked_ports(layout)}.get((dialled, protocol))
+            if not (dialled := _dialled_from_outside(plan, name, namespace, ip, port)):
+                raise _only_inside(name, await _object(session, to, namespace), port, protocol)
         request = {"protocol": protocol, "from": from_ip, "to": [ip, port]}
-        way = await data_path.ask(layout.network, "trace", request)
+        way = _blocked_way(blocked) if blocked else await data_path.ask(layout.network, "trace", request)
         if not way:
             for found in check_data_path(session.folder, await session.world.status()):
                 raise UsageError(found.problem, remedy=found.remedy, status=1)
@@ -151,6 +158,14 @@ def worker_that_is_off(ip: str, hosts: Mapping[str, Object], powered: Collection
     return ""
 
 
+def _blocked_way(port: BlockedPort) -> dict[str, Any]:
+    """Returns the trace of a connection that never enters the data path."""
+    why = str(explain_blocked(port))
+    hop = {"step": "listener", "place": OUTSIDE, "detail": why, "seconds": 0.0, "faults": [], "stops": "blocked"}
+    way = {"client": OUTSIDE, "protocol": port.protocol, "outcome": "blocked", "hops": [hop], "server": None}
+    return {**way, "blocked": asdict(port)}
+
+
 def _end_at_server(way: dict[str, Any], why: str, outcome: str) -> None:
     server = next(hop for hop in way["hops"] if hop["step"] == "server")
     server["detail"] += f"; {why}"
@@ -173,8 +188,8 @@ def _outer_address(plan: AddressPlan, word: str, source: str) -> tuple[str, dict
 
 
 def _dialled_from_outside(plan: AddressPlan, name: str, namespace: str, ip: str, port: int) -> str:
-    """Returns the address and port that the user's shell dials. Raises UsageError if no connection of the shell to
-    this end passes the data path."""
+    """Returns the address and port that the user's shell dials, or "" for a ClusterIP that it cannot. Raises
+    UsageError for a pod, to which no connection of the shell passes the data path."""
     kind, _, rest = name.partition("/")
     remedy = f"trace from a machine, and connect with `{program()} run-on`"
     if KINDS.get(kind) == "Pod":
@@ -188,12 +203,25 @@ def _dialled_from_outside(plan: AddressPlan, name: str, namespace: str, ip: str,
         return f"{plan.as_shell_reaches(ip)}:{local_port(port)}"
     own, _, service = rest.rpartition("/")
     owner = AddressPlan.around(ip)
-    if not (
-        exposed := (owner if owner.member else plan).exposed_at(ip, f"{own.rpartition('.')[2] or namespace}/{service}")
-    ):
-        text = "from outside a ClusterIP is not reached on a private pod network"
-        raise UsageError(text, place=name, remedy=f"trace to its NodePort, as in worker-0:30080; or {remedy}")
-    return f"{exposed}:{local_port(port)}"
+    exposed = (owner if owner.member else plan).exposed_at(ip, f"{own.rpartition('.')[2] or namespace}/{service}")
+    return exposed and f"{exposed}:{local_port(port)}"
+
+
+def _only_inside(name: str, service: Object, port: int, protocol: str) -> UsageError:
+    """Returns the error for a ClusterIP that is traced from outside. It advises a NodePort only if there is one."""
+    remedy = f"trace from a machine, and connect with `{program()} run-on` or `kubectl port-forward`"
+    for each in views.service_ports(service):
+        if each.node_port and (each.port, each.protocol) == (port, protocol):
+            remedy = f"trace to its NodePort, as in worker-0:{each.node_port}; or {remedy}"
+    return UsageError("from outside a ClusterIP is not reached on a private pod network", place=name, remedy=remedy)
+
+
+async def _object(session: Session, word: str, namespace: str) -> Object:
+    """Returns the pod or the Service that an end names."""
+    kind, _, rest = word.partition("/")
+    own, _, name = rest.rpartition("/")
+    async with _session_of(session, _cluster_of_end(session, word), word) as home:
+        return await (await home.client()).get(KINDS[kind], name, own.rpartition(".")[2] or namespace)
 
 
 async def _resolve(
@@ -209,9 +237,7 @@ async def _resolve(
                 remedy=f"use pod/NAME, svc/NAME, or one of {', '.join(sorted(machines))}",
             )
         return plan.inside(machines[word]), {}
-    own, _, name = rest.rpartition("/")
-    async with _session_of(session, _cluster_of_end(session, word), word) as home:
-        obj = await (await home.client()).get(KINDS[kind], name, own.rpartition(".")[2] or namespace)
+    obj = await _object(session, word, namespace)
     if KINDS[kind] == "Pod":
         ip, ports, remedy = views.pod_ip(obj), _pod_ports(obj, protocol), "wait until it runs"
     else:

@@ -11,7 +11,8 @@ from cluster._base.addresses import PORT_SHIFT
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import program
-from cluster._entrances.admin.exposed_ports import ExposedPort, exposed_ports
+from cluster._entrances.admin.doctor.blocked import check_blocked
+from cluster._entrances.admin.exposed_ports import ExposedPort, exposed_ports, reachable
 from cluster._entrances.admin.objects.kinds import ResourceTarget, api_kind
 from cluster._entrances.admin.session import Session
 from cluster._entrances.cli import output as out
@@ -19,6 +20,8 @@ from cluster._kubernetes.addons.ingress import GATEWAY_OF
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.topology import workers
+from cluster._world.proc.layout import Layout
+from cluster._world.proc.network.blocked_ports import BlockedPort, blocked_ports
 from cluster._world.proc.network.ports import local_port, unprivileged_start
 
 
@@ -46,12 +49,20 @@ def _detours() -> str:
     return f"`{program()} run-on` or `kubectl port-forward`"
 
 
-async def ports_now(session: Session, limit: float) -> list[ExposedPort] | None:
+async def ports_now(session: Session, limit: float, blocked: Iterable[BlockedPort] = ()) -> list[ExposedPort] | None:
     """Returns the exposed ports of all Services, or None if no apiserver answers within `limit` seconds."""
     with suppress(StatusError, UsageError, TimeoutError):
         async with asyncio.timeout(limit):
-            return exposed_ports(session.spec, (await (await session.client()).list("Service"))["items"])
+            ports = exposed_ports(session.spec, (await (await session.client()).list("Service"))["items"])
+            return reachable(ports, blocked)
     return None
+
+
+async def blocked_now(session: Session, limit: float) -> list[BlockedPort]:
+    """Returns the blocked ports, or none if the data path does not answer within `limit` seconds."""
+    with suppress(TimeoutError):
+        return await asyncio.wait_for(blocked_ports(Layout.of(session.folder)), limit)
+    return []
 
 
 def table(ports: Sequence[ExposedPort]) -> str:
@@ -75,21 +86,30 @@ async def explain_ways_in(
         for target in targets:
             found = (await client.list(api_kind(target.kind), namespace, labels=labels, fields=fields))["items"]
             shown += [(target.kind.kind, obj) for obj in found if target.name in ("", meta.name_of(obj))]
-        for note in notes(session.spec, shown, (await client.list("Service"))["items"]):
+        blocked = await blocked_ports(Layout.of(session.folder))
+        for note in notes(session.spec, shown, (await client.list("Service"))["items"], blocked):
             print(f"note: {note}", file=sys.stderr)
 
 
-def notes(spec: ClusterSpec, shown: Iterable[tuple[str, Object]], services: Sequence[Object]) -> Iterator[str]:
-    """Yields where the shell reaches each object that is shown, given with its kind."""
+def notes(
+    spec: ClusterSpec,
+    shown: Iterable[tuple[str, Object]],
+    services: Sequence[Object],
+    blocked: Sequence[BlockedPort] = (),
+) -> Iterator[str]:
+    """Yields where the shell reaches each object that is shown, given with its kind, and where it does not."""
     inside_only = False
     for kind, obj in shown:
         first: dict[tuple[int, str], ExposedPort] = {}
-        for port in exposed_ports(spec, _services_of(kind, obj, services)):
+        ports = exposed_ports(spec, _services_of(kind, obj, services))
+        for port in reachable(ports, blocked):
             first.setdefault((port.port, port.protocol), port)
         if first:
             places = ", ".join(f"{p.address} (port {p.port}/{p.protocol})" for p in first.values())
             yield f"this shell reaches {kind.lower()}/{meta.name_of(obj)} at {places}"
-        inside_only |= kind == "Service" and not first and obj["spec"].get("type") != "ExternalName"
+        own = {(port.in_cluster, port.protocol) for port in ports}
+        yield from map(str, check_blocked(port for port in blocked if (port.in_cluster, port.protocol) in own))
+        inside_only |= kind == "Service" and not ports and obj["spec"].get("type") != "ExternalName"
     if inside_only:
         yield f"the pod network is private, so this shell reaches ClusterIPs only through {_detours()}"
 

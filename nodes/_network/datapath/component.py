@@ -7,6 +7,7 @@
     dials {protocol, from, to, workload}    says, on a private network, that a workload's client is about to connect
     trace {protocol, from, to} -> see trace.py                      status {} -> {connections, unreached, ...}
     member {from: [ip, port], to: ip} -> {member} of a federation in which that recent TCP connection ended
+    blocked {} -> {ports: [BlockedPort]} for which it cannot listen on the machine
     contacts {} -> see contacts.py                                  forget-contacts {}    when a run begins
 
 A proxy or the interceptor has the supervisor start it whenever none runs. It is no target of faults.
@@ -19,7 +20,7 @@ import errno
 import os
 import signal
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from cluster._base.address_plan import AddressPlan, is_private, to_private
@@ -35,6 +36,7 @@ from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Messa
 from cluster._world.protocol_rules import PROTOCOL_RULES
 from nodes._network.datapath.contacts import ContactBook
 from nodes._network.datapath.datagrams import Datagrams
+from nodes._network.datapath.exposure import Claim, Exposure
 from nodes._network.datapath.first_queries import FirstQueries
 from nodes._network.datapath.private.arrivals import Arrivals
 from nodes._network.datapath.private.fabric import Fabric
@@ -107,7 +109,7 @@ class DataPath:
             takers = Handshakes(readers, self._fabric, self._streams), self._datagrams, self._first_queries
             self._arrivals = Arrivals(self._fabric, self._wire, self._router, *takers)
         self._unreached = {seccomp.unavailable()} - {""}
-        self._unpublished: dict[ServiceAddress, str] = {}
+        self._exposure = Exposure({"TCP": self._streams.listeners, "UDP": self._datagrams.listeners})
         self._verbs: dict[str, Callable[[Message], Message | None]] = {
             "program": self._program,
             "balancers": self._balancers,
@@ -119,6 +121,7 @@ class DataPath:
             "trace": self._trace,
             "member": lambda message: {"member": self._streams.members.get((*message["from"], message["to"]), "")},
             "status": self._status,
+            "blocked": lambda message: {"ports": [asdict(port) for port in self._exposure.blocked()]},
             "contacts": self._contacts,
             "forget-contacts": self._forget_contacts,
         }
@@ -165,7 +168,7 @@ class DataPath:
         self._datagrams.expire()
         if self._arrivals is not None:
             self._arrivals.expire()
-        self._publish(list(self._unpublished))
+        self._publish(list(self._exposure.failed))
 
     def _note_path(self, rule: Rule, route: Route) -> None:
         noted = self._noted.setdefault(rule.id, set())
@@ -238,6 +241,10 @@ class DataPath:
 
     def _peer_changed(self, name: str) -> None:
         peer, (member, host) = self._network.peers.get(name), split(name)
+        if peer is None:
+            self._exposure.release(name)
+        elif not peer.pack:
+            self._exposure.reserve(name, peer.ip, peer.port)
         if member and peer is None:
             self._forget_member(member)
         elif member and host.startswith("proxy-"):
@@ -281,24 +288,31 @@ class DataPath:
             self._publish(node.rules)
 
     def _publish(self, addresses: Iterable[ServiceAddress]) -> None:
-        """A Service without endpoints has no listener, so that the kernel refuses its clients."""
         for address in addresses:
             if address.protocol not in ("TCP", "UDP"):
                 continue
-            listeners = (self._streams if address.protocol == "TCP" else self._datagrams).listeners
-            rules = (node.rules[address] for node in self._router.nodes.values() if address in node.rules)
-            service = next((rule.service for rule in rules if rule.endpoints or rule.all_endpoints), "")
-            is_served = service or address in self._router.host_ports
-            failed_before = self._unpublished.pop(address, "")
-            try:
-                if is_served and (exposed := self._wire.exposed_at(address, service)):
-                    listeners.publish(address, exposed)
-                else:
-                    listeners.withdraw(address)
-            except OSError as error:
-                self._unpublished[address] = str(error)
-                if not failed_before:
-                    self._host.note("listen-failed", {"ip": address.ip, "port": address.port, "error": str(error)})
+            failed_before = address in self._exposure.failed
+            if claim := self._claim(address):
+                self._exposure.claim(claim)
+            else:
+                self._exposure.withdraw(address)
+            if not failed_before and (port := self._exposure.failed.get(address)):
+                error = (
+                    port.by if port.cause == "error" else f"{port.address} belongs to {port.by or 'another program'}"
+                )
+                self._host.note("listen-failed", {"ip": address.ip, "port": address.port, "error": error})
+
+    def _claim(self, address: ServiceAddress) -> Claim | None:
+        """Returns the claim to this address, if any. A hostPort comes first, as it does for the router."""
+        service, is_served = "", False
+        for rule in (node.rules[address] for node in self._router.nodes.values() if address in node.rules):
+            service, is_served = rule.service, bool(rule.endpoints or rule.all_endpoints)
+            if is_served:
+                break
+        to_pod = self._router.host_ports.get(address)
+        if not (service or to_pod) or not (ip := self._wire.exposed_at(address, service)):
+            return None
+        return Claim(f"pod/{to_pod[0].pod}", address, ip) if to_pod else Claim(f"svc/{service}", address, ip, is_served)
 
     def _pods(self, message: Message) -> None:
         for pod in message["pods"]:

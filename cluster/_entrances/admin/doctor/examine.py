@@ -12,6 +12,7 @@ from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.disks import take_census
 from cluster._entrances.admin.doctor import running
+from cluster._entrances.admin.doctor.blocked import check_blocked
 from cluster._entrances.admin.doctor.finding import Finding
 from cluster._entrances.admin.doctor.folder import (
     check_audit_policy,
@@ -31,6 +32,7 @@ from cluster._entrances.admin.policies import why_not_enforced
 from cluster._entrances.admin.session import SPEC, Session, has_run, load_spec, suggest
 from cluster._world.proc.launch import end_orphans, is_running
 from cluster._world.proc.layout import Layout
+from cluster._world.proc.network.blocked_ports import blocked_ports
 from cluster._world.proc.os_errors import explain
 from cluster._world.proc.process_table import root_processes
 
@@ -117,6 +119,7 @@ async def _examine_running(where: Path, found: list[Finding], lost: Collection[s
         found += [*running.check_failures(session.folder, others), *running.check_faults(session.folder, status)]
         found += check_ports(session.spec, [name for name, host in status["hosts"].items() if host["pid"]])
         found += check_interception(await why_not_enforced(where))
+        found += check_blocked(await blocked_ports(Layout.of(where)))
         if "store" not in known:
             found += await running.check_store(session, status)
         if "secrets" not in known:

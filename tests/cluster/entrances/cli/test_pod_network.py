@@ -22,6 +22,7 @@ from cluster._experiments.scenario import reader
 from cluster._kubernetes.addons import ingress
 from cluster._kubernetes.api.meta import key_of
 from cluster._world.proc.netns import support
+from cluster._world.proc.network.blocked_ports import BlockedPort
 from cluster._world.proc.sandbox import support as sandbox
 from tests.cluster.entrances.cli.test_backups import backup, cluster, holding, restore, service, stored, thing
 from tests.subnets import OTHER_SUBNET, SUBNET
@@ -189,6 +190,18 @@ def test_an_ingress_and_a_gateway_are_reached_through_the_services_that_serve_th
         "this shell reaches ingress/ours at 127.9.240.80:20080 (port 80/TCP)",
         "this shell reaches gateway/shop at 127.9.1.1:30081 (port 80/TCP)",
     ]
+
+
+@pytest.mark.parametrize(
+    ("cause", "by"), [("program", ""), ("host", "kubelet-1"), ("collision", "10.240.14.3:20080"), ("error", "no files")]
+)
+def test_a_blocked_way_is_explained_and_the_next_one_is_named(cause, by):
+    web = served("web", "10.96.0.5", node_port=30080, balancer="10.240.14.3")
+    port = BlockedPort("svc/default/web", "TCP", "10.240.14.3:80", "127.9.14.3:20080", cause, by)
+    good, bad = ways_in.notes(PRIVATE, [("Service", web)], [web], [port, replace(port, protocol="UDP")])
+    assert good == "this shell reaches service/web at 127.9.1.1:30080 (port 80/TCP)"
+    assert bad.startswith("this shell does not reach svc/default/web (10.240.14.3:80/TCP) at 127.9.14.3:20080: ")
+    assert (by or "another program") in bad
 
 
 def test_a_scenario_need_not_name_the_add_ons_of_a_running_cluster():
