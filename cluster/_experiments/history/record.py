@@ -31,9 +31,26 @@ Kind = Literal[
     "compact",
     "watch",
 ]
-DatatypeKind = Literal["echo", "generate", "add", "send", "poll", "commit", "committed", "rw-txn"]
-"""Of Maelstrom's workloads (`cluster._experiments.checkers.datatypes`). Folders of runs hold them, files of histories
-do not."""
+DatatypeKind = Literal[
+    "echo",
+    "generate",
+    "add",
+    "send",
+    "poll",
+    "commit",
+    "committed",
+    "rw-txn",
+    "init",
+    "transfer",
+    "enqueue",
+    "dequeue",
+    "drain",
+    "log-txn",
+    "assign",
+    "subscribe",
+    "own",
+]
+"""The operations on the data types of `checkers.datatypes`, and those that a user's own generator makes."""
 Outcome = Literal["ok", "fail", "unknown"]
 
 KINDS: tuple[Kind, ...] = get_args(Kind)
@@ -99,6 +116,17 @@ class Operation:
     | read (key: the lease) | None | the key that is attached to it; None: it has expired |
     | compact (key: "") | the revision before which history is dropped | None |
     | watch (key: "") | the first and the last revision | the events, each (revision, key, "put" or "delete", value) |
+    | add | the element of a set, or the delta of a counter | None |
+    | init (key: the bank) | the balances of the accounts 0, 1, ... | None |
+    | transfer | (from, to, amount) | False: the money was lacking |
+    | enqueue | the element | None |
+    | dequeue | None | the element; None: the queue was empty |
+    | drain | None | the elements that were dequeued until the queue was empty |
+    | generate | None | the id |
+    | rw-txn (key: "") | micro-operations ("r", key, None), ("w", key, value) | the same with the values read |
+    | own | (the user's name for it, its value as JSON text) | JSON text |
+
+    An acquire may return a fencing token instead of True. `checkers.datatypes.logs` describes the operations on logs.
 
     `revision`: in a revisioned store that of the change, or the one at which a read was answered; 0: none. `mode`: the
     read mode ("linearizable", "serializable"; "" if the store has only one). `site`: the client's machine, or the
@@ -129,6 +157,11 @@ class Operation:
     failure: Failure | None = None
 
     @property
+    def function(self) -> str:
+        """What its client calls it: its kind, or the name that a user's own generator gave it."""
+        return str(self.value[0]) if self.kind == "own" else self.kind
+
+    @property
     def is_http(self) -> bool:
         """Whether it is a request of the workload `http`. Its result is then the status, and no value of a register."""
         return self.kind == "read" and self.key.startswith("http/")
@@ -157,7 +190,9 @@ class Operation:
         if self.kind in ("write", "append"):
             return f'{self.kind} of {self.value!r} to "{self.key}" {by}'
         if self.kind in ("add", "send"):
-            return f'{self.kind} of {self.value!r} to "{self.key}" at {self.site} {by}'
+            return f'{self.kind} of {self.value!r} to "{self.key}"{self.site and " at "}{self.site} {by}'
+        if call := _datatype_call(self):
+            return f"{call} {by}{_datatype_answer(self)}"
         if self.kind in ("txn", "rw-txn"):
             return f"transaction {format_micro_operations(self.result if self.outcome == 'ok' else self.value)} {by}"
         if self.asks_service:
@@ -176,6 +211,31 @@ class Operation:
 
 _FAILURES = {"delete": " that found no key", "keepalive": " that found it expired", "revoke": " that found it expired"}
 """How `sentence` ends for an answered operation with the result False."""
+
+
+def _datatype_call(o: Operation) -> str:
+    match o.kind:
+        case "transfer":
+            return f"transfer of {o.value[2]} from account {o.value[0]} to account {o.value[1]}"
+        case "enqueue":
+            return f'enqueue of {o.value!r} to "{o.key}"'
+        case "dequeue":
+            return f'dequeue from "{o.key}"'
+        case "generate":
+            return "request for an id"
+        case "own":
+            return o.function + ("" if o.value[1] == "null" else f" {o.value[1]:.200}") + (o.key and f' on "{o.key}"')
+    return ""
+
+
+def _datatype_answer(o: Operation) -> str:
+    if o.outcome != "ok" or o.kind == "enqueue":
+        return ""
+    if o.kind == "transfer":
+        return " that was refused" if o.result is False else ""
+    if o.kind == "own":
+        return "" if o.result in (None, "null") else f" that returned {o.result:.200}"
+    return " that found it empty" if o.result is None else f" that returned {o.result!r:.200}"
 
 
 def format_micro_operations(steps: Iterable[tuple[str, Any, Any]]) -> str:
