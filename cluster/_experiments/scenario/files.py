@@ -125,12 +125,18 @@ def listed() -> dict[str, Path]:
     return {file.stem: file for file in shipped()} | real
 
 
+def shelf() -> dict[str, Path]:
+    """Returns the hunts in real systems by their names, such as real/etcd/weak."""
+    found = sorted(file.relative_to(SHIPPED) for file in SHIPPED.glob("real/*/*.yaml"))
+    return {str(file.with_suffix("")): SHIPPED / file for file in found if "manifest" not in str(file)}
+
+
 def find(path: str | Path) -> Path:
     """A file, or the shipped scenario of that name."""
     file = Path(path)
     if file.is_file():
         return file
-    names = listed()
+    names = listed() | shelf()
     names |= {f"scale/{file.stem}": file for file in SHIPPED.glob("scale/*.yaml")}  # minutes each: by name only
     names |= {f"hunt/{file.stem}": file for file in SHIPPED.glob("hunt/*.yaml")}
     if str(path) in names:
