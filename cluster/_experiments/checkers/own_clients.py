@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from cluster._experiments.checkers.clients.sessions import written_value
 from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import Run
+
+_WITHOUT_READS = ("lock", "unique-ids", "custom")
+_OF_SUMS = ("counter", "bank")
+"""The types of workload whose reads show the sum of the writes, and not their values."""
 
 
 def report_of(run: Run, workload: str) -> Mapping[str, Any]:
@@ -35,9 +38,9 @@ def never_read_back(run: Run, workload: str) -> str:
     """Returns a sentence if no read of the workload, final or not, returned a value that another operation wrote.
 
     A client that acknowledges everything and does nothing has such a history, and most models allow it."""
-    writers = {pair: o for o in run.operations if o.outcome != "fail" for pair in _written(o)}
-    answered = (o for o in run.operations if o.workload == workload and o.outcome == "ok")
-    if any(writers.get(pair, o) is not o for o in answered for pair in _read(o)):
+    answered = [o for o in run.operations if o.workload == workload and o.outcome == "ok"]
+    type = run.meta.own_clients.get(workload)
+    if type in _WITHOUT_READS or (_saw_a_change(answered) if type in _OF_SUMS else _saw_a_write(run, answered)):
         return ""
     return (
         f"no read of the workload {workload} returned a value that was written; "
@@ -45,21 +48,38 @@ def never_read_back(run: Run, workload: str) -> str:
     )
 
 
-def _written(o: Operation) -> Iterator[tuple[str, Any]]:
-    if o.kind == "txn":
-        yield from ((key, value) for step, key, value in o.value if step == "append")
-    elif o.kind in ("write", "cas") and o.result is not False:
-        yield o.key, written_value(o)
+def _saw_a_write(run: Run, answered: Sequence[Operation]) -> bool:
+    possible = (o for o in run.operations if o.outcome != "fail" and o.result is not False)
+    writers = {pair: o for o in possible for pair in values_written(o.kind, o.key, o.value)}
+    return any(writers.get(pair, o) is not o for o in answered for pair in values_read(o.kind, o.key, o.result))
 
 
-def _read(o: Operation) -> Iterator[tuple[str, Any]]:
-    if o.kind == "txn":
-        yield from ((key, value) for step, key, values in o.result if step == "r" for value in values or ())
-    elif o.kind == "read":
-        yield o.key, o.result
+def _saw_a_change(answered: Sequence[Operation]) -> bool:
+    first = {o.key: o.value for o in answered if o.kind == "init"}
+    return any(o.kind == "read" and o.result != first.get(o.key, 0) for o in answered)
+
+
+def values_written(kind: str, key: str, value: Any) -> Iterator[tuple[str, Any]]:
+    """Yields each key to which an operation writes a value, with that value."""
+    if kind in ("txn", "rw-txn"):
+        yield from ((name, written) for step, name, written in value if step != "r")
+    elif kind in ("write", "cas", "add", "init", "enqueue", "send"):
+        yield key, value[1] if kind == "cas" else value
+
+
+def values_read(kind: str, key: str, result: Any) -> Iterator[tuple[str, Any]]:
+    """Yields each value or element that an answered operation has seen, after its key."""
+    if kind in ("txn", "rw-txn"):
+        yield from (pair for step, name, seen in result if step == "r" for pair in values_read("read", name, seen))
+    elif kind == "poll":
+        yield from ((name, message) for name, entries in result for _, message in entries)
+    elif kind in ("read", "dequeue"):
+        yield from ((key, each) for each in (result if isinstance(result, tuple) else (result,)))
 
 
 def _kind(o: Operation) -> str:
-    if o.kind != "txn":
-        return o.kind
-    return "txn with an append" if any(step[0] == "append" for step in o.value) else "txn of reads"
+    if o.kind not in ("txn", "rw-txn"):
+        return o.function
+    if all(step[0] == "r" for step in o.value):
+        return "txn of reads"
+    return "txn with an append" if o.kind == "txn" else "txn with a write"

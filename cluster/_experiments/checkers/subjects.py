@@ -122,7 +122,8 @@ def scope_of(application: Application) -> Scope:
 
 def own_clients_read(run: Run, check: Check, options: Options) -> list[str]:
     """Returns the names of the workloads with an own client whose operations the check reads."""
-    only, types = options.values.get("workload"), check.needs.clients
+    only = options.values.get("workload")
+    types = run.meta.own_clients.values() if check.needs.requests else check.needs.clients
     return [each for each, type in run.meta.own_clients.items() if type in types and only in (None, "", each)]
 
 

@@ -17,6 +17,8 @@ HUB_MASTERS = 1
 """The hub of a federation has this many masters unless a scenario says otherwise, as with `federation up`."""
 Expected = Literal["ok", "violated", "unknown"]
 """What a check is expected to say: a lesson may be that something breaks."""
+Program = str | tuple[str, ...]
+"""A check or a generator of the user: a Python function as "file.py:function", or the words of a command."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -206,6 +208,10 @@ class Workload:
     client: OwnClient | None = None
     cluster: str = ""
     """The member of a federation that the clients use, and whose names `at` has. It is empty for the hub."""
+    generator: Program | None = None
+    """Draws the operations in place of the type's own generator."""
+    final: Program | None = None
+    """Draws the operations that every client of a `custom` workload performs after healing."""
 
     @property
     def asks_service(self) -> bool:

@@ -4,22 +4,48 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from importlib.util import find_spec
+from typing import Any
 
 from cluster._experiments.scenario.federation import member_shape
 from cluster._experiments.scenario.limits import MAX_OWN_CLIENTS
 from cluster._experiments.scenario.model import Scenario, Workload
 from cluster._experiments.scenario.ready_clients import READY_CLIENTS
+from cluster._experiments.scenario.sections import WORKLOADS
 
-TYPES = ("register", "append")
+TYPES = ("register", "append", "lock", *(name for name, spec in WORKLOADS.items() if spec.needs_client))
+MAX_BANKS = 100
 USUAL_CHECKS = {"register": ("linearizable", "lost-writes"), "append": ("list-append", "lost-writes")}
 """The checks that a hunt makes for each type of workload, unless its scenario names others."""
 NOT_SIMULATED = "a client is a real program, and the simulator runs none"
 
 
+def option_of(workload: Workload, name: str) -> Any:
+    return workload.options.get(name, WORKLOADS[workload.type].options[name].default)
+
+
 def problems(workload: Workload, scenario: Scenario) -> Iterator[tuple[str, str]]:
-    """Yields each mistake in a workload that has a client, with its remedy."""
+    """Yields each mistake that concerns a workload's client, or its lack of one, with the remedy."""
+    if workload.client is not None:
+        yield from _type_problems(workload, workload.client.use)
+        yield from _place_problems(workload, scenario)
+    elif WORKLOADS[workload.type].needs_client:
+        remedy = "add `client: {command: [python3, client.py]}`, as docs/your-client.md describes"
+        yield f"workload {workload.type} needs a client that performs it on your system", remedy
+
+
+def _type_problems(workload: Workload, use: str) -> Iterator[tuple[str, str]]:
     if workload.type not in TYPES:
-        yield f"workload {workload.type} cannot have a client", f"a workload of type {' or '.join(TYPES)}"
+        yield f"workload {workload.type} cannot have a client", f"a workload of type {', '.join(TYPES)}"
+    elif use in READY_CLIENTS and workload.type not in (known := READY_CLIENTS[use].workloads):
+        remedy = f"one of {', '.join(known)}, or a `command` of your own"
+        yield f"the client for {use} cannot perform the workload {workload.type}", remedy
+    if workload.type == "lock" and workload.options.get("pods"):
+        yield "with `pods`, the locks are in Capstan's store", "leave out `pods` or `client`"
+    if workload.type == "bank" and workload.keys > MAX_BANKS:
+        yield f"{workload.keys} banks would have to be opened before the timeline", f"at most {MAX_BANKS} keys"
+
+
+def _place_problems(workload: Workload, scenario: Scenario) -> Iterator[tuple[str, str]]:
     if "proc" not in scenario.worlds:
         yield NOT_SIMULATED, "worlds: [proc]"
     shape = member_shape(scenario.shape, workload.cluster)

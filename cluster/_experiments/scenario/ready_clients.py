@@ -15,6 +15,7 @@ class ReadyClient:
     extra: str
     variables: tuple[str, ...]
     library_variables: tuple[str, ...] = ()
+    workloads: tuple[str, ...] = ("register", "append")
 
 
 _LIBPQ = """CHANNELBINDING CLIENTENCODING DATABASE DATESTYLE GEQO GSSDELEGATION GSSENCMODE GSSLIB HOSTADDR KRBSRVNAME

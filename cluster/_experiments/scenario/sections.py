@@ -104,7 +104,7 @@ WORKLOAD: Mapping[str, FieldSpec] = {
     ),
     "timeout": FieldSpec("duration", "how long a client waits for an answer", Workload("", "").timeout),
     "options": FieldSpec("mapping", "options of the type", {}),
-    "client": FieldSpec("client", "a program that performs the operations on your system; for register and append"),
+    "client": FieldSpec("client", "a program that performs the operations on your system"),
     "cluster": FieldSpec("word", "member of a federation that the clients use; default: the hub", ""),
 }
 
@@ -207,12 +207,17 @@ STORE_OPTIONS = (
 class WorkloadSpec:
     """A type of workload: what it does, its options, and what it needs.
 
-    `cluster`: it needs apiservers."""
+    `cluster`: it needs apiservers. With `needs_client`, only a program of the user can perform it."""
 
     doc: str
     options: Mapping[str, FieldSpec] = field(default_factory=dict)
     cluster: bool = False
     worlds: tuple[WorldName, ...] = WORLDS
+    needs_client: bool = False
+
+
+def _for_clients(doc: str, **options: FieldSpec) -> WorkloadSpec:
+    return WorkloadSpec(f"{doc}; needs a `client`", options, needs_client=True)
 
 
 _READS, _WRITES = (
@@ -327,6 +332,27 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
             "resolve": _RESOLVE,
         },
         cluster=True,
+    ),
+    "set": _for_clients("unique elements added to sets, and reads of whole sets", reads=replace(_READS, default=0.1)),
+    "counter": _for_clients("increments and reads of counters", reads=_READS),
+    "bank": _for_clients(
+        "transfers between accounts, and reads of all balances",
+        reads=_READS,
+        accounts=FieldSpec("integer", "number of accounts in each bank", 5, least=2, most=1000),
+        balance=FieldSpec("integer", "first balance of each account", 20, least=1, most=10**9),
+    ),
+    "queue": _for_clients(
+        "unique elements enqueued and dequeued",
+        enqueues=FieldSpec("share", "share of enqueues; above half, faults meet a backlog", 0.6),
+    ),
+    "unique-ids": _for_clients("requests for IDs that must all differ"),
+    "rw-register": _for_clients(
+        "transactions that read and write registers (Elle's rw-register)",
+        length=FieldSpec("integer", "largest number of micro-operations in a transaction", 4, least=1, most=1000),
+        writes=FieldSpec("share", "share of writes among micro-operations", 0.5),
+    ),
+    "log": _for_clients(
+        "messages sent to logs and polled by offset, as in Kafka", sends=FieldSpec("share", "share of sends", 0.5)
     ),
 }
 

@@ -284,7 +284,7 @@ def _workloads(scenario: Scenario, reading: ParseContext) -> None:
             continue
         for text, remedy in _OPTION_PROBLEMS[workload.type](workload.options) if workload.asks_service else ():
             reading.problems.add(part, text, remedy)
-        for text, remedy in own_client.problems(workload, scenario) if workload.client else ():
+        for text, remedy in own_client.problems(workload, scenario):
             reading.problems.add(part, text, remedy)
         for text, remedy in _shared_key_problems(workload, scenario):
             reading.problems.add(part, text, remedy)

@@ -13,7 +13,7 @@ from typing import Any
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.workloads.client import OperationResult, Perform, WorkloadClient, WorkloadType
 from cluster._experiments.execution.workloads.register import store_key
-from cluster._experiments.history.record import Kind
+from cluster._experiments.history.record import DatatypeKind, Kind
 from store.client.client import Compare, Put, RangeResult
 from store.engines import Store
 from store.mvcc.values import Op, Range
@@ -25,12 +25,16 @@ Micro = tuple[str, str, int | None]
 
 
 async def run_client(client: WorkloadClient) -> None:
+    await generate(client, on_store(client))
+
+
+def on_store(client: WorkloadClient) -> Perform:
     store = client.store()
 
-    def perform(kind: Kind, key: str, steps: Any, mode: str) -> Awaitable[OperationResult | None]:
+    def perform(kind: Kind | DatatypeKind, key: str, steps: Any, mode: str) -> Awaitable[OperationResult | None]:
         return client.perform(kind, key, steps, partial(transact, store, steps))
 
-    await generate(client, perform)
+    return perform
 
 
 async def generate(client: WorkloadClient, perform: Perform) -> None:

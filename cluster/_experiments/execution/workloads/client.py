@@ -23,7 +23,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.workloads.schedule import Schedule, extended, settled
-from cluster._experiments.history.record import CLIENT_OFF, Failure, FailureKind, Kind, Turns
+from cluster._experiments.history.record import CLIENT_OFF, DatatypeKind, Failure, FailureKind, Kind, Turns
 from cluster._experiments.scenario.model import Workload
 from cluster._kubernetes.topology import store_machines
 from cluster._world.host import Address
@@ -95,10 +95,13 @@ class WorkloadClient:
     """Makes the keys of an own client unique to the run."""
 
     def random_key(self) -> str:
+        return self.key(self.rng.randrange(max(1, self.workload.keys)))
+
+    def key(self, ending: int | str) -> str:
         """Returns one of the workload's keys, which are those of another workload if it has the option `keysOf`."""
         name = self.workload.options.get("keysOf") or self.workload.name or self.workload.type
         prefix = f"{object_name(name)}-{self.key_tag}" if self.key_tag else name
-        return f"{prefix}-{self.rng.randrange(max(1, self.workload.keys))}"
+        return f"{prefix}-{ending}"
 
     def unique_value(self) -> int:
         """A value that is written only once in the run."""
@@ -177,7 +180,7 @@ class WorkloadClient:
 
     async def perform(
         self,
-        kind: Kind,
+        kind: Kind | DatatypeKind,
         key: str,
         value: Any,
         operation: Callable[[], Awaitable[OperationResult]],
@@ -223,7 +226,7 @@ class WorkloadClient:
         return answer
 
 
-Perform = Callable[[Kind, str, Any, str], Awaitable[OperationResult | None]]
+Perform = Callable[[Kind | DatatypeKind, str, Any, str], Awaitable[OperationResult | None]]
 """Performs and records an operation, given its kind, key, value and mode. It returns None unless it was answered."""
 ClientFunction = Callable[[WorkloadClient], Coroutine[Any, Any, None]]
 """Uses the cluster until it is cancelled: at the end of the run, or when its machine is switched off. It is called

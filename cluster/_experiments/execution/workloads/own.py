@@ -2,7 +2,7 @@
 performs them on the system under test.
 
 Each client has one process at a time. A process that does not answer in time is killed, and the next operation starts a
-new one. After healing, one more process reads every key that was written.
+new one. After healing, one more process of each client reads every key that was written.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 import zlib
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -21,8 +21,9 @@ from cluster._experiments.execution.container_logs import clipped
 from cluster._experiments.execution.context import RunContext, gather_all
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.targets import TargetResolver
-from cluster._experiments.execution.workloads import append, register
-from cluster._experiments.execution.workloads.client import OperationResult, WorkloadClient, object_name, plain_name
+from cluster._experiments.execution.workloads.client import OperationResult, WorkloadClient, object_name
+from cluster._experiments.execution.workloads.own_final import Ask, Ledger, Unanswered, read_until_agreed
+from cluster._experiments.execution.workloads.own_operations import Request
 from cluster._experiments.execution.workloads.own_process import (
     ClientProcess,
     ErrorLog,
@@ -30,10 +31,13 @@ from cluster._experiments.execution.workloads.own_process import (
     containers_of,
     on_machine,
 )
-from cluster._experiments.execution.workloads.own_protocol import ProtocolError, request_for
-from cluster._experiments.history.record import FINAL_MODE, Kind
+from cluster._experiments.execution.workloads.own_protocol import request_for
+from cluster._experiments.execution.workloads.own_types import OWN_TYPES
+from cluster._experiments.execution.workloads.own_values import ProtocolError
+from cluster._experiments.history.record import FINAL_MODE, DatatypeKind, Kind
 from cluster._experiments.history.run import ContainerLog
 from cluster._experiments.scenario.model import Workload
+from cluster._experiments.scenario.own_client import option_of
 from cluster._kubernetes.api import meta, views
 from cluster._world.faults import POD
 from cluster._world.proc.supervisor.container_protocol import ClientRequest
@@ -72,7 +76,8 @@ class OwnClients:
         self.prefix = f"{object_name(self.label)}-{self._tag}"
         self.marks = (f"{self.socket}/{self.prefix}/{number}" for number in itertools.count())
         self._drivers: dict[str, _Driver] = {}
-        self._written: dict[str, None] = {}
+        self._type = OWN_TYPES.get(workload.type)
+        self._ledger = Ledger()
         self._wants_witnesses = any(check.check == "lost-writes" for check in context.scenario.checks)
         self._witness_turns = itertools.cycle((True, False))
 
@@ -84,18 +89,24 @@ class OwnClients:
             client.key_tag = self._tag
             self._add_driver(client)
         await self._note_look_alikes()
-        drivers = [each for each in self._drivers.values() if each.client.site not in self.context.switched_off]
-        for together in (drivers[:1], drivers[1:]):  # the first one creates the tables alone
-            await gather_all(*map(self._start_one, together))
+        drivers = self._switched_on()
+        for first in drivers[:1]:  # it creates the tables alone
+            await self._start_one(first, self._type.opening(first.client) if self._type and self._type.opening else ())
+        await gather_all(*map(self._start_one, drivers[1:]))
+
+    def _switched_on(self) -> list[_Driver]:
+        return [each for each in self._drivers.values() if each.client.site not in self.context.switched_off]
 
     def _add_driver(self, client: WorkloadClient) -> _Driver:
         self.report["names"].append(client.name)
         return self._drivers.setdefault(client.name, _Driver(self, client))
 
-    async def _start_one(self, driver: _Driver) -> None:
+    async def _start_one(self, driver: _Driver, opening: Iterable[Request] = ()) -> None:
         try:
             await driver.open_first()
-        except (NoAnswer, ProtocolError) as error:
+            for request in opening:
+                await self._insist(driver, request, "")
+        except (NoAnswer, ProtocolError, Unanswered) as error:
             self._give_up(driver, str(error))
             raise StatusError("ServiceUnavailable", self.report["problem"]) from None
 
@@ -106,7 +117,7 @@ class OwnClients:
 
     async def run_client(self, client: WorkloadClient) -> None:
         driver = self._drivers[client.name]
-        generate = register.generate if self.workload.type == "register" else append.generate
+        generate = OWN_TYPES[self.workload.type].generate
         try:
             await generate(client, partial(self._perform, driver))
         except ProtocolError as error:
@@ -114,45 +125,49 @@ class OwnClients:
         finally:
             await driver.end()
 
-    async def _perform(self, driver: _Driver, kind: Kind, key: str, value: Any, mode: str) -> OperationResult | None:
+    async def _perform(
+        self, driver: _Driver, kind: Kind | DatatypeKind, key: str, value: Any, mode: str
+    ) -> OperationResult | None:
         if kind == "write" and self._wants_witnesses and next(self._witness_turns):
             key = f"{self.prefix}-once-{value}"  # the loss of a write that is overwritten leaves no trace
-        if kind == "txn":
-            self._written.update((name, None) for step, name, _ in value if step == "append")
-        elif kind != "read":
-            self._written[key] = None
-        return await driver.perform(kind, key, value, mode and self.workload.reads)
+        request, final = Request(kind, key, value), mode == FINAL_MODE
+        self._ledger.tried(request)
+        if answer := await driver.perform(*request, self.workload.reads if mode and not final else mode):
+            self._ledger.answered(request, answer.result, final=final)
+        return answer
 
-    async def read_finally(self) -> None:
-        """Reads every key that a client tried to write. It gives up when one read has failed for `within`."""
-        await self._note_look_alikes()
-        clients = (each.client for each in self._drivers.values())
-        if (first := next((c for c in clients if c.site not in self.context.switched_off), None)) is None:
-            return
-        workload = replace(self.workload, reads="linearizable", timeout=max(self.workload.timeout, FINAL_TIMEOUT))
-        name = f"{plain_name(self.label)}-final-reads"
-        client = replace(first, workload=workload, name=name, schedule=None, _taken=None)
-        driver = self._add_driver(client)
-        try:
-            for key in self._written:
-                if not await self._read_until_answered(driver, key):
-                    return
-        except ProtocolError as error:
-            self._give_up(driver, str(error))
-        finally:
-            await driver.end()
-
-    async def _read_until_answered(self, driver: _Driver, key: str) -> bool:
+    async def _insist(self, driver: _Driver, request: Request, mode: str = FINAL_MODE) -> Any:
+        """Repeats a request until it is answered, and returns its result. Raises Unanswered."""
         now = self.context.log.now
         end = now() + self.program.within
-        read: tuple[Kind, str, Any] = ("read", key, None)
-        if self.workload.type == "append":
-            read = ("txn", "", (("r", key, None),))
-        while await driver.perform(*read, FINAL_MODE) is None:
-            if now() >= end:
-                return False
-            await asyncio.sleep(PAUSE)
-        return True
+        try:
+            while (answer := await self._perform(driver, *request, mode)) is None:
+                if now() >= end or self.report["problem"]:
+                    raise Unanswered(f"{request.kind}: {driver.last_error}")
+                await asyncio.sleep(PAUSE)
+        except ProtocolError as error:
+            self._give_up(driver, str(error))
+            raise Unanswered(str(error)) from None
+        return answer.result
+
+    async def read_finally(self) -> None:
+        """Reads every key that a client tried to write, with a new process for each client."""
+        await self._note_look_alikes()
+        try:
+            if self._type and (read := self._type.read_finally):
+                await read_until_agreed(self._final_readers(), read, self._ledger, self.program.within)
+        finally:
+            await self.end()
+
+    def _final_readers(self) -> list[Ask]:
+        workload = replace(self.workload, reads="linearizable", timeout=max(self.workload.timeout, FINAL_TIMEOUT))
+        readers: list[Ask] = []
+        for each in self._switched_on():
+            name = f"{each.client.name}-final"
+            driver = self._add_driver(replace(each.client, workload=workload, name=name, schedule=None, _taken=None))
+            driver.pod = each.pod
+            readers.append(partial(self._insist, driver))
+        return readers
 
     async def _note_look_alikes(self) -> None:
         """Notes the containers in which a built-in program answers in place of a database."""
@@ -189,18 +204,19 @@ class _Driver:
         self._starts = 0
         self._usual_start = 0.0
         """Seconds until the first process, before any fault, had read its first request."""
-        self._pod = ""
+        self.pod = ""
+        self.last_error = ""
 
     # ── operations ───────────────────────────────────────────────────────────────────────────────────────────
 
-    async def perform(self, kind: Kind, key: str, value: Any, mode: str) -> OperationResult | None:
+    async def perform(self, kind: Kind | DatatypeKind, key: str, value: Any, mode: str) -> OperationResult | None:
         """Performs and records one operation. Raises ProtocolError."""
         operation = partial(self._ask, request_for(kind, key, value))
         try:
             if not self._is_open:
                 await self._reopen()
         except NoAnswer as error:  # the operation is never sent, so it certainly has no effect
-            operation = partial(_raise, _failure(str(error), definite=True))
+            operation = partial(_raise, self._failure(str(error), definite=True))
         except asyncio.CancelledError as error:  # the turns that have passed still count
             operation = partial(_raise, error)
         return await self.client.perform(kind, key, value, operation, mode)
@@ -214,9 +230,9 @@ class _Driver:
         except (TimeoutError, NoAnswer) as error:
             why = str(error) or f"no answer within {timeout:g} s{process.unfinished_line()}"
             await self.end()
-            raise _failure(why, definite=False) from None
+            raise self._failure(why, definite=False) from None
         if answer.outcome != "ok":
-            raise _failure(answer.error, definite=answer.outcome == "fail")
+            raise self._failure(answer.error, definite=answer.outcome == "fail")
         return OperationResult(answer.value)
 
     # ── processes ────────────────────────────────────────────────────────────────────────────────────────────
@@ -275,13 +291,16 @@ class _Driver:
             "CAPSTAN_CLIENT": str(client.number),
             "CAPSTAN_TIMEOUT": f"{client.workload.timeout:g}",
             "CAPSTAN_READS": client.workload.reads,
+            "CAPSTAN_WORKLOAD": client.workload.type,
             MARK: next(owner.marks),
         }
+        if client.workload.type == "bank":
+            env["CAPSTAN_ACCOUNTS"] = str(option_of(client.workload, "accounts"))
         if owner.program.pod is None:
             request = on_machine(owner.program, client.context.spec, client.site, env, owner.label)
         else:
             request = ClientRequest(list(owner.program.command), env, id=await self._container())
-        process = self._process = await ClientProcess.start(owner.socket, request, self.errors)
+        process = self._process = await ClientProcess.start(owner.socket, request, self.errors, owner.workload)
         self._starts += 1
         process.send(request_for("open"))
         return process
@@ -318,8 +337,8 @@ class _Driver:
             names = sorted(await TargetResolver(owner.observer).resolve([owner.program.pod], rng, "ends"))
         except UsageError as error:
             raise _NoContainerYet(f"the client has no pod: {owner.program.pod.text}: {error.args[0]}") from None
-        self._pod = self._pod if self._pod in names else names[client.number % len(names)]
-        namespace, _, name = self._pod.removeprefix(POD).partition("/")
+        self.pod = self.pod if self.pod in names else names[client.number % len(names)]
+        namespace, _, name = self.pod.removeprefix(POD).partition("/")
         pod = owner.observer.object("Pod", name, namespace) or {}
         known = [each["name"] for each in views.containers(pod)]
         wanted = owner.program.container or next(iter(known), "")
@@ -338,9 +357,9 @@ class _Driver:
         if process is not None:
             await process.end()
 
-
-def _failure(seen: str, *, definite: bool) -> StatusError:
-    return StatusError("ServiceUnavailable", seen, {"seen": seen}, definite=definite)
+    def _failure(self, seen: str, *, definite: bool) -> StatusError:
+        self.last_error = seen
+        return StatusError("ServiceUnavailable", seen, {"seen": seen}, definite=definite)
 
 
 async def _raise(error: BaseException) -> OperationResult:

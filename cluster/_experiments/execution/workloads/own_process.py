@@ -18,15 +18,16 @@ from typing import Any
 from cluster._base.addresses import SEARCH_LIKE_A_POD
 from cluster._base.config import ClusterSpec
 from cluster._experiments.execution import container_logs
+from cluster._experiments.execution.user_program import with_interpreter
 from cluster._experiments.execution.workloads.own_protocol import (
     MAX_LINE,
     Answer,
-    ProtocolError,
     describe_line,
     one_line,
     parse_answer,
 )
-from cluster._experiments.scenario.model import OwnClient
+from cluster._experiments.execution.workloads.own_values import ProtocolError
+from cluster._experiments.scenario.model import OwnClient, Workload
 from cluster._experiments.scenario.ready_clients import READY_CLIENTS
 from cluster._world.proc.network.interceptor import Origin
 from cluster._world.proc.supervisor.command import Command, CommandError
@@ -70,7 +71,7 @@ def on_machine(
     for name in (*READY_CLIENTS[client.use].variables, "PGHOSTADDR", "PGPORT", "PGSERVICE") if client.use else ():
         ours.pop(name, None)  # a REDIS_URL in the user's shell may name a server that matters
     env = {**ours, **names, "PWD": folder, **env}
-    return ClientRequest(list(client.command or ready), env, cwd=folder, origin=origin)
+    return ClientRequest(with_interpreter(client.command or ready, folder), env, cwd=folder, origin=origin)
 
 
 async def containers_of(socket: str, machine: str = "") -> list[Message]:
@@ -91,10 +92,11 @@ async def containers_of(socket: str, machine: str = "") -> list[Message]:
 class ClientProcess:
     """A running process, which has at most one request open. `asked_at` is the loop's time at which it was sent."""
 
-    def __init__(self, command: Command, log: ErrorLog) -> None:
+    def __init__(self, command: Command, log: ErrorLog, workload: Workload) -> None:
         self.request: dict[str, Any] | None = None
         self.asked_at = 0.0
         self._command = command
+        self._workload = workload
         self._output = bytearray()
         self._at_end = False
         self._lines = 0
@@ -102,10 +104,10 @@ class ClientProcess:
         self._draining = asyncio.get_running_loop().create_task(self._drain(log))
 
     @classmethod
-    async def start(cls, socket: str, request: ClientRequest, log: ErrorLog) -> ClientProcess:
+    async def start(cls, socket: str, request: ClientRequest, log: ErrorLog, workload: Workload) -> ClientProcess:
         """Raises NoAnswer if the program cannot be started."""
         try:
-            return cls(await Command.start(socket, request, stdin=True), log)
+            return cls(await Command.start(socket, request, stdin=True), log, workload)
         except CommandError as error:
             if error.reason == "ESRCH":
                 raise NoAnswer("the client's container does not run") from None
@@ -144,7 +146,7 @@ class ClientProcess:
         request, self.request, self._output = self.request, None, bytearray(rest)
         self._lines += 1
         try:
-            return parse_answer(line, request)
+            return parse_answer(line, request, self._workload)
         except ProtocolError as error:
             raise ProtocolError(describe_line(self._lines, line, str(error))) from None
 

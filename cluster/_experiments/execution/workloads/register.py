@@ -8,7 +8,7 @@ from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.workloads.client import OperationResult, Perform, WorkloadClient, WorkloadType
-from cluster._experiments.history.record import Kind
+from cluster._experiments.history.record import DatatypeKind, Kind
 from store.client.client import Compare, Put
 from store.engines import Store
 
@@ -16,7 +16,11 @@ PREFIX = "/experiments/"
 
 
 async def run_client(client: WorkloadClient) -> None:
-    await generate(client, partial(_on_store, client, client.store()))
+    await generate(client, on_store(client))
+
+
+def on_store(client: WorkloadClient) -> Perform:
+    return partial(_on_store, client, client.store())
 
 
 async def generate(client: WorkloadClient, perform: Perform) -> None:
@@ -44,7 +48,7 @@ async def _read_and_swap(client: WorkloadClient, perform: Perform, key: str) -> 
 
 
 async def _on_store(
-    client: WorkloadClient, store: Store, kind: Kind, key: str, value: Any, mode: str
+    client: WorkloadClient, store: Store, kind: Kind | DatatypeKind, key: str, value: Any, mode: str
 ) -> OperationResult | None:
     if kind == "read":
         return await client.perform(kind, key, value, partial(read, store, key, mode), mode)

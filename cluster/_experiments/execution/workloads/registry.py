@@ -19,7 +19,7 @@ from cluster._experiments.execution.workloads.objects import OBJECTS
 from cluster._experiments.execution.workloads.register import REGISTER
 from cluster._experiments.execution.workloads.tcp import TCP
 from cluster._experiments.execution.workloads.watch import WATCH
-from cluster._experiments.scenario import own_client
+from cluster._experiments.scenario import own_client, sections
 from cluster._experiments.scenario.model import Scenario, Workload
 
 
@@ -27,6 +27,10 @@ async def _run_mixed(client: WorkloadClient) -> None:
     from cluster._experiments.execution.workloads.mixed import run_client  # it imports the whole store
 
     await run_client(client)
+
+
+async def _without_client(client: WorkloadClient) -> None:
+    raise UsageError(f"workload {client.workload.type} needs a client", place=client.workload.place)
 
 
 WORKLOADS: Mapping[str, WorkloadType] = {
@@ -46,6 +50,11 @@ WORKLOADS: Mapping[str, WorkloadType] = {
     "objects": OBJECTS,
     "http": HTTP,
     "tcp": TCP,
+    **{
+        name: WorkloadType(_without_client, spec.doc, {key: each.default for key, each in spec.options.items()})
+        for name, spec in sections.WORKLOADS.items()
+        if spec.needs_client
+    },
 }
 
 
@@ -77,22 +86,22 @@ def find_workload(workload: Workload, scenario: Scenario, world: str) -> Workloa
         remedy = f"run it with --world {found.worlds[0]}"
         text = f"{workload.type} cannot run in {world}: {found.world_reason}"
         raise UsageError(text, place=workload.place, remedy=remedy)
-    if workload.client is not None:
-        _check_own_client(workload, scenario, world)
-        return replace(found, asks_pods=True)
-    return found
+    _check_own_client(workload, scenario, world)
+    return found if workload.client is None else replace(found, asks_pods=True)
 
 
 def _check_own_client(workload: Workload, scenario: Scenario, world: str) -> None:
-    if world != "proc":
+    if workload.client is not None and world != "proc":
         raise UsageError(own_client.NOT_SIMULATED, place=workload.place, remedy="run it with --world proc")
     for text, remedy in own_client.problems(workload, scenario):
         raise UsageError(text, place=workload.place, remedy=remedy)
+    if workload.client is None:
+        return
     if extras := own_client.missing_extras(scenario):
         remedy = install_command(extras)
         raise UsageError("the library of a ready client is not installed", place=workload.place, remedy=remedy)
     from cluster._world.proc.network import seccomp
 
-    if workload.client is not None and workload.client.pod is None and (why := seccomp.unavailable()):
+    if workload.client.pod is None and (why := seccomp.unavailable()):
         text = f"names and faults cannot reach a client on a machine here: {why}"
         raise UsageError(text, place=workload.place, remedy="see docs/faults.md")

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster._base.cluster_names import in_world, split
 from cluster._base.errors import StatusError, UsageError
-from cluster._experiments.execution.context import CLIENTS, RunContext
+from cluster._experiments.execution.context import CLIENTS, RunContext, gather_all
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.targets import TargetResolver
 from cluster._experiments.execution.workloads.client import WorkloadClient, WorkloadType, object_name, plain_name
@@ -136,9 +136,10 @@ class WorkloadRunner:
 
     async def read_finally(self) -> None:
         """Reads the final state of the systems that own clients have used. Call it after `stop`."""
+        if self._own:
+            await gather_all(*(own.read_finally() for own in self._own))
         for own in self._own:
-            await own.read_finally()
-            if own.workload.cluster:  # these reads have a client of their own
+            if own.workload.cluster:  # these reads have clients of their own
                 self.members.update(dict.fromkeys(own.report["names"], own.workload.cluster))
 
     def logs(self) -> list[ContainerLog]:

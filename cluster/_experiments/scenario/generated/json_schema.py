@@ -227,10 +227,13 @@ def _workload() -> Schema:
         found["properties"]["options"] = _form_options(form)
         if name not in own_client.TYPES:
             del found["properties"]["client"]
+        if form.needs_client:
+            found["required"].append("client")
         if any(spec.required for spec in form.options.values()):
             found["required"].append("options")
         each.append(found)
-    return {"anyOf": [{"type": "string", "enum": list(WORKLOADS), "description": "a type"}, *each]}
+    bare = [name for name, form in WORKLOADS.items() if not form.needs_client]
+    return {"anyOf": [{"type": "string", "enum": bare, "description": "a type"}, *each]}
 
 
 def _form_options(form: WorkloadSpec) -> Schema:

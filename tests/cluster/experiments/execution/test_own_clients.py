@@ -14,6 +14,7 @@ from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.execution.workloads import own as own_workload
 from cluster._experiments.execution.workloads.client import WorkloadClient
 from cluster._experiments.execution.workloads.own_protocol import Answer, ProtocolError, parse_answer
+from cluster._experiments.scenario.model import Workload
 from cluster._experiments.scenario.reader import read
 from cluster._kubernetes.topology import ClusterPaths
 from cluster._world.sim import SimWorld
@@ -21,6 +22,10 @@ from tests.cluster.experiments.checkers.runs import run, run_check
 
 READ, CAS = {"id": 1, "f": "read", "key": "k"}, {"id": 1, "f": "cas", "key": "k", "value": [1, 2]}
 TXN = {"id": 1, "f": "txn", "value": (("r", "k", None), ("append", "k", 5))}
+
+
+def workload_of(asked):
+    return Workload("", "append" if asked is TXN else "register")
 
 
 def ok(value):
@@ -39,7 +44,7 @@ def ok(value):
     ],
 )
 def test_an_answer_is_read(asked, line, answer):
-    assert parse_answer(line.encode(), asked) == answer
+    assert parse_answer(line.encode(), asked, workload_of(asked)) == answer
 
 
 @pytest.mark.parametrize(
@@ -61,7 +66,7 @@ def test_an_answer_is_read(asked, line, answer):
 )
 def test_a_line_that_is_no_answer_is_refused(asked, line, said):
     with pytest.raises(ProtocolError) as raised:
-        parse_answer(line.encode("latin-1"), asked)
+        parse_answer(line.encode("latin-1"), asked, workload_of(asked))
     assert said in str(raised.value)
 
 

@@ -182,7 +182,7 @@ HTTP_OPTIONS = {
 
 @st.composite
 def workloads(draw: st.DrawFn) -> Workload:
-    kind = draw(st.sampled_from(list(WORKLOADS)))
+    kind = draw(st.sampled_from([name for name, spec in WORKLOADS.items() if not spec.needs_client]))
     if kind == "mixed":  # its fields depend on each other
         return Workload("", kind, "", 4, reads=draw(st.sampled_from(READS)), options={"watchers": 2, "readers": 1})
     options = {

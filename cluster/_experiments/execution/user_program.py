@@ -1,0 +1,134 @@
+"""Runs a check or a generator of the user in a child process, which reads one JSON value and writes lines of JSON.
+
+All waits here are in real time and without an event loop, so they are the same in both worlds.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import selectors
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack, suppress
+from typing import IO, Any
+
+from cluster._experiments.execution import user_function
+from cluster._experiments.execution.workloads.own_protocol import MAX_LINE, describe_line, one_line
+from cluster._experiments.scenario.model import Program
+
+CHUNK = 64 * 1024
+GLANCE = 0.01
+"""Seconds between two looks at whether a silent program has ended."""
+LEASH = ("/bin/sh", "-c", "read line; kill -9 0")
+"""Leads the program's process group, and kills it when its input ends. That happens even if the run is killed."""
+
+
+class ProgramError(Exception):
+    """A program could not be started, has failed, or has written nonsense."""
+
+
+def with_interpreter(command: Sequence[str], folder: str) -> list[str]:
+    """Returns the command with Capstan's own Python in front, if it begins with a script that cannot run by itself."""
+    path = os.path.join(folder, command[0])
+    is_script = path.endswith(".py") and os.path.isfile(path) and not ("/" in command[0] and os.access(path, os.X_OK))
+    return [sys.executable, *command] if is_script else list(command)
+
+
+def absence(program: Program, folder: str) -> str:
+    """Returns why the program cannot be found, or ""."""
+    if isinstance(program, str):
+        file = program.rpartition(":")[0]
+        return "" if os.path.isfile(os.path.join(folder, file)) else f"there is no file {file} in {folder or '.'}"
+    name = with_interpreter(program, folder)[0]
+    return "" if shutil.which(os.path.join(folder, name) if "/" in name else name) else f"there is no program {name}"
+
+
+class UserProgram:
+    """A running program. Its methods raise ProgramError, and `close` ends it together with its process group."""
+
+    def __init__(self, program: Program, folder: str, given: Mapping[str, Any]) -> None:
+        self.lines = 0
+        self.has_ended = False
+        self._output, self._errors = bytearray(), b""
+        if isinstance(program, str):
+            program = (sys.executable, "-P", "-B", user_function.__file__, *program.rsplit(":", 1))
+        try:
+            with ExitStack() as stack, tempfile.TemporaryFile() as file:
+                file.write(json.dumps(given).encode() + b"\n")
+                file.seek(0)
+                self._start(stack, with_interpreter(program, folder), folder, file)
+                self.close = stack.pop_all().close
+        except OSError as error:
+            raise ProgramError(f"it cannot be started: {error}") from None
+
+    def _start(self, stack: ExitStack, command: list[str], folder: str, given: IO[bytes]) -> None:
+        pipe = subprocess.PIPE
+        group = stack.enter_context(subprocess.Popen(LEASH, stdin=pipe, process_group=0)).pid
+        env = {**os.environ, "PYTHONHASHSEED": "0"}  # or else the order of a set would differ under the same seed
+        self._process = stack.enter_context(
+            subprocess.Popen(
+                command, stdin=given, stdout=pipe, stderr=pipe, cwd=folder or None, env=env, process_group=group
+            )
+        )
+        stack.callback(self._kill, group)
+        self._pipes = stack.enter_context(selectors.DefaultSelector())
+        for each in filter(None, (self._process.stdout, self._process.stderr)):
+            self._pipes.register(each, selectors.EVENT_READ)
+
+    def _kill(self, group: int) -> None:
+        self._process.kill()  # it may have left the group
+        with suppress(ProcessLookupError, PermissionError):
+            os.killpg(group, signal.SIGKILL)
+
+    def line(self, wait: float) -> bytes | None:
+        """Returns the next line. It returns None if there is none within `wait` seconds, or if the program has ended."""
+        end = time.monotonic() + wait
+        while b"\n" not in self._output and not self.has_ended:
+            self._read(min(wait, GLANCE))
+            if time.monotonic() >= end:
+                break
+        if (length := self._output.find(b"\n")) < 0:
+            return None
+        line = bytes(self._output[:length])
+        del self._output[: length + 1]
+        self.lines += 1
+        return line
+
+    def all_lines(self, within: float, most: int) -> list[bytes]:
+        """Returns all that the program writes until it ends."""
+        end, lines = time.monotonic() + within, []
+        while (left := end - time.monotonic()) > 0 and (line := self.line(left)) is not None:
+            lines.append(line)
+            if len(lines) > most:
+                raise ProgramError(describe_line(self.lines, line, f"is beyond the limit of {most}"))
+        if not self.has_ended:
+            raise ProgramError(f"it did not end within {within:g} s")
+        return lines
+
+    def _read(self, wait: float) -> None:
+        # The status comes first, since all that an ended process wrote is in its pipes. Its children may keep them open.
+        status = self._process.poll()
+        ready = self._pipes.select(wait if status is None else 0)
+        for key, _ in ready:
+            if not (data := os.read(key.fd, CHUNK)):
+                self._pipes.unregister(key.fileobj)
+            elif key.fileobj is self._process.stdout:
+                self._output += data
+            else:
+                self._errors = (self._errors + data)[-CHUNK:]
+        if len(self._output) > MAX_LINE and self._output.find(b"\n", 0, MAX_LINE + 1) < 0:
+            problem = f"is longer than the limit of {MAX_LINE} bytes"
+            raise ProgramError(describe_line(self.lines + 1, bytes(self._output), problem))
+        if status is None or ready:
+            return
+        if status:
+            words = one_line(self._errors.decode(errors="replace").strip().rpartition("\n")[2])
+            raise ProgramError(f"it exited with status {status}{words and ': '}{words}")
+        self.has_ended = True
+        self._output += b"\n" if self._output else b""
