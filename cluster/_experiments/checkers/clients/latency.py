@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from cluster._base.quantiles import percentile
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.clients.availability import CLIENT_OPTIONS, of_these_clients
+from cluster._experiments.checkers.clients.left_out import LeftOut, with_left_out
 from cluster._experiments.checkers.clients.requests import Request, interrupted, matching_operations, requests_of
 from cluster._experiments.checkers.fault_windows import counted_windows, in_any_window
 from cluster._experiments.checkers.numbers import apart
@@ -29,11 +30,14 @@ def _never_answered(request: Request) -> bool:
 def _check_latency(run: Run, options: Options) -> Finding:
     """A request without an answer is slower than all others. Otherwise a shorter timeout would improve the result."""
     chosen = counted_windows(run, options["during"])
-    requests = [
-        r
-        for r in requests_of(run.operations, interrupted(run))
-        if in_any_window(r.due, chosen) and of_these_clients(run, r, options)
-    ]
+    due = list(requests_of(run.operations, interrupted(run)))
+    requests = [r for r in due if in_any_window(r.due, chosen) and of_these_clients(run, r, options)]
+    finding = _judge_latency(run, requests, options)
+    not_chosen, failed = len(due) - len(requests), len(requests) - finding.looked_at
+    return with_left_out(finding, [LeftOut.NOT_CHOSEN] * not_chosen + [LeftOut.REFUSED] * failed)
+
+
+def _judge_latency(run: Run, requests: Sequence[Request], options: Options) -> Finding:
     answered = sorted((r for r in requests if r.outcome == "ok"), key=lambda r: -r.latency)
     lost = [r for r in requests if _never_answered(r)]
     if not answered and not lost:

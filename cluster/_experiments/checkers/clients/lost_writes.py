@@ -10,6 +10,8 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from cluster._experiments.checkers.checker import Check, CheckOutcome, Finding, Needs, summarize
+from cluster._experiments.checkers.clients.final_readers import FinalRead, FinalReaders, some_names
+from cluster._experiments.checkers.clients.left_out import LeftOut, with_left_out
 from cluster._experiments.checkers.clients.sessions import written_value
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.numbers import counted
@@ -54,6 +56,13 @@ def _finding(check: str, violations: list[WriteViolation], looked_at: int, what:
     return summarize(check, [sentence for sentence, _ in violations], looked_at, what, evidence)
 
 
+def _unless_silent(finding: Finding, readers: FinalReaders) -> Finding:
+    """Makes an ok unknown if one of several readers has not answered, since its replica may hold anything."""
+    if finding.outcome != "ok" or not (readers.are_several and readers.silent):
+        return finding
+    return Finding(finding.check, "unknown", readers.describe_silence(), finding.looked_at, (finding.summary,))
+
+
 # ── lost ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
@@ -61,7 +70,9 @@ def _finding(check: str, violations: list[WriteViolation], looked_at: int, what:
 class _Losses:
     """What became of acknowledged writes. `lost` has the operation of each lost one, and `dropped` counts those of
     which the store says so. `judged`, `overwritten` and `unread` are needed for own clients: the operations whose fate
-    is known, the number of writes that cannot be judged, and the keys without a final read."""
+    is known, the number of writes that cannot be judged, and the keys without a final read. `partly` has the
+    readers that lack each of the writes that only some readers lack. `unjudged` counts the writes to Capstan's store
+    whose key has no final value."""
 
     violations: list[WriteViolation] = field(default_factory=list)
     lost: list[int] = field(default_factory=list)
@@ -70,6 +81,16 @@ class _Losses:
     judged: list[int] = field(default_factory=list)
     overwritten: int = 0
     unread: list[str] = field(default_factory=list)
+    partly: list[Sequence[str]] = field(default_factory=list)
+    unjudged: int = 0
+
+    def missed_by(self, violation: WriteViolation, lacking: Sequence[str], readers: int) -> WriteViolation:
+        """Notes which of the key's readers lack a write, and returns its violation with their names."""
+        if len(lacking) == readers:
+            return violation
+        self.partly.append(lacking)
+        text, numbers = violation
+        return f"{text}; it is missing for {len(lacking)} of {readers} readers ({some_names(lacking)})", numbers
 
     def add(self, looked_at: int, found: Sequence[WriteViolation]) -> None:
         self.looked_at += looked_at
@@ -80,13 +101,18 @@ class _Losses:
 def _check_lost_writes(run: Run, options: Options) -> Finding:
     """The final value of a key is older than an acknowledged write, an appended element is missing from the final list,
     or the store itself reports conflicts that it resolved by dropping writes."""
-    losses, most = _Losses(), options.values.get("atMost") or 0
-    _judge_registers(run, losses)
-    _judge_lists(run, losses)
+    losses, readers = _Losses(), FinalReaders(run.operations)
+    _judge_registers(run, readers, losses)
+    _judge_lists(run, readers, losses)
     for name, writes in _conflicts(run.finals.get("conflicts") or ()):
         losses.looked_at += writes
         losses.dropped += writes
         losses.violations.append((f'the store reports that it dropped {writes} writes to "{name}" in a conflict', ()))
+    finding = _finding_of_losses(run, losses, options.values.get("atMost") or 0)
+    return with_left_out(_unless_silent(finding, readers), [LeftOut.NO_FINAL_VALUE] * losses.unjudged)
+
+
+def _finding_of_losses(run: Run, losses: _Losses, most: int) -> Finding:
     what = "acknowledged writes to keys with a known final value"
     finding = _finding("lost-writes", losses.violations, losses.looked_at, what)
     lost, ends = len(losses.lost) + losses.dropped, [run.operations[n].end for n in losses.lost]
@@ -133,43 +159,61 @@ def _describe_losses(losses: _Losses, figures: Mapping[str, float], most: int) -
     text = f"{lost} of {counted(losses.looked_at, 'acknowledged write')} {verb} lost"
     if losses.lost:
         text += f", acknowledged from {figures['lostFrom']:.1f} s to {figures['lostUntil']:.1f} s"
+    if losses.partly:
+        names = some_names(sorted({name for lacking in losses.partly for name in lacking}))
+        text += f"; only some readers lack {len(losses.partly)} of them ({names})"
     text += f"; at most {most} may be lost" if most else ""
     text += f"; {losses.overwritten} more were overwritten, and cannot be judged" if losses.overwritten else ""
     return text + (f"; {counted(len(losses.unread), 'key')} had no final read" if losses.unread else "")
 
 
-def _judge_registers(run: Run, losses: _Losses) -> None:
+def _judge_registers(run: Run, readers: FinalReaders, losses: _Losses) -> None:
     history, finals = run.operations, run.finals.get("keys") or {}
     for name, key in sorted(_keys(history).items()):
         acknowledged = [n for n in key.changed if history[n].outcome == "ok"]
         if acknowledged and history[acknowledged[0]].workload in run.meta.own_clients:
-            _judge_own_register(history, name, key, acknowledged, losses)
+            _judge_own_register(history, name, key, acknowledged, readers.answers.get(name, ()), losses)
         elif acknowledged and (last := _final_value(history, key, name, finals)) is not None:
             losses.add(len(acknowledged), list(_find_lost_writes(history, name, key, last, acknowledged)))
+        else:
+            losses.unjudged += len(acknowledged)
 
 
 def _judge_own_register(
-    history: Sequence[Operation], name: str, key: _Key, acknowledged: Sequence[int], losses: _Losses
+    history: Sequence[Operation],
+    name: str,
+    key: _Key,
+    acknowledged: Sequence[int],
+    finals: Sequence[FinalRead],
+    losses: _Losses,
 ) -> None:
     """Counts only the writes whose fate is known: those that the final value stems from, and those that are lost."""
-    final = next((history[n] for n in key.reads if history[n].mode == FINAL_MODE), None)
-    kept: set[int] = set()
-    found: list[WriteViolation] = []
-    if final is None:
+    if not finals:
         losses.unread.append(name)
-    elif final.result is None or final.result in key.writes:
-        kept = _ancestors(history, key, final.result)
-        found = list(_find_lost_writes(history, name, key, (final.result, final.start), acknowledged))
-    else:
-        last = max(acknowledged, key=lambda n: history[n].start)
-        text = f'the {history[last].sentence()} was acknowledged, but at the end "{name}" is {final.result!r}'
-        found = [(f"{text}, whose write was refused or never made", (last,))]
+    kept: set[int] = set()
+    lacking: dict[int, tuple[WriteViolation, list[str]]] = {}
+    for final in finals:
+        kept |= _ancestors(history, key, final.value)
+        for violation in _lost_for_reader(history, name, key, acknowledged, final):
+            lacking.setdefault(violation[1][0], (violation, []))[1].append(final.reader)
+    found = [losses.missed_by(violation, names, len(finals)) for violation, names in lacking.values()]
     lost = {numbers[0] for _, numbers in found}
     found += _lost_before_swaps(history, key, [n for n in acknowledged if n not in kept and n not in lost], lost)
     judged = {numbers[0] for _, numbers in found} | kept.intersection(acknowledged)
     losses.add(len(judged), sorted(found, key=lambda violation: violation[1]))
     losses.judged += judged
-    losses.overwritten += len(acknowledged) - len(judged) if final else 0
+    losses.overwritten += len(acknowledged) - len(judged) if finals else 0
+
+
+def _lost_for_reader(
+    history: Sequence[Operation], name: str, key: _Key, acknowledged: Sequence[int], final: FinalRead
+) -> Iterator[WriteViolation]:
+    if final.value is None or final.value in key.writes:
+        yield from _find_lost_writes(history, name, key, (final.value, history[final.number].start), acknowledged)
+        return
+    last = max(acknowledged, key=lambda n: history[n].start)
+    text = f'the {history[last].sentence()} was acknowledged, but at the end "{name}" is {final.value!r}'
+    yield f"{text}, whose write was refused or never made", (last,)
 
 
 def _ancestors(history: Sequence[Operation], key: _Key, value: Any) -> set[int]:
@@ -261,11 +305,13 @@ def _before(a: Operation, b: Operation) -> bool:
     return a.end < b.start
 
 
-def _judge_lists(run: Run, losses: _Losses) -> None:
+def _judge_lists(run: Run, readers: FinalReaders, losses: _Losses) -> None:
     """Finds the appends that were acknowledged before the last read of their list but are not in it. Of an own client
     only a final read counts, since any other may have reached a replica that was behind."""
     history, own = run.operations, run.meta.own_clients
-    reads: dict[Any, tuple[float, int, tuple[Any, ...]]] = {}
+    reads = {
+        key: finals for key, finals in readers.answers.items() if finals and history[finals[0].number].kind == "txn"
+    }
     appends: list[tuple[Any, Any, int]] = []
     for number, o in enumerate(history):
         if o.kind != "txn" or o.outcome != "ok":
@@ -273,18 +319,21 @@ def _judge_lists(run: Run, losses: _Losses) -> None:
         for name, key, value in o.result:
             if name == "append":
                 appends.append((key, value, number))
-            elif (o.mode == FINAL_MODE or o.workload not in own) and (key not in reads or o.start > reads[key][0]):
-                reads[key] = (o.start, number, tuple(value or ()))
+            elif o.workload not in own and (key not in reads or o.start > history[reads[key][0].number].start):
+                reads[key] = [FinalRead(o.client, value or (), number)]
     losses.unread += dict.fromkeys(key for key, _, n in appends if key not in reads and history[n].workload in own)
-    sets = {key: frozenset(version) for key, (_, _, version) in reads.items()}
+    sets = {key: [read._replace(value=frozenset(read.value)) for read in each] for key, each in reads.items()}
     for key, element, number in appends:
-        if key not in reads or history[number].end >= reads[key][0]:
+        later = [read for read in sets.get(key, ()) if history[number].end < history[read.number].start]
+        if not later:
+            losses.unjudged += history[number].workload not in own
             continue
         losses.looked_at += 1
         losses.judged.append(number)
-        if element not in sets[key]:
+        if lacking := [read for read in later if element not in read.value]:
             text = f'the {history[number].sentence()} was acknowledged, but the last read of "{key}" has no {element!r}'
-            losses.add(0, [(text, (number, reads[key][1]))])
+            violation = (text, (number, lacking[0].number))
+            losses.add(0, [losses.missed_by(violation, [read.reader for read in lacking], len(later))])
 
 
 # ── phantom ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -307,7 +356,9 @@ def _check_phantom_writes(run: Run, _: Options) -> Finding:
             looked_at += 1
             value = freeze(finals[name])
             violations += _explain_phantom_value(run.operations, key, value, f'the final read of "{name}"', NEVER, ())
-    return _finding("phantom-writes", violations, looked_at, "read values")
+    return _unless_silent(
+        _finding("phantom-writes", violations, looked_at, "read values"), FinalReaders(run.operations)
+    )
 
 
 def _explain_phantom_value(
@@ -335,21 +386,25 @@ def _explain_phantom_value(
 def _check_duplicated_writes(run: Run, _: Options) -> Finding:
     """A value that was written once comes back after a later one had replaced it, appears at two revisions of a watch,
     or is twice in a list."""
-    keys = _keys(run.operations)
+    keys, readers = _keys(run.operations), FinalReaders(run.operations)
+    left_out: dict[int, LeftOut] = {}
     violations: list[WriteViolation] = []
     looked_at = 0
     for name, key in sorted(keys.items()):
         once = {value: numbers[0] for value, numbers in key.writes.items() if len(numbers) == 1 and value is not None}
-        reads = sorted(
-            (n for n in key.reads if run.operations[n].mode != "serializable"), key=lambda n: run.operations[n].start
-        )
+        left_out |= {n: LeftOut.SERIALIZABLE for n in key.reads if run.operations[n].mode == "serializable"}
+        finals = readers.answers.get(name, ())
+        if len({final.value for final in finals}) > 1:  # a replica that is behind has applied nothing twice
+            left_out |= {final.number: LeftOut.DISPUTED for final in finals}
+        reads = sorted((n for n in key.reads if n not in left_out), key=lambda n: run.operations[n].start)
         looked_at += len(reads)
         violations += _find_reappeared_values(run.operations, name, once, reads)
     count, put_twice = _put_twice(run, keys)
     read, twice = _twice_in_lists(run.operations)
-    return _finding(
+    finding = _finding(
         "duplicated-writes", violations + put_twice + twice, looked_at + count + read, "reads and watch events"
     )
+    return with_left_out(_unless_silent(finding, readers), left_out.values())
 
 
 def _find_reappeared_values(

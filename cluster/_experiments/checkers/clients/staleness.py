@@ -15,6 +15,7 @@ from typing import Any
 
 from cluster._base.quantiles import percentile
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
+from cluster._experiments.checkers.clients.left_out import LeftOut, with_left_out
 from cluster._experiments.checkers.clients.sessions import written_value
 from cluster._experiments.checkers.fault_windows import DURING_OPTION, counted_windows, in_any_window, side_of
 from cluster._experiments.checkers.numbers import apart, percent
@@ -114,6 +115,18 @@ def _check_staleness(run: Run, options: Options) -> Finding:
     chosen = counted_windows(run, options["during"])
     history = run.operations
     counted = [s for s in measure_staleness(history) if _counts(run, history[s.number], options, chosen)]
+    judged = {each.number for each in counted}
+    others = (o for n, o in enumerate(history) if o.kind == "read" and o.outcome == "ok" and n not in judged)
+    left_out = (
+        LeftOut.UNTRACED if _counts(run, o, options, chosen) else LeftOut.OTHER_READ
+        for o in others
+        if not o.asks_service
+    )
+    return with_left_out(_judge_staleness(run, counted, options), left_out)
+
+
+def _judge_staleness(run: Run, counted: Sequence[ReadStaleness], options: Options) -> Finding:
+    history = run.operations
     if not counted:
         return nothing_to_check("staleness", "answered reads that match site, mode and time, and whose write is known")
     worst = max(counted, key=lambda s: s.seconds)

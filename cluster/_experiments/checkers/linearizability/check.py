@@ -10,11 +10,14 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from cluster._experiments.checkers.checker import Check, CheckOutcome, Finding, Needs, nothing_to_check
+from cluster._experiments.checkers.clients.left_out import LeftOut, with_left_out
+from cluster._experiments.checkers.linearizability.anomalies import Anomaly, find_anomaly
 from cluster._experiments.checkers.linearizability.lock_models import LeaseModel, LockModel
 from cluster._experiments.checkers.linearizability.models import CasRegister, Model
 from cluster._experiments.checkers.linearizability.revisions import find_conflicts, has_revisions
 from cluster._experiments.checkers.linearizability.search import Budget, Search, SearchOutcome
 from cluster._experiments.checkers.linearizability.text_model import TextRegister
+from cluster._experiments.checkers.linearizability.wording import describe_anomaly
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run
@@ -30,7 +33,8 @@ MAX_EXPLAIN_STEPS = 200_000
 class KeyResult:
     """`order`: a legal order of all operations on the key, or if there is none the longest legal beginning of one.
     `stuck`: the operation that cannot follow it. `message`: the result in one sentence. `steps`: of the search.
-    `numbers`, `stuck_number`: the places of these operations in the history (-1: none)."""
+    `numbers`, `stuck_number`: the places of these operations in the history (-1: none). `anomaly`: the operations
+    that prove it illegal, if a few suffice."""
 
     key: str
     outcome: SearchOutcome
@@ -40,6 +44,7 @@ class KeyResult:
     steps: int
     numbers: tuple[int, ...] = ()
     stuck_number: int = -1
+    anomaly: Anomaly | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,16 +105,25 @@ def _check_key(
         return KeyResult(key, outcome, order, None, message, steps, tuple(best.best))
     overwritten = search.last_unsatisfied() if longest.budget_exceeded else None
     stuck = best.first_unplaced() if overwritten is None else overwritten
-    why = ""
-    if overwritten is not None:
-        why = ": the value that it saw must have been overwritten before it began, and is not written again"
-    states = " or ".join(sorted({model.describe(state) for state in best.best_states})[:4])
-    found = " that was found" if longest.budget_exceeded else ""
-    message = (
-        f'"{key}" is not linearizable: the {history[stuck].sentence()} fits nowhere{why}; '
-        f"the longest legal order{found} has {placed} of {total} operations and leaves the value {states}"
-    )
-    return KeyResult(key, outcome, order, history[stuck], message, steps, tuple(best.best), stuck)
+    if anomaly := find_anomaly(history, numbers, model):
+        why = describe_anomaly(anomaly, history)
+        stuck = stuck if anomaly.number in best.best else anomaly.number
+    else:
+        states = " or ".join(sorted({model.describe(state) for state in best.best_states})[:4])
+        what = (
+            "the lock"
+            if isinstance(model, LockModel)
+            else "the lease"
+            if isinstance(model, LeaseModel)
+            else "the value"
+        )
+        found = " found" if longest.budget_exceeded else ""
+        why = (
+            f"no order of the operations explains all answers; the best one{found} "
+            f"explains {placed} of {total} and leaves {what} {states}, and then comes the {history[stuck].sentence()}"
+        )
+    message = f'"{key}" is not linearizable: {why}'
+    return KeyResult(key, outcome, order, history[stuck], message, steps, tuple(best.best), stuck, anomaly)
 
 
 def _may_take_effect(operation: Operation) -> bool:
@@ -162,20 +176,30 @@ def check_linearizable(run: Run, options: Options) -> Finding:
     if leases or name in ("lock", "lease"):
         numbers = [n for n in numbers if _model_applies(name, run.operations[n].key, locks, leases)]
     history = [run.operations[n] for n in numbers]
+    by_revisions = name == "keyspace" and has_revisions(history) and not any(o.kind == "append" for o in history)
+    if not (serializable or by_revisions):
+        numbers = [n for n in numbers if run.operations[n].mode != "serializable"]
+        history = [run.operations[n] for n in numbers]
     answered = sum(o.outcome == "ok" for o in history)
     if not answered:
         which = f" on {', '.join(options['keys'])}" if options["keys"] else ""
-        return nothing_to_check(NAME, f"answered operations ({', '.join(kinds)}){which}")
-    if name == "keyspace" and has_revisions(history) and not any(o.kind == "append" for o in history):
-        if serializable:
-            history = [replace(o, mode="") for o in history]
-        return _check_by_revisions(history, numbers, answered)
-    if not serializable:
-        numbers = [n for n in numbers if run.operations[n].mode != "serializable"]
-        history = [run.operations[n] for n in numbers]
-    budget = Budget(options["steps"], options["seconds"], options.clock, options["configurations"])
-    result = check_history(history, create_model(name, options["clockRate"]), budget)
-    return _finding(result, numbers, answered)
+        finding = nothing_to_check(NAME, f"answered operations ({', '.join(kinds)}){which}")
+    elif by_revisions:
+        finding = _check_by_revisions(
+            [replace(o, mode="") for o in history] if serializable else history, numbers, answered
+        )
+    else:
+        budget = Budget(options["steps"], options["seconds"], options.clock, options["configurations"])
+        finding = _finding(check_history(history, create_model(name, options["clockRate"]), budget), numbers, answered)
+    checked = set(numbers)
+    return with_left_out(finding, (_why_left_out(o, options) for n, o in enumerate(run.operations) if n not in checked))
+
+
+def _why_left_out(o: Operation, options: Options) -> LeftOut:
+    if options["keys"] and o.key not in options["keys"]:
+        return LeftOut.OTHER_KEY
+    may_be_stale = o.mode == "serializable" and o.kind in KINDS[options["model"]] and not options["serializable"]
+    return LeftOut.SERIALIZABLE if may_be_stale else LeftOut.OTHER_KIND
 
 
 def _check_by_revisions(history: Sequence[Operation], numbers: Sequence[int], answered: int) -> Finding:
@@ -195,9 +219,14 @@ def _finding(result: LinearizabilityResult, numbers: Sequence[int], answered: in
         summary = f"{answered} operations on {keys} have a legal order"
         return Finding(NAME, outcome, summary, answered, figures=figures)
     failed = [key for key in result.keys if key.outcome == result.outcome]
+    # The earliest violation is the one nearest to its cause.
+    failed.sort(key=lambda key: key.stuck.end if key.stuck else 0.0)
     first = failed[0]
     stuck = [] if first.stuck is None else [numbers[first.stuck_number]]
     evidence = {"operations": stuck, "order": [numbers[n] for n in first.numbers], "key": first.key}
+    if anomaly := first.anomaly:
+        witnesses = [numbers[n] for n in anomaly.witnesses]
+        evidence |= {"anomaly": anomaly.kind, "operations": [numbers[anomaly.number]], "witnesses": witnesses}
     return Finding(NAME, outcome, first.message, answered, [key.message for key in failed], evidence, figures)
 
 
@@ -225,8 +254,9 @@ OPTIONS = {
 
 
 def _vary(check: Check, options: Options) -> Check:
-    """Only Capstan's store has locks and leases."""
-    return replace(check, needs=Needs()) if options["model"] in ("lock", "lease") else check
+    """Own clients have registers and locks, and only Capstan's store has leases."""
+    needs = {"lock": Needs(clients=("lock",)), "lease": Needs()}
+    return replace(check, needs=needs.get(options["model"], check.needs))
 
 
 CHECKS: Mapping[str, Check] = {

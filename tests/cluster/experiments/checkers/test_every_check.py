@@ -90,7 +90,11 @@ VIOLATIONS = {
         ),
         "proxy-1 lacked the latest NetworkPolicy x/p for 7.0 s, from 1.0 s on",
     ),
-    "linearizable": (history(*OLD_NEW, read(1, 4, 5)), "(4.000 to 5.000 s) that returned 1"),
+    "linearizable": (history(*OLD_NEW, read(1, 4, 5)), "at 4.0 s returned 1, but the write of 2 by w was ack"),
+    "replicas-agree": (
+        history(*OLD_NEW, read(1, 4, 5, mode="final", client="a"), read(2, 4, 5, mode="final", client="b")),
+        "a found 1; b found 2",
+    ),
     "list-append": (
         history(appended(1, 0), appended(2, 2), listed((1, 2), 4), listed((2, 1), 6)),
         "as [1, 2], the other as [2, 1]",

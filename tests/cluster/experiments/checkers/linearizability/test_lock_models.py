@@ -109,9 +109,8 @@ def test_cases(name: str, model: Model, history: list[Operation], expected: str)
 
 
 def test_the_state_of_a_lock_names_its_owner() -> None:
-    verdict = check_history(held_twice(), LockModel())
-    assert 'acquire of "x" by c (2.000 to 3.000 s) fits nowhere' in verdict.message
-    assert verdict.message.endswith("leaves the value held by a")
+    verdict = check_history([held_twice()[0], op("release", "b", 2, 3, True)], LockModel())
+    assert verdict.message.endswith('the lock held by a, and then comes the release of "x" by c (2.000 to 3.000 s)')
 
 
 def test_without_enough_configurations_the_result_is_unknown() -> None:

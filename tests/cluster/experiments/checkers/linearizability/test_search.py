@@ -125,8 +125,9 @@ def test_a_stale_read_is_illegal_and_explained() -> None:
     (key,) = verdict.keys
     assert key.stuck == history[2]
     assert list(key.order) == history[:2]
-    assert '"x" is not linearizable: the read of "x" by c (4.000 to 5.000 s) that returned 1' in verdict.message
-    assert "has 2 of 3 operations and leaves the value 2" in verdict.message
+    assert verdict.message == (
+        '"x" is not linearizable: the read by c at 4.0 s returned 1, but the write of 2 by c was acknowledged at 3.0 s'
+    )
 
 
 def test_a_write_of_unknown_outcome_may_take_effect_much_later() -> None:
@@ -218,7 +219,8 @@ def test_many_clients_on_one_register_of_unique_values_take_few_steps(rng: int) 
     lied = [*history[:number], replace(history[number], result=older), *history[number + 1 :]]
     (key,) = check_history(lied, budget=Budget(steps=40_000)).keys
     assert (key.outcome, key.stuck_number) == ("illegal", number)
-    assert "the value that it saw must have been overwritten before it began" in key.message
+    assert key.anomaly is not None
+    assert (key.anomaly.kind, key.anomaly.number) == ("stale", number)
 
 
 LOG = """\
