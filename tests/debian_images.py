@@ -16,6 +16,8 @@ once and then kept in the temporary folder, until this file or one of its progra
 | erlang | escript and epmd, with the applications kernel, stdlib and compiler; it is not among NAMES |
 | mongo | mongod and the shell mongo, from conda-forge; it is not among NAMES |
 | consul | consul, from conda-forge; it is not among NAMES |
+| zookeeper | a Java runtime, and `zkServer.sh start-foreground`, which reads /conf/zoo.cfg; it is not among NAMES |
+| rabbitmq | rabbitmq-server, with /etc/rabbitmq and /var/lib/rabbitmq; it is not among NAMES |
 
 All but busybox, etcd and nats stand on the layer of busybox and on one with glibc, util-linux's setpriv and
 `gosu USER COMMAND...`. Debian has neither MongoDB nor Consul, so their programs are looked for on PATH.
@@ -32,6 +34,7 @@ import shutil
 import subprocess
 import tarfile
 import tempfile
+import zipfile
 from pathlib import Path
 
 import pytest
@@ -125,6 +128,10 @@ if [ ! -s "$PGDATA/PG_VERSION" ]; then
 fi
 exec "$@"
 """
+ZOOKEEPER_SERVER = """#!/bin/sh
+[ "$*" = start-foreground ] || { echo "usage: zkServer.sh start-foreground" >&2; exit 2; }
+exec java $JVMFLAGS -cp '/zookeeper/*' org.apache.zookeeper.server.quorum.QuorumPeerMain /conf/zoo.cfg
+"""
 
 
 def missing(what):
@@ -178,6 +185,14 @@ class Layer:
 
     def copy(self, source, path=None):
         return self.file(path or source, Path(source).read_bytes(), Path(source).stat().st_mode & 0o777)
+
+    def copy_all(self, folder, *patterns):
+        """Copies the files below a folder that match a pattern, unless the layer has them already."""
+        for pattern in patterns:
+            for path in sorted(folder.glob(pattern)):
+                if path.is_file() and str(path).lstrip("/") not in self.paths:
+                    self.copy(path)
+        return self
 
     def programs(self, paths, below=None, into=None):
         """Copies programs of this machine, with the libraries that they need and that the layer `below` lacks.
@@ -276,9 +291,7 @@ def _postgres(layer, glibc):
     modules = [home / "lib" / f"{name}.so" for name in ("plpgsql", "dict_snowball", "libpqwalreceiver", "pgoutput")]
     layer.programs([*(home / "bin" / name for name in POSTGRES_PROGRAMS), *modules], glibc)
     shared = Path("/usr/share/postgresql") / home.name
-    for pattern in ("*.*", "timezonesets/*", "tsearch_data/*.stop", "extension/plpgsql*"):
-        for path in sorted(shared.glob(pattern)):
-            layer.copy(path)
+    layer.copy_all(shared, "*.*", "timezonesets/*", "tsearch_data/*.stop", "extension/plpgsql*")
     if Path("/usr/share/zoneinfo/UTC").exists():
         layer.copy("/usr/share/zoneinfo/UTC")
     _accounts(layer, ("postgres", 999, "/var/lib/postgresql")).folder("docker-entrypoint-initdb.d")
@@ -306,15 +319,38 @@ def _python(layer, glibc):
     return {"Cmd": ["python3"]}
 
 
-def _erlang(layer, glibc):
+def _erlang(layer, glibc, applications=("kernel", "stdlib", "compiler")):
     home = program("escript", "erlang-base").resolve().parent.parent
     [runtime] = home.glob("erts-*/bin")
     names = ("beam.smp", "erlexec", "erl_child_setup", "inet_gethost", "epmd")
-    layer.programs([home / "bin/escript", *(runtime / name for name in names)], glibc)
-    for pattern in ("bin/erl", "bin/*.boot", *(f"lib/{name}-*/ebin/*" for name in ("kernel", "stdlib", "compiler"))):
-        for path in sorted(home.glob(pattern)):
-            layer.copy(path)
+    native = sorted(path for name in applications for path in home.glob(f"lib/{name}-*/priv/lib/*.so"))
+    layer.programs([home / "bin/escript", *(runtime / name for name in names), *native], glibc)
+    layer.copy_all(home, "bin/erl", "bin/*.boot", "releases/**/*", *(f"lib/{name}-*/ebin/*" for name in applications))
     return {"Env": [f"PATH={PATH}:{home}/bin:{runtime}"]}
+
+
+def _rabbitmq(layer, glibc):
+    home = max(Path("/usr/lib/rabbitmq/lib").glob("rabbitmq_server-*"), default=None) or missing("rabbitmq-server")
+    [path] = _erlang(layer, glibc, applications=("*",))["Env"]
+    layer.copy_all(home, "sbin/*", "plugins/**/*")
+    layer.folder("etc/rabbitmq").folder("var/lib/rabbitmq").folder("var/log/rabbitmq")
+    return {"Cmd": ["rabbitmq-server"], "Env": [f"{path}:{home}/sbin", "HOME=/var/lib/rabbitmq", "LANG=C.UTF-8"]}
+
+
+def _zookeeper(layer, glibc):
+    server, java = Path("/usr/share/java/zookeeper.jar"), Path("/usr/lib/jvm/default-java").resolve()
+    if not server.exists() or not java.exists():
+        missing("zookeeper")
+    with zipfile.ZipFile(server) as jar:
+        manifest = re.sub(r"\r?\n ", "", jar.read("META-INF/MANIFEST.MF").decode())
+    libraries = filter(Path.exists, map(Path, re.findall(r"/\S+\.jar", manifest)))
+    for path in (server, server.with_name("slf4j-simple.jar"), *libraries):
+        layer.copy(path, f"zookeeper/{path.name}")
+    layer.programs([java / "lib/libjli.so", java / "lib/server/libjvm.so"], glibc)
+    layer.copy_all(java, "bin/java", "conf/**/*", "lib/*.so", "lib/*.cfg", "lib/*.dat", "lib/modules")
+    layer.copy_all(java, "lib/security/*.policy", "lib/server/classes.jsa")
+    layer.file("usr/local/bin/zkServer.sh", ZOOKEEPER_SERVER, 0o755).folder("conf").folder("data")
+    return {"Cmd": ["zkServer.sh", "start-foreground"], "Env": [f"PATH={PATH}:{java}/bin"]}
 
 
 def _from_conda(layer, glibc, package, *names):
@@ -363,7 +399,7 @@ def _build(name):
     if name != "busybox":
         layers += [_glibc_layer(), Layer()]
         fills = {"nginx": _nginx, "redis": _redis, "postgres": _postgres, "python": _python}
-        fills |= {"erlang": _erlang, "mongo": _mongo, "consul": _consul}
+        fills |= {"erlang": _erlang, "mongo": _mongo, "consul": _consul, "zookeeper": _zookeeper, "rabbitmq": _rabbitmq}
         config |= fills[name](layers[2], layers[1])
     return docker_archive(f"{name}:debian", layers, **config)
 
