@@ -300,6 +300,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._course.labs.hosts.folders",
         *LIBRARY,
     ),
+    "cluster._entrances.admin.real_hunt": ("cluster._entrances.admin", "cluster._experiments.campaign", *LIBRARY),
     "cluster._entrances.testing": ("cluster._entrances.admin", "cluster.testing", *LIBRARY),
     "cluster.testing": ("cluster._entrances.admin", "cluster._entrances.testing", *LIBRARY),
     "cluster.testing.plugin": ("capstan._pytest_plugin",),
@@ -409,6 +410,8 @@ REAL_BY_NATURE = (
     "cluster/_base/durable.py",
     "cluster/_base/trees.py",
     "cluster/_base/program.py",  # asks PATH how the program is called
+    "cluster/_experiments/execution/user_function.py",
+    "cluster/_experiments/execution/user_program.py",
     "cluster/_experiments/execution/workloads/clients/",
     "cluster/_experiments/execution/workloads/http_real.py",
     "cluster/_experiments/execution/workloads/own_process.py",
@@ -476,7 +479,8 @@ SHELLS_BY_FOLDER = {
     "cluster/_experiments/execution/nemesis": "store clock containers disk evictions machine power process",
     "cluster/_experiments/execution/nemesis/ambush": "action elections logs members reads scene",
     "cluster/_experiments/execution/inspection": "inspector member recovery",
-    "cluster/_experiments/execution/workloads": "mixed own past client services lock objects runner watch",
+    "cluster/_experiments/execution/workloads": "mixed own own_final generator past client services lock objects "
+    "runner watch",
     "cluster/_experiments/failures": "trial",
     "cluster/_entrances/gym": "health",
     "cluster/_course/labs/hosts": "lease seam",

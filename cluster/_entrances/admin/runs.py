@@ -40,6 +40,7 @@ from cluster._experiments.scenario.components import (
     with_pod_network,
 )
 from cluster._experiments.scenario.model import WORLDS, Scenario
+from cluster._experiments.scenario.nemesis import states_fault_model
 from cluster._experiments.scenario.parse_context import SHIPPED
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
 from cluster._kubernetes.topology import member_spec
@@ -181,14 +182,17 @@ async def on_own_processes(
     environment: RunEnvironment,
     on_progress: ProgressCallback,
     drive: Drive = Runner.run,
+    *,
+    images: Path | None = None,
 ) -> Run:
-    """Runs a scenario in a new cluster below the run's folder, and keeps only the logs of that cluster."""
+    """Runs a scenario in a new cluster below the run's folder, and keeps only the logs of that cluster. `images` is
+    its image store, by default that of the current folder."""
     from cluster._containers.images.registry import REGISTRY
     from cluster._entrances.admin import boot
     from cluster._entrances.admin.scenario_names import with_names
     from cluster._entrances.admin.subnets import free_subnet
 
-    where, images = (place / "cluster").absolute(), Path.cwd() / STATE / REGISTRY
+    where, images = (place / "cluster").absolute(), images or Path.cwd() / STATE / REGISTRY
     environment = replace(environment, subnet=free_subnet(str(where)))
     spec = cluster_spec(scenario, environment)
     if (spec.workers and not spec.pack) or spec.federation or spec.addresses.private:
@@ -237,18 +241,19 @@ def world_for(scenario: Scenario, wanted: str, option: str) -> str:
     worlds = possible_worlds(scenario) or scenario.worlds
     asks = any(workload.asks_service for workload in scenario.workloads)
     if scenario.nemesis is not None and "sim" in worlds:
-        return wanted or "sim"
+        return wanted or ("proc" if states_fault_model(scenario) else "sim")
     return wanted or ("proc" if asks and "proc" in worlds else worlds[0])
 
 
 def pod_network_of_hunt(scenario: Scenario, file: str, world: str) -> str:
-    """Returns the pod network for a shipped hunt on real containers, with a notice of it, and "" for any other run.
+    """Returns the pod network for a hunt on real containers, with a notice of it, and "" for any other run.
 
-    A nemesis in a file of the user's gets none, since that file may count on addresses in 127/8."""
+    A nemesis in a file of the user's gets none unless it states a fault model, since an older file may count on
+    addresses in 127/8."""
     shape = scenario.shape
     if world != "proc" or scenario.nemesis is None or shape.pod_network or shape.only == "store" or shape.pack:
         return ""
-    if not file or files.find(file).absolute().parent != SHIPPED / "hunt":
+    if not states_fault_model(scenario) and (not file or files.find(file).absolute().parent != SHIPPED / "hunt"):
         return ""
     name, sentence = best_pod_network()
     notice(f"note: {sentence}")

@@ -17,13 +17,13 @@ from cluster._base.state_folder import RUNS
 from cluster._base.units import parse_duration
 from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.session import STATE
-from cluster._entrances.cli import hunt_progress, hunt_survival
+from cluster._entrances.cli import hunt_progress, hunt_real, hunt_survival
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.campaign import processes
 from cluster._entrances.cli.run import load
 from cluster._experiments.campaign import seeds
 from cluster._experiments.campaign.driver import CampaignOptions, HuntOptions
-from cluster._experiments.hunt.drawing import catalogue_of, possible_faults
+from cluster._experiments.hunt.drawing import catalogue_of, is_of_real_application, possible_faults
 from cluster._experiments.scenario.model import Scenario
 from cluster._world.sim.schedule import parse_schedule
 
@@ -34,6 +34,9 @@ _DEFAULT_SECONDS = 60.0
 @click.command("hunt")
 @click.argument("file", metavar="[SCENARIO|store|cluster|federation]", default="")
 @click.option("-f", "--filename", "manifests", multiple=True, help="Your manifests, as a file or folder; repeatable.")
+@click.option("--client", default="", help="With -f: the command of your client, as in 'python3 client.py'.")
+@click.option("--workload", default="", help="With --client: the operations that it performs, such as set or queue.")
+@click.option("--down", default="", help="With --client: pods that may be down at once, or all.  [default: minority]")
 @click.option("--url", default="", help="Let clients ask this Service, and not those that seem to speak HTTP.")
 @click.option("--stand-in", "stand_ins", multiple=True, help="Accept the simulator's guess for this image; repeatable.")
 @click.option(
@@ -44,16 +47,23 @@ _DEFAULT_SECONDS = 60.0
 )
 @click.option("--pod-network", "pod_network", default="", help="loopback or private: the addresses that pods get.")
 @click.option("--lab", "labs", multiple=True, help="Run the solution in this folder of a lab; repeatable.")
-@click.option("--for", "seconds", default="", help="How long to search.  [default: 1m, or no limit with --seeds]")
+@click.option(
+    "--for", "seconds", default="", help="How long to search.  [default: 1m; on real containers 10m; none with --seeds]"
+)
+@click.option("--first", "until_first", is_flag=True, help="End the search at the first finding.")
 @click.option("--seeds", "count", default="", help="Try at most this many seeds, or those from A to B-1: A:B.")
 @click.option("--seed", type=click.IntRange(0, 10**14), default=None, help="Begin with this seed.")
 @click.option("--jobs", default="auto", show_default=True, help="Processes that share the seeds.")
 @click.option("--on", default="", help="Use this Dask cluster: dask://HOST:PORT.")
 @click.option("--schedule", default="", help="Order messages by random priorities, as in pct:3.")
 @click.option(
-    "--shrink-for", "shrink", default="1m", show_default=True, help="Time to shrink each finding; 0 skips that."
+    "--shrink-for",
+    "shrink",
+    default="",
+    help="Time to shrink each finding; 0 skips that.  [default: 1m; on real containers 10m]",
 )
 @click.option("--out", "directory", default="", help="New folder for the findings.  [default: one in .capstan/runs]")
+@click.option("--resume", default="", help="Go on with the hunt on real containers that has this folder.")
 @click.option("--list", "listing", is_flag=True, help="Print the themes and faults that fit, and search nothing.")
 @out.as_json
 def hunt_command(file: str, output: str, **flags: Any) -> int:
@@ -64,28 +74,32 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
     runs your manifests. Each kind of finding is printed with the command that replays it, and shrunk to an ordinary
     scenario (docs/campaigns.md).
 
+    With --client, or if the scenario has a client or a fault model, it breaks your own system on real containers
+    (docs/hunting.md).
+
     Exit status: 0 nothing was found, 1 something was or a Service was down, 2 unknown, 130 Ctrl-C."""
+    if flags["resume"]:
+        return hunt_real.resume(file, flags, as_json=output == "json")
+    has_client = _has_client(file, flags)
     file = _scenario_file(file, flags)
-    of_manifests = bool(flags["manifests"]) and file == "hunt/cluster"
+    of_manifests = bool(flags["manifests"]) and file == "hunt/cluster" and not has_client
     _refuse_unfit_options(flags, of_manifests=of_manifests)
-    scenario, more = load(file, flags)
+    scenario, more = (hunt_real.scenario_of_options(flags), ()) if has_client else load(file, flags)
     if scenario.nemesis is None:
         remedy = "add `nemesis: all` to it, or repeat its fixed timeline with `run --seeds N`"
         raise UsageError("it has no `nemesis` that could draw faults", place=file, remedy=remedy)
     if flags["listing"]:
         return _list(scenario, output)
-    seconds = parse_duration(flags["seconds"], place="--for") if flags["seconds"] else _DEFAULT_SECONDS
-    if seconds <= 0:
-        raise UsageError("no time to search", place="--for", remedy="such as 10m")
-    if flags["seed"] is not None and ":" in flags["count"]:
-        raise UsageError("--seeds A:B names the first seed too", place="--seed", remedy="leave out one of the two")
-    shrink = parse_duration(flags["shrink"], place="--shrink-for")
+    if is_of_real_application(scenario):
+        return hunt_real.start(scenario, *_limits(scenario, flags, hunt_real.SECONDS), flags, as_json=output == "json")
+    chosen, limit = _limits(scenario, flags, _DEFAULT_SECONDS)
+    shrink = parse_duration(flags["shrink"], place="--shrink-for") if flags["shrink"] else _DEFAULT_SECONDS
     if flags["directory"] and not shrink:
         raise UsageError("nothing is written without shrinking", place="--out", remedy="leave out --shrink-for 0")
     parse_schedule(flags["schedule"], 0)
     order = CampaignOptions(
         file,
-        seeds.parse(flags["count"] or str(seeds.MOST), scenario.seed if flags["seed"] is None else flags["seed"]),
+        chosen,
         processes(flags["jobs"]),
         flags["schedule"],
         flags["on"],
@@ -94,7 +108,6 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
         as_json=output == "json",
         more=more,
     )
-    limit = math.inf if flags["count"] and not flags["seconds"] else seconds
     opening, notes = _opening(flags, order) if of_manifests else None, []
     if opening and not flags["stand_ins"] and (accepting := hunt_survival.accept_guesses(scenario)):
         scenario, order = accepting, replace(order, more=(*more, "--stand-in", "*"))
@@ -102,8 +115,28 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
             "the simulator runs no programs, and its guesses at your images are accepted, as by --stand-in '*'"
         )
     runs = Path(STATE) / RUNS
-    options = HuntOptions(order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)))
+    options = HuntOptions(order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)), flags["until_first"])
     return hunt_progress.run(scenario, options, opening, notes, of_manifests=of_manifests)
+
+
+def _limits(scenario: Scenario, flags: dict[str, Any], usual: float) -> tuple[range, float]:
+    """Returns the seeds and the seconds of the search."""
+    seconds = math.inf if flags["count"] else usual
+    if flags["seconds"] and (seconds := parse_duration(flags["seconds"], place="--for")) <= 0:
+        raise UsageError("no time to search", place="--for", remedy="such as 10m")
+    if flags["seed"] is not None and ":" in flags["count"]:
+        raise UsageError("--seeds A:B names the first seed too", place="--seed", remedy="leave out one of the two")
+    first = scenario.seed if flags["seed"] is None else flags["seed"]
+    return seeds.parse(flags["count"] or str(seeds.MOST), first), seconds
+
+
+def _has_client(file: str, flags: dict[str, Any]) -> bool:
+    """Returns whether the options stand for a scenario with a client. Raises UsageError if they do so only in part."""
+    given = [name for name in ("client", "workload", "down") if flags[name]]
+    if given and (file or flags["url"] or flags["labs"] or not (flags["client"] and flags["manifests"])):
+        remedy = "-f MANIFESTS --client COMMAND --workload TYPE, without a scenario, --url or --lab"
+        raise UsageError("is for a hunt from manifests and a client", place=f"--{given[0]}", remedy=remedy)
+    return bool(given)
 
 
 def _scenario_file(file: str, flags: dict[str, Any]) -> str:
@@ -126,7 +159,7 @@ def _refuse_unfit_options(flags: dict[str, Any], *, of_manifests: bool) -> None:
         remedy = "leave it out, or give -f MANIFESTS without a scenario and without --list"
         raise UsageError("is for a hunt in manifests alone", place="--survive", remedy=remedy)
     if flags["on"] and not flags["on"].startswith("dask:"):
-        raise UsageError("a hunt runs in the simulator, and not on a cluster", place="--on", remedy="dask://HOST:PORT")
+        raise UsageError("each run of a hunt needs a cluster of its own", place="--on", remedy="dask://HOST:PORT")
 
 
 def _opening(flags: dict[str, Any], order: CampaignOptions) -> hunt_survival.Opening | None:

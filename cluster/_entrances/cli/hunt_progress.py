@@ -163,19 +163,19 @@ def _lines(hunt: Hunt, replay: Callable[[int], str], *, brief: bool = False, of_
 
 def _search_lines(hunt: Hunt, *, brief: bool) -> list[str]:
     tally = hunt.statistics
-    lines = [*coverage_lines(tally.coverage, brief=brief), *_judged_lines(hunt)]
+    lines = [*coverage_lines(tally.coverage, brief=brief), *judged_lines(hunt)]
     if hunt.themes:
         lines.append("themes: " + ", ".join(f"{count} {name}" for name, count in hunt.themes.most_common()))
-    return [*lines, _hits(tally.strikes), determinism(tally), *(each.sentence() for each in tally.divergences)]
+    return [*lines, hits_line(tally.strikes), determinism(tally), *(each.sentence() for each in tally.divergences)]
 
 
 def _invariants_in_short(hunt: Hunt) -> str:
     judged = sum(bool(each.judged) for each in hunt.checks.values())
     checks = f"{judged} of {counted(len(hunt.checks), 'check')} judged a run"
-    return f"the seeds: {checks}, and {_hits(hunt.statistics.strikes)}; -o json has the details"
+    return f"the seeds: {checks}, and {hits_line(hunt.statistics.strikes)}; -o json has the details"
 
 
-def _hits(strikes: Mapping[str, Counter[str]]) -> str:
+def hits_line(strikes: Mapping[str, Counter[str]]) -> str:
     total = sum(proofs.total() for proofs in strikes.values())
     if not total:
         return "no run had a fault; a rollout or another change of an object does not count as one"
@@ -184,7 +184,7 @@ def _hits(strikes: Mapping[str, Counter[str]]) -> str:
     return f"{hit} of {counted(total, 'fault')} hit something" + (f"; without any hit: {idle}" if idle else "")
 
 
-def _judged_lines(hunt: Hunt) -> list[str]:
+def judged_lines(hunt: Hunt) -> list[str]:
     """Returns the checks by the number of runs that they judged. Those with the same numbers share a paragraph."""
     groups: dict[tuple[int, int], list[str]] = {}
     for name, each in hunt.checks.items():

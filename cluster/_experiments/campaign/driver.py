@@ -67,6 +67,7 @@ class HuntOptions:
     seconds: float
     shrink_seconds: float
     new_folder: Callable[[], Path]
+    until_first: bool = False
 
 
 class _Driver(ABC):
@@ -146,16 +147,17 @@ class HuntDriver(_Driver):
 
     def __init__(self, scenario: Scenario, options: HuntOptions) -> None:
         order = options.campaign
-        _check_folder(order.out)
+        check_new_folder(order.out)
         validate(scenario)
         first = for_seed(scenario, order.seeds[0])
         try:
             check_supported(first, "sim")
         except UsageError as error:
-            remedy = "a hunt is simulated: change that, or play single seeds with `run --world proc --seed N`"
+            remedy = "this hunt is simulated: give `nemesis.pods` to break your pods on real containers, "
+            remedy += "or play single seeds with `run --world proc --seed N`"
             raise UsageError(error.args[0], place=order.file, remedy=remedy) from None
         self.hunt = Hunt(order.seeds, order.jobs, options.seconds)
-        self.hunt.scope = scope_of(scenario)
+        self.hunt.scope, self.hunt.until_first = scope_of(scenario), options.until_first
         super().__init__(scenario, order, self.hunt)
         self.minimals: dict[str, Minimal] = {}
         """The smallest scenario of each finding, by its kind."""
@@ -173,11 +175,15 @@ class HuntDriver(_Driver):
             drawn, shrinker = for_seed(self._scenario, finding.first.seed), self._shrinker(executor, finding.first)
             shrinker.seconds, shrinker.batch = self._hunt_options.shrink_seconds, self.statistics.workers
             shrunk = shrinker.shrink(FailingCase(drawn, drawn.seed, order.schedule), None)
-            place = base / f"{number}-{'-'.join(re.findall('[a-z0-9]+', finding.kind.lower()))[:48]}"
+            place = base / folder_name(number, finding.kind)
             self.minimals[finding.kind] = minimal = artifacts.save_minimal(drawn, shrunk, place)
             self.on_shrunk(minimal)
             if shrinker.interrupted:
                 raise KeyboardInterrupt
+
+
+def folder_name(number: int, kind: str) -> str:
+    return f"{number}-{'-'.join(re.findall('[a-z0-9]+', kind.lower()))[:48]}"
 
 
 def choose(statistics: CampaignStatistics) -> Result | None:
@@ -205,7 +211,7 @@ def _open_executor(job: Job, options: CampaignOptions, statistics: CampaignStati
             executor.close()
 
 
-def _check_folder(name: str) -> None:
+def check_new_folder(name: str) -> None:
     """Refuses a folder with files in it, so that none of the user's is replaced."""
     if not name:
         return

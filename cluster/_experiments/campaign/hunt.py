@@ -59,6 +59,7 @@ class Hunt(Campaign):
         self.untested: list[Result] = []
         """The runs that could not start or were lost."""
         self.scope = Scope()
+        self.until_first = False
         self.on_finding: Callable[[Finding], None] = lambda finding: None
         self._seconds = seconds
         self._given = 0
@@ -92,12 +93,16 @@ class Hunt(Campaign):
             return None
         return next((each.seed for each in self.checks.values() if not each.judged), None)
 
+    @property
+    def is_hopeless(self) -> bool:
+        return self.statistics.done >= _FALSE_STARTS and len(self.untested) == self.statistics.done
+
     def _feed(self, executor: Executor) -> None:
         tally = self.statistics
-        hopeless = tally.done >= _FALSE_STARTS and len(self.untested) == tally.done
+        is_over = self.is_hopeless or (self.until_first and self.findings)
         size = min(_LARGEST_BATCH, max(1, int(_BATCH_SECONDS * tally.done / tally.cpu))) if tally.cpu else 1
         # One batch more than there are workers keeps them busy.
-        while tally.seconds < self._seconds and not hopeless and self._open <= tally.workers * size:
+        while tally.seconds < self._seconds and not is_over and self._open <= tally.workers * size:
             seeds = tally.seeds[self._given : self._given + size]
             if not seeds:
                 break
@@ -112,6 +117,10 @@ class Hunt(Campaign):
         if self.statistics.done in range(0, _REPEAT_EVERY * _MOST_REPEATED, _REPEAT_EVERY) and result.digest:
             self._to_repeat.append(result)
         super()._first(executor, result)
+        self.count(result)
+
+    def count(self, result: Result) -> None:
+        """Adds a run to the themes, the judgements and the findings."""
         self.themes.update([result.theme] if result.theme else [])
         for name in dict.fromkeys((*result.judged, *result.unjudged)):
             counts = self.checks.setdefault(name, Judgements())
@@ -121,7 +130,7 @@ class Hunt(Campaign):
                 counts.why_not, counts.seed = result.unjudged[name], result.seed
         if result.findings:
             self._found(result)
-        elif not result.digest or result.could_not_start:
+        elif not result.has_tested:
             self.untested.append(result)
 
     def _found(self, result: Result) -> None:

@@ -44,6 +44,15 @@ class Result:
     """The images whose stand-ins have kept a check or a condition from judging."""
     raised: bool = False
     """Whether the simulator or a check has raised an exception, so that there is no run."""
+    overload: str = ""
+    """How the machine was overloaded during a run on real processes, or ""."""
+    left_out: int = 0
+    """The number of entries in such a run whose `when` did not come."""
+
+    @property
+    def has_tested(self) -> bool:
+        """Whether there was a run, and it has got as far as its faults."""
+        return bool(self.digest or self.virtual) and not self.could_not_start
 
     @property
     def kind(self) -> str:

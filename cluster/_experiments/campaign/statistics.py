@@ -94,4 +94,5 @@ class CampaignStatistics:
 
 def _failure_data(result: Result) -> dict[str, Any]:
     """Returns a result without the fields that only the campaign itself can interpret."""
-    return {name: value for name, value in result.data().items() if name not in ("parts", "states", "judged")}
+    inner = ("parts", "states", "judged", "overload", "left_out")
+    return {name: value for name, value in result.data().items() if name not in inner}

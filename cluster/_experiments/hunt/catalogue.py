@@ -6,12 +6,14 @@ All of it is written as in a scenario file, as plain data. Times are numbers of 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from copy import copy
 from dataclasses import dataclass, field
 from itertools import accumulate
 from random import Random
 from typing import Any
 
 from cluster._base.units import parse_duration
+from cluster._experiments.hunt.plan import Move
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.sections import CLUSTER, TOP
@@ -30,10 +32,21 @@ class Stage:
 
     def __init__(self, scenario: Scenario, world: str, theme: str = "") -> None:
         self.world, self.theme = world, theme
+        self.aim, self.stretch = "", 1.0
+        self._scenario = scenario
         self._data = scenario_to_dict(scenario)
         self._data["nemesis"] = dict(scenario.nemesis.fields) if scenario.nemesis else {}
         if self.has("duration"):
             self.fill({"nemesis.for": scenario.seconds})
+
+    def of_move(self, move: Move) -> Stage:
+        """Returns the same stage with the aim and the stretch of a move."""
+        stage = copy(self)
+        stage.aim, stage.stretch = move.aim, move.stretch
+        return stage
+
+    def place_of(self, name: str) -> str:
+        return place_of(self._scenario, name)
 
     def get(self, path: str, default: Any = None) -> Any:
         value: Any = self._data
@@ -139,6 +152,16 @@ class Catalogue:
     """Returns the limits of a hunt, for a stage that has only the file."""
     opening_faults: Mapping[str, str] = field(default_factory=dict)
     """Maps the actions of "opening" that are faults to a sentence about each."""
+    overlapping: frozenset[str] | None = None
+    """The faults that lanes other than the first may have, or None for all."""
+    course: Callable[[Stage, Sequence[Sequence[tuple[Move, Sequence[Entry]]]]], Mapping[str, Any]] | None = None
+    """Returns the timeline and other fields for the moves of each lane, if these do not begin at fixed times."""
+
+
+def place_of(scenario: Scenario, field: str = "") -> str:
+    """Returns the place of a field of the section `nemesis`, or else of the section."""
+    places = scenario.nemesis.places if scenario.nemesis else {}
+    return places.get(field) or places.get("") or scenario.place
 
 
 def lasting(doc: str, seconds: tuple[float, float], entries: Callable[[Random, Stage], Sequence[Entry]]) -> Fault:

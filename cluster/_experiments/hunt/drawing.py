@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+from bisect import bisect
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import accumulate
 from random import Random
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._experiments.hunt.catalogue import Catalogue, Entry, Stage, action_of, length, walk
+from cluster._experiments.hunt.catalogue import Catalogue, Entry, Stage, action_of, length, place_of, walk
 from cluster._experiments.hunt.plan import Move, Plan
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.nemesis import states_fault_model
 from cluster._experiments.scenario.yaml_source import suggest
 
 MAX_MOVES = 2000
@@ -26,10 +29,33 @@ _TRIES = 6
 SAMPLES = 8
 """A theme or a fault that fits with the settings of none of so many seeds is taken not to fit at all."""
 _LEAST_STEP = 0.02
+_GOLDEN = 0x9E3779B9
+"""The golden section of 2**32. Its multiples leave no large gap, however few they are."""
+
+
+def is_of_real_application(scenario: Scenario) -> bool:
+    """Returns whether the nemesis breaks the user's pods on real containers.
+
+    It does so if it states a fault model. It also does if the scenario has an own client, unless it asks for what only
+    the catalogue of clusters has."""
+    if scenario.nemesis is None or states_fault_model(scenario):
+        return scenario.nemesis is not None
+    fields = scenario.nemesis.fields
+    if not any(each.client for each in scenario.workloads) or scenario.shape.members or fields.get("federation"):
+        return False
+    from cluster._experiments.hunt import clusters, fault_model, pod_faults
+
+    foreign = {*clusters.CATALOGUE.themes, *(clusters.CATALOGUE.faults.keys() - pod_faults.FAULTS.keys())}
+    pods = sum(each.size for each in fault_model.all_groups(Stage(scenario, "proc")))
+    return 0 < pods <= fault_model.MOST_PODS and foreign.isdisjoint(
+        [*fields.get("themes", ()), *fields.get("without", ())]
+    )
 
 
 def catalogue_of(scenario: Scenario) -> Catalogue:
-    if scenario.shape.only == "store":
+    if is_of_real_application(scenario):
+        from cluster._experiments.hunt.real_applications import CATALOGUE
+    elif scenario.shape.only == "store":
         from cluster._experiments.hunt.store import CATALOGUE
     elif scenario.shape.members is None and not (scenario.nemesis and scenario.nemesis.fields.get("federation")):
         from cluster._experiments.hunt.clusters import CATALOGUE
@@ -41,11 +67,14 @@ def catalogue_of(scenario: Scenario) -> Catalogue:
 def draw(scenario: Scenario, seed: int, world: str = "sim") -> Plan:
     """Returns the plan of a seed for a scenario with `nemesis`. Raises UsageError if no fault can be drawn."""
     catalogue = catalogue_of(scenario)
-    for theme in _themes_in_order(scenario, catalogue, Random(f"{seed}/theme")):
+    themes = _themes_in_order(scenario, catalogue, Random(f"{seed}/theme"))
+    for theme in [_theme_in_turn(catalogue, themes, seed), *themes] if catalogue.course else themes:
         if plan := draw_in_theme(scenario, theme, seed, world):
             return plan
     where = "on real processes" if world == "proc" else "in this cluster"
-    remedy = "more `themes`, less in `without`" + (", or --world sim" if world == "proc" else "")
+    remedy = "more `themes`, less in `without`" + (
+        ", or --world sim" if world == "proc" and not catalogue.course else ""
+    )
     raise UsageError(f"nemesis: none of its faults is possible {where}", place=place_of(scenario), remedy=remedy)
 
 
@@ -61,7 +90,9 @@ def draw_in_theme(scenario: Scenario, name: str, seed: int, world: str = "sim") 
     if theme.first and rng.random() < theme.with_first:
         first = draw_move(catalogue, stage, Counter(theme.first), theme.quiet, rng)
         start = end_of(catalogue, stage, first) + 2 * theme.quiet if first else 0.0
-    lanes = tuple(tuple(_lane(catalogue, stage, rates, start, rng)) for _ in range(stage["nemesis.lanes"]))
+    beside = {k: rate for k, rate in rates.items() if catalogue.overlapping is None or k in catalogue.overlapping}
+    of_lanes = filter(None, [rates, *[beside] * (stage["nemesis.lanes"] - 1)])
+    lanes = tuple(tuple(_lane(catalogue, stage, each, start, rng)) for each in of_lanes)
     if sum(map(len, lanes)) > MAX_MOVES:
         text, remedy = f"nemesis: a run would have over {MAX_MOVES:,} faults", "a shorter `for`, or a longer `calm`"
         raise UsageError(text, place=place_of(scenario, "for"), remedy=remedy)
@@ -69,7 +100,7 @@ def draw_in_theme(scenario: Scenario, name: str, seed: int, world: str = "sim") 
 
 
 def possible_faults(scenario: Scenario) -> dict[str, list[str]]:
-    """Returns the themes that fit the scenario in the simulator, each with the faults that a seed can draw for it."""
+    """Returns the themes that fit the scenario, each with the faults that a seed can draw for it."""
     catalogue, found = catalogue_of(scenario), {}
     for name, theme in catalogue.themes.items():
         fitting, opening = set[str](), set[str]()
@@ -102,7 +133,8 @@ def draw_move(catalogue: Catalogue, stage: Stage, rates: Mapping[str, float], at
 
 def entries_of(catalogue: Catalogue, stage: Stage, move: Move) -> list[Entry]:
     """Returns the move's entries with their times in the timeline. There are none if the stage rules out one."""
-    entries = catalogue.faults[move.fault].entries(Random(move.key), stage) if stage.allows(move.fault) else ()
+    fault = catalogue.faults[move.fault]
+    entries = fault.entries(Random(move.key), stage.of_move(move)) if stage.allows(move.fault) else ()
     for name in map(action_of, walk(entries)):
         action = ACTIONS[name]
         if not stage.allows(name) or stage.world not in action.worlds:
@@ -118,12 +150,6 @@ def end_of(catalogue: Catalogue, stage: Stage, move: Move) -> float:
     return round(max([move.at + (seconds(stage) if callable(seconds) else seconds), *ends]), 3)
 
 
-def place_of(scenario: Scenario, field: str = "") -> str:
-    """Returns the place of a field of the section `nemesis`, or else of the section."""
-    places = scenario.nemesis.places if scenario.nemesis else {}
-    return places.get(field) or places.get("") or scenario.place
-
-
 def _themes_in_order(scenario: Scenario, catalogue: Catalogue, rng: Random) -> list[str]:
     """Returns the themes that the file allows, in a random order in which those with larger shares tend to be first."""
     fields = scenario.nemesis.fields if scenario.nemesis else {}
@@ -131,6 +157,13 @@ def _themes_in_order(scenario: Scenario, catalogue: Catalogue, rng: Random) -> l
     _check_names(scenario, "without", f"a {catalogue.name} has no fault or action", [*catalogue.faults, *ACTIONS])
     allowed = [name for name in catalogue.themes if name in fields.get("themes", catalogue.themes)]
     return sorted(allowed, key=lambda name: rng.expovariate(catalogue.themes[name].share))
+
+
+def _theme_in_turn(catalogue: Catalogue, allowed: Sequence[str], seed: int) -> str:
+    """Spreads the themes evenly over successive seeds, since chance would leave some out of a hunt of twenty runs."""
+    shares = {name: theme.share for name, theme in catalogue.themes.items() if name in allowed}
+    ends = list(accumulate(shares.values()))
+    return list(shares)[bisect(ends, ends[-1] * (seed * _GOLDEN % 2**32) / 2**32)]
 
 
 def _check_names(scenario: Scenario, field: str, text: str, known: Sequence[str]) -> None:
@@ -142,10 +175,11 @@ def _check_names(scenario: Scenario, field: str, text: str, known: Sequence[str]
 
 def _hint(field: str, name: str, known: Sequence[str]) -> str:
     """Returns a remedy for an unknown name, which says so if it belongs to another kind of system."""
-    from cluster._experiments.hunt import clusters, federations, store
+    from cluster._experiments.hunt import clusters, federations, real_applications, store
 
     kinds = {
         "a whole cluster": clusters.CATALOGUE,
+        "an application on real containers (`nemesis.pods`)": real_applications.CATALOGUE,
         "a federation": federations.CATALOGUE,
         "a store that runs alone (`only: store`)": store.CATALOGUE,
     }

@@ -42,7 +42,7 @@ def rolled_out(workloads: Sequence[Object]) -> list[str]:
 
 def replicas_restored(stage: Stage) -> list[Entry]:
     """Returns the entries that undo all scaling, since the user's steady state may count the replicas."""
-    entries = [{"scale": {**_named(obj), "replicas": _replicas(obj)}} for obj in _scalable(stage)]
+    entries = [scaled(obj, replicas(obj)) for obj in _scalable(stage)]
     return [{"parallel": entries, "mayMiss": True}] if entries and stage.allows("scale") else []
 
 
@@ -51,7 +51,7 @@ def _named(obj: Object) -> Entry:
     return {"object": f"{obj['kind'].lower()}/{name_of(obj)}", **where}
 
 
-def _replicas(obj: Object) -> int:
+def replicas(obj: Object) -> int:
     stated = field(obj, "spec.replicas")
     return stated if isinstance(stated, int) and stated >= 0 else 1
 
@@ -67,7 +67,11 @@ def _scale(rng: Random, stage: Stage) -> list[Entry]:
     if not (scalable := _scalable(stage)):
         return []
     obj = rng.choice(scalable)
-    return [{"scale": {**_named(obj), "replicas": rng.randint(0, _replicas(obj) + 2)}}]
+    return [scaled(obj, rng.randint(0, replicas(obj) + 2))]
+
+
+def scaled(obj: Object, count: int) -> Entry:
+    return {"scale": {**_named(obj), "replicas": count}}
 
 
 def _new_image(rng: Random, stage: Stage) -> list[Entry]:
@@ -78,9 +82,13 @@ def _new_image(rng: Random, stage: Stage) -> list[Entry]:
     obj = rng.choice(rolling)
     if stage.has("builtIn"):
         return [{"setImage": {**_named(obj), "image": f"nginx:1.{rng.randint(20, 29)}"}}]
-    # No other tag of the user's image is known to exist, so the template changes as with `rollout restart`.
+    return [restarted(rng, obj)]  # no other tag of the user's image is known to exist
+
+
+def restarted(rng: Random, obj: Object) -> Entry:
+    """Returns the entry that changes a workload's template as `rollout restart` does."""
     template = {"metadata": {"annotations": {"capstan.io/rollout": str(rng.randrange(10**6))}}}
-    return [{"patch": {**_named(obj), "patch": {"spec": {"template": template}}}}]
+    return {"patch": {**_named(obj), "patch": {"spec": {"template": template}}}}
 
 
 def pods_of_one(rng: Random, stage: Stage) -> list[str]:

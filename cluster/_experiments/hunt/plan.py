@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+LEADER = "leader"
+
 
 @dataclass(frozen=True, slots=True)
 class Move:
@@ -16,6 +18,10 @@ class Move:
     fault: str
     key: int
     at: float
+    aim: str = ""
+    """The pod that a fault of a real application must hit, or LEADER. Only shrinking sets it."""
+    stretch: float = 1.0
+    """The factor by which such a fault lasts longer than it was drawn."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ import yaml
 
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.hunt.catalogue import Catalogue, Entry, Scope, Stage
+from cluster._experiments.hunt.catalogue import Catalogue, Entry, Scope, Stage, place_of
 from cluster._experiments.hunt.drawing import (
     SAMPLES,
     catalogue_of,
@@ -18,10 +18,9 @@ from cluster._experiments.hunt.drawing import (
     draw_in_theme,
     end_of,
     entries_of,
-    place_of,
     stage_of,
 )
-from cluster._experiments.hunt.plan import Plan
+from cluster._experiments.hunt.plan import Move, Plan
 from cluster._experiments.scenario import reader
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.semantics import minimum_duration
@@ -64,6 +63,39 @@ def realize(scenario: Scenario, plan: Plan) -> Scenario:
 def document_of(scenario: Scenario, plan: Plan) -> dict[str, Any]:
     """Returns the realized scenario as plain data."""
     catalogue, stage = catalogue_of(scenario), stage_of(scenario, plan)
+    document = stage.document()
+    head = {name: document.pop(name) for name in ("capstan", "name")}
+    head |= {"title": f"{document.pop('title')} (theme {plan.theme})", "seed": plan.seed}
+    for name in ("seed", "timeline", "duration", "checks"):
+        document.pop(name, None)
+    if catalogue.course is None:
+        return head | document | _at_fixed_times(scenario, catalogue, stage, plan)
+    course = dict(catalogue.course(stage, _lanes(catalogue, stage, plan)))
+    course["timeline"] = _beside_own(stage, course["timeline"])
+    cluster = document.pop("cluster")  # its objects are long, and a reader looks for the faults
+    return head | course | {"checks": _checks(catalogue, stage, ())} | document | course | {"cluster": cluster}
+
+
+def faults_of(scenario: Scenario, plan: Plan) -> list[Entry]:
+    """Returns the entries of all moves, without their times."""
+    lanes = _lanes(catalogue_of(scenario), stage_of(scenario, plan), plan)
+    return [entry for lane in lanes for _, entries in lane for entry in entries]
+
+
+def _lanes(catalogue: Catalogue, stage: Stage, plan: Plan) -> list[list[tuple[Move, list[Entry]]]]:
+    def untimed(move: Move) -> list[Entry]:
+        return [{k: value for k, value in each.items() if k != "at"} for each in entries_of(catalogue, stage, move)]
+
+    return [[(move, untimed(move)) for move in lane] for lane in plan.lanes]
+
+
+def _beside_own(stage: Stage, timeline: list[Entry]) -> list[Entry]:
+    if own := stage.get("timeline"):
+        return [{"parallel": [{"sequence": each} for each in (own, timeline) if each]}]
+    return timeline
+
+
+def _at_fixed_times(scenario: Scenario, catalogue: Catalogue, stage: Stage, plan: Plan) -> dict[str, Any]:
     moves = [move for lane in plan.lanes for move in lane]
     first = entries_of(catalogue, stage, plan.first) if plan.first else []
     drawn = sorted((each for move in moves for each in entries_of(catalogue, stage, move)), key=lambda each: each["at"])
@@ -71,19 +103,11 @@ def document_of(scenario: Scenario, plan: Plan) -> dict[str, Any]:
     end = round(max([*ends, minimum_duration(scenario.timeline)]), 3)
 
     opening = [{**each, "at": plan.start} if plan.start else each for each in stage.get("opening", ())]
-    timeline = [*_side_by_side(first), *opening, *_side_by_side(drawn)]
-    if own := stage.get("timeline"):
-        timeline = [{"parallel": [{"sequence": each} for each in (own, timeline) if each]}]
+    timeline = _beside_own(stage, [*_side_by_side(first), *opening, *_side_by_side(drawn)])
     if stage.has("closing"):
         timeline += [{"heal": None, "at": end}, *stage["closing"]]
-    document = stage.document()
     duration = max(end, stage.seconds("duration") if stage.has("duration") else 0.0)
-    checks = _checks(catalogue, stage, [*first, *drawn])
-    head = {name: document.pop(name) for name in ("capstan", "name")}
-    head |= {"title": f"{document.pop('title')} (theme {plan.theme})", "seed": plan.seed}
-    for name in ("seed", "timeline", "duration", "checks"):
-        document.pop(name, None)
-    return head | document | {"timeline": timeline, "duration": duration, "checks": checks}
+    return {"timeline": timeline, "duration": duration, "checks": _checks(catalogue, stage, [*first, *drawn])}
 
 
 def validate(scenario: Scenario, world: str = "sim") -> None:

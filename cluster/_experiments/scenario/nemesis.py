@@ -3,12 +3,14 @@ them."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from typing import Any
 
-from cluster._experiments.scenario import fields
-from cluster._experiments.scenario.model import Nemesis
+from cluster._base.errors import UsageError
+from cluster._experiments.scenario import fields, pod_query
+from cluster._experiments.scenario.model import Nemesis, Scenario
 from cluster._experiments.scenario.parse_context import ParseContext
-from cluster._experiments.scenario.sections import NEMESIS
+from cluster._experiments.scenario.sections import FAULT_MODEL, NEMESIS
 from cluster._experiments.scenario.yaml_source import YamlPart
 
 _OF_MASTERS = ("host", "machine", "role", "lease")
@@ -30,11 +32,34 @@ def read(whole: YamlPart, reading: ParseContext) -> Nemesis:
     cluster = whole.fields()["cluster"].fields() if "cluster" in whole.fields() else {}
     for name in cluster.keys() & {"members", "only", "workers"} if found.get("federation") else ():
         reading.problems.add(given["federation"], f"the members are drawn, and `cluster` has `{name}`", "leave out one")
+    _check_fault_model(found, given, cluster, reading)
     stated = set(_paths(whole))
     # Targets were held against the default number of masters, and might not exist among fewer.
     if reading.targets or any(c.subject in _OF_MASTERS or c.predicate == "members" for c, _ in reading.conditions):
         stated.add("cluster.masters")
     return Nemesis(found, frozenset(stated), {"": part.place} | {name: each.place for name, each in given.items()})
+
+
+def states_fault_model(scenario: Scenario) -> bool:
+    return scenario.nemesis is not None and not FAULT_MODEL.keys().isdisjoint(scenario.nemesis.fields)
+
+
+def _check_fault_model(
+    found: Mapping[str, Any], given: Mapping[str, YamlPart], cluster: Mapping[str, YamlPart], reading: ParseContext
+) -> None:
+    named = [name for name in FAULT_MODEL if name in found]
+    if named and ("members" in cluster or found.get("federation")):
+        reading.problems.add(given[named[0]], "a fault model is for the pods of one cluster", "leave it out")
+    down = found.get("down", "all")
+    if down not in ("all", "minority") and not (down.isdecimal() and len(down) < 10):
+        reading.problems.add(given["down"], f"{down!r} is no number of pods", "a number, `minority` or `all`")
+    if "leader" in found:
+        try:
+            before, query, after = pod_query.take(f"pods {pod_query.tidy(found['leader'])}", found["leader"])
+            if query is None or after or before != "pods":
+                raise UsageError("it has to begin with `where`", remedy=f"such as {pod_query.EXAMPLE}")
+        except UsageError as error:
+            reading.problems.add_error(given["leader"], error)
 
 
 def _paths(whole: YamlPart) -> Iterator[str]:

@@ -1,0 +1,205 @@
+"""Searches the seeds of a nemesis on real containers, and shrinks each finding to an ordinary scenario."""
+
+from __future__ import annotations
+
+import hashlib
+import math
+import time
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from cluster._entrances.admin.real_hunt.folder import HuntFolder, Progress
+from cluster._entrances.admin.real_hunt.player import Order, Player, open_player
+from cluster._entrances.admin.requirements import check_requirements
+from cluster._experiments.campaign.artifacts import MINIMAL
+from cluster._experiments.campaign.driver import MOST_SHRUNK, folder_name
+from cluster._experiments.campaign.hunt import Hunt
+from cluster._experiments.campaign.real_shrink import OutOfTime, Rate, RealShrinker
+from cluster._experiments.campaign.result import Result
+from cluster._experiments.execution.cluster_setup import check_supported
+from cluster._experiments.hunt.catalogue import Stage
+from cluster._experiments.hunt.fault_model import model_of
+from cluster._experiments.hunt.plan import LEADER, Plan
+from cluster._experiments.hunt.realizing import faults_of, for_seed, plan_of, realize, scope_of, validate
+from cluster._experiments.scenario import writer
+from cluster._experiments.scenario.model import Scenario
+
+FOUND = "found.yaml"
+
+
+@dataclass(frozen=True, slots=True)
+class RealOptions:
+    """`jobs` is 0 if the machine's load decides. `shrink_seconds` limits the further runs of each finding."""
+
+    jobs: int = 0
+    on: str = ""
+    shrink_seconds: float = 0.0
+    until_first: bool = False
+
+
+@dataclass(slots=True)
+class Case:
+    """One kind of finding, with its folder. `again` is the rate of its first plan, and `minimal` that of the best
+    smaller one. It `is_complete` if shrinking has ended before its time was over."""
+
+    kind: str
+    first: Result
+    place: Path
+    again: Rate | None = None
+    minimal: Rate | None = None
+    is_complete: bool = False
+
+
+def check_possible(scenario: Scenario, seed: int) -> None:
+    """Raises UsageError if this machine could not run the scenario's plans."""
+    validate(scenario, "proc")
+    example = for_seed(scenario, seed, "proc")
+    check_supported(example, "proc")
+    check_requirements(example)
+
+
+def begin(scenario: Scenario, seeds: range, seconds: float) -> Progress:
+    text = writer.dump(replace(scenario, states_folder=True))
+    return Progress(text, seeds.start, seeds.stop, seeds.start, None if seconds == math.inf else seconds)
+
+
+class RealHunt:
+    """Carries a hunt on from its `progress`. `tally` and `cases` have at any moment what it has found."""
+
+    def __init__(self, scenario: Scenario, progress: Progress, folder: HuntFolder, options: RealOptions) -> None:
+        self.scenario, self.folder, self.options = replace(scenario, states_folder=True), folder, options
+        self.model = model_of(Stage(scenario, "proc"))
+        self.tally = Hunt(range(progress.first, progress.stop), 1)
+        self.tally.scope = scope_of(scenario)
+        self.cases: dict[str, Case] = {}
+        self.spoiled = self.left_out = 0
+        self.on_tick: Callable[[int], None] = lambda running: None
+        self.on_result: Callable[[Result], None] = lambda result: None
+        self.on_found: Callable[[Case], None] = lambda case: None
+        self.on_searched: Callable[[], None] = lambda: None
+        self.on_chosen: Callable[[Case], None] = lambda case: None
+        self.on_shrunk: Callable[[Case], None] = lambda case: None
+        self._progress = progress
+        self._began = self._deadline = 0.0
+
+    def run(self) -> None:
+        """Searches and shrinks. Ctrl-C ends it at any time, and sets `tally.statistics.interrupted`."""
+        example = for_seed(self.scenario, self._progress.first, "proc")
+        try:
+            with self.folder.in_use(), open_player(self.folder, example, self.options.jobs, self.options.on) as player:
+                self.run_with(player)
+        except KeyboardInterrupt:
+            self.tally.statistics.interrupted = True
+
+    def run_with(self, player: Player) -> None:
+        player.on_tick = lambda: self.on_tick(player.running)
+        statistics, self._began = self.tally.statistics, time.monotonic()
+        self._deadline = self._began + (math.inf if self._progress.seconds is None else self._progress.seconds)
+        try:
+            self._search(player)
+        except KeyboardInterrupt:
+            statistics.interrupted = True
+        self._save()
+        statistics.seconds, statistics.workers = time.monotonic() - self._began, player.peak
+        self.spoiled = player.spoiled
+        self.on_searched()
+        if self.options.shrink_seconds and not statistics.interrupted:
+            for case in list(self.cases.values())[:MOST_SHRUNK]:
+                self._shrink(player, case)
+
+    # ── the search ───────────────────────────────────────────────────────────────────────────────────────────
+
+    def _search(self, player: Player) -> None:
+        progress, done = self._progress, set[int]()
+        for seed in dict.fromkeys((*progress.findings.values(), *range(progress.first, progress.next))):
+            if (result := self.folder.result(name_of(seed))) is not None:
+                done.add(seed)
+                self._count(result)
+        known = len(self.cases)
+        for _, result in player.play(self._orders(done)):
+            self.on_result(self._count(result))
+            if self.options.until_first and len(self.cases) > known:
+                self._deadline = 0.0
+                return
+            if self.tally.is_hopeless:
+                return
+
+    def _orders(self, done: set[int]) -> Iterator[Order]:
+        for seed in (each for each in self.tally.statistics.seeds if each not in done):
+            if time.monotonic() >= self._deadline:
+                return
+            self._progress = replace(self._progress, next=max(self._progress.next, seed + 1))
+            self._save()
+            yield Order(name_of(seed), seed, for_seed(self.scenario, seed, "proc").text)
+
+    def _count(self, result: Result) -> Result:
+        result = replace(result, theme=plan_of(self.scenario, result.seed, "proc").theme)
+        self.tally.statistics.add(result)
+        self.tally.count(result)
+        self.left_out += result.left_out
+        if result.findings and result.findings[0] not in self.cases:
+            self._open_case(result.findings[0], result)
+        elif result.seed != self.tally.doubtful_seed:  # a long hunt would fill the disk
+            self.folder.discard_record(name_of(result.seed))
+        return result
+
+    def _open_case(self, kind: str, result: Result) -> None:
+        findings = {**self._progress.findings, kind: result.seed}
+        place = self.folder.path / folder_name(list(findings).index(kind) + 1, kind)
+        self._progress = replace(self._progress, findings=findings)
+        self._save()
+        if not (place / FOUND).exists():
+            text = for_seed(self.scenario, result.seed, "proc").text
+            self.folder.publish(name_of(result.seed), text, place / FOUND, place / "found")
+        self.cases[kind] = Case(kind, result, place)
+        self.on_found(self.cases[kind])
+
+    def _save(self) -> None:
+        left = None if self._deadline == math.inf else max(0.0, self._deadline - time.monotonic())
+        self.folder.save(replace(self._progress, seconds=left))
+
+    # ── shrinking ────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _shrink(self, player: Player, case: Case) -> None:
+        deadline = time.monotonic() + self.options.shrink_seconds
+
+        def may_begin(order: Order) -> bool:
+            return time.monotonic() < deadline or self.folder.result(order.name) is not None
+
+        def play(attempts: Sequence[tuple[Plan, int]]) -> list[bool | None]:
+            orders = [self._order(*each) for each in attempts]
+            results = {order.name: result for order, result in player.play(filter(may_begin, dict.fromkeys(orders)))}
+            if orders and not results:
+                raise OutOfTime
+            found = (results.get(each.name) for each in orders)
+            return [case.kind in each.findings if each and each.has_tested else None for each in found]
+
+        def note() -> None:
+            best, before = shrinker.best, case.minimal
+            case.again, case.minimal = shrinker.found, best
+            if best is not None and (before is None or before.plan != best.plan):
+                order = self._order(best.plan, best.failed[0])
+                self.folder.publish(order.name, order.text, case.place / MINIMAL, case.place / "run")
+
+        self.on_chosen(case)
+        aims = [*self.model.names, *[LEADER] * bool(self.model.leader)]
+        shrinker = RealShrinker(plan_of(self.scenario, case.first.seed, "proc"), play, aims, self.size)
+        shrinker.on_progress = note
+        try:
+            shrinker.shrink()
+        finally:
+            case.is_complete = shrinker.is_complete
+            self.on_shrunk(case)
+
+    def size(self, plan: Plan) -> int:
+        return len(faults_of(self.scenario, plan))
+
+    def _order(self, plan: Plan, attempt: int) -> Order:
+        text = realize(self.scenario, plan).text
+        return Order(f"{hashlib.sha256(text.encode()).hexdigest()[:12]}-{attempt}", plan.seed, text)
+
+
+def name_of(seed: int) -> str:
+    """Returns the name of the run with which the search tries a seed."""
+    return f"seed-{seed}"

@@ -1,0 +1,53 @@
+"""The job of a hunt's workers: one run on real processes, in a cluster of its own."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from cluster._entrances.admin import runs
+from cluster._entrances.admin.real_hunt import load
+from cluster._experiments.campaign.job import Job, SeedFunction
+from cluster._experiments.campaign.result import Result
+from cluster._experiments.campaign.scenario_job import summarize_run
+from cluster._experiments.checkers.registry import CHECKS, evaluate
+from cluster._experiments.execution import run_directory
+from cluster._experiments.execution.context import RunEnvironment
+from cluster._experiments.execution.run_log import ignore_progress
+from cluster._experiments.scenario import reader
+from cluster._experiments.scenario.model import Scenario
+
+JOB = Job(f"{__name__}:prepare")
+"""Each of its tasks is a variant with the scenario's `text`, the `place` for its record, and the command `replay`."""
+
+
+def prepare(order: Mapping[str, Any]) -> SeedFunction:
+    return lambda seed, records: (play(read(order["text"]), Path(order["place"]), order["replay"]), ())
+
+
+def read(text: str) -> Scenario:
+    return reader.read(text, run_directory.SCENARIO, None, CHECKS)
+
+
+def play(scenario: Scenario, place: Path, replay: str, images: Path | None = None) -> Result:
+    """Runs and judges a scenario. Its record in `place` is completed only if the run does not hold."""
+    seed, environment = scenario.seed, RunEnvironment("proc", replay=replay, started_at=runs.now())
+    runs.begin_record(place, scenario, "", environment, seed)
+    with load.sampling() as samples:
+        run = asyncio.run(runs.on_own_processes(place, scenario, seed, environment, ignore_progress, images=images))
+    verdict = evaluate(run, scenario.checks, time.monotonic)
+    if verdict.outcome != "holds":
+        run_directory.write(run, verdict, place)
+        run_directory.write_reports(run, verdict, place)
+    result = replace(summarize_run(run, verdict), parts=(), states=())
+    if verdict.outcome != "violated" and not run.meta.raised:  # a client that fails is no finding about the system
+        result = replace(result, findings=(), could_not_start=result.could_not_start or not run.meta.complete)
+    left_out = sum(each.role == "trigger" for each in run.moments)
+    waits = sum(
+        end - begin for name, (begin, end) in run.meta.phases.items() if name in ("steady", "timeline", "healing")
+    )
+    return replace(result, virtual=waits, overload=load.overload(samples), left_out=left_out)

@@ -1,0 +1,231 @@
+"""`capstan hunt` on real containers: its options, and what it prints."""
+
+from __future__ import annotations
+
+import json
+import shlex
+import time
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from cluster._base.errors import UsageError
+from cluster._base.program import command_line
+from cluster._base.state_folder import RUNS
+from cluster._base.units import format_duration, parse_duration
+from cluster._entrances.admin.notices import notice
+from cluster._entrances.admin.pod_network_choice import best_pod_network
+from cluster._entrances.admin.real_hunt import hunt as real
+from cluster._entrances.admin.real_hunt.folder import HuntFolder
+from cluster._entrances.admin.real_hunt.hunt import FOUND, Case, RealHunt, RealOptions
+from cluster._entrances.admin.run_folders import new_folder
+from cluster._entrances.admin.session import STATE
+from cluster._entrances.cli.campaign import processes
+from cluster._entrances.cli.campaign_progress import ProgressPrinter, elapsed_text
+from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
+from cluster._entrances.cli.hunt_progress import hits_line, judged_lines
+from cluster._experiments.campaign.artifacts import MINIMAL
+from cluster._experiments.campaign.driver import check_new_folder
+from cluster._experiments.campaign.real_shrink import Rate
+from cluster._experiments.campaign.result import Result
+from cluster._experiments.checkers.numbers import counted
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.execution.run_directory import REPORT
+from cluster._experiments.hunt.realizing import faults_of
+from cluster._experiments.report.printable import printable
+from cluster._experiments.scenario import application, reader
+from cluster._experiments.scenario.components import with_pod_network
+from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.own_client import USUAL_CHECKS
+from cluster._world.proc.platform import require_linux
+
+SECONDS = 600.0
+"""The default time of the search, and of shrinking each finding."""
+_OF_RESUME = ("resume", "seconds", "shrink", "jobs", "on", "until_first")
+
+
+def scenario_of_options(flags: dict[str, Any]) -> Scenario:
+    """Returns the scenario that -f, --client, --workload and --down stand for."""
+    kinds = [name for name, checks in USUAL_CHECKS.items() if checks]
+    if flags["workload"] not in kinds:
+        raise UsageError("what does the client do?", place="--workload", remedy=f"one of {', '.join(kinds)}")
+    try:
+        client = {"command": shlex.split(flags["client"])}
+    except ValueError:
+        raise UsageError("a quote is not closed", place="--client", remedy="such as 'python3 client.py'") from None
+    document = {
+        "capstan": 1,
+        "name": flags["workload"],
+        "realImages": True,
+        "standIns": list(flags["stand_ins"]),
+        "cluster": {"objects": application.read_manifests(flags["manifests"])},
+        "workload": {"type": flags["workload"], "timeout": "3s", "client": client | {"within": "1m"}},
+        "nemesis": {"down": flags["down"] or "minority"},
+    }
+    scenario = reader.read(json.dumps(document), "the options of hunt", Path.cwd(), CHECKS)
+    return with_pod_network(scenario, flags["pod_network"])
+
+
+def start(scenario: Scenario, seeds: range, seconds: float, flags: dict[str, Any], *, as_json: bool) -> int:
+    """Begins a hunt, and returns its exit status. Raises UsageError before anything is written."""
+    require_linux()
+    if flags["schedule"]:
+        raise UsageError("is for the simulator only", place="--schedule", remedy="leave it out")
+    options = _options(flags)
+    check_new_folder(flags["directory"])
+    if scenario.shape.pod_network is None:
+        network, sentence = best_pod_network()
+        scenario = with_pod_network(scenario, network)
+        notice(f"note: {sentence}")
+    real.check_possible(scenario, seeds.start)
+    name = f"{scenario.name.replace('/', '-')}-hunt"
+    folder = HuntFolder(Path(flags["directory"]) if flags["directory"] else new_folder(Path(STATE) / RUNS, name))
+    return _carry_out(RealHunt(scenario, real.begin(scenario, seeds, seconds), folder, options), as_json=as_json)
+
+
+def resume(file: str, flags: dict[str, Any], *, as_json: bool) -> int:
+    """Goes on with the hunt in a folder."""
+    require_linux()
+    if file or flags["seed"] is not None or any(value for name, value in flags.items() if name not in _OF_RESUME):
+        remedy = "give it only --for, --shrink-for, --first, --jobs or --on"
+        raise UsageError("the folder has the scenario and the seeds", place="--resume", remedy=remedy)
+    folder = HuntFolder(Path(flags["resume"]))
+    progress = folder.load()
+    if flags["seconds"]:
+        progress = replace(progress, seconds=parse_duration(flags["seconds"], place="--for"))
+    scenario = reader.read(progress.scenario, f"the scenario of {folder.path}", None, CHECKS)
+    real.check_possible(scenario, progress.first)
+    return _carry_out(RealHunt(scenario, progress, folder, _options(flags)), as_json=as_json)
+
+
+def _options(flags: dict[str, Any]) -> RealOptions:
+    shrink = parse_duration(flags["shrink"], place="--shrink-for") if flags["shrink"] else SECONDS
+    jobs = 0 if flags["jobs"] == "auto" else processes(flags["jobs"])
+    return RealOptions(jobs, flags["on"], shrink, flags["until_first"])
+
+
+def _carry_out(hunt: RealHunt, *, as_json: bool) -> int:
+    printer = _Printer(hunt, quiet=as_json)
+    printer.say(_opening(hunt), *(f"note: {each}" for each in hunt.tally.scope.notes))
+    hunt.on_tick, hunt.on_result = printer.tick, printer.result
+    hunt.on_searched = lambda: printer.say("", *_summary(hunt))
+    hunt.on_chosen = lambda case: printer.say("", f"{case.kind}: seed {case.first.seed} is run again, and shrunk")
+    hunt.on_shrunk = lambda case: printer.say(*(f"    {line}" for line in _shrunk(hunt, case)))
+    hunt.run()
+    interrupted = hunt.tally.statistics.interrupted
+    if interrupted or any(not each.is_complete for each in hunt.cases.values()):
+        printer.say("", f"to go on: {command_line('hunt', '--resume', hunt.folder.path)}")
+    printer.clear()
+    if as_json:
+        print(json.dumps(_data(hunt), indent=1))
+    return INTERRUPTED if interrupted else OF_OUTCOME[hunt.tally.outcome]
+
+
+class _Printer(ProgressPrinter):
+    def __init__(self, hunt: RealHunt, *, quiet: bool) -> None:
+        super().__init__(hunt.tally.statistics, str, quiet=quiet)
+        self._began = time.monotonic()
+
+    def say(self, *lines: str) -> None:
+        self.clear()
+        if not self._quiet and lines:
+            print(*map(printable, lines), sep="\n", file=self._out, flush=True)
+
+    def tick(self, running: int) -> None:
+        self._draw(f"{elapsed_text(time.monotonic() - self._began)}: {counted(running, 'run')} under way")
+
+    def result(self, result: Result) -> None:
+        reason = "" if result.outcome == "holds" else f": {result.reason}"
+        self.say(f"seed {result.seed} ({result.theme}, {result.real:.0f} s): {result.outcome}{reason}")
+
+
+def _opening(hunt: RealHunt) -> str:
+    model = hunt.model
+    pods = f"{counted(model.size, 'pod')} of {', '.join(each.key for each in model.groups)}"
+    limits = f"{model.down} may be down at once, {model.lost_disks or 'none'} may lose a disk"
+    clocks = f"a clock may be wrong by {format_duration(model.clock_error)}"
+    return f"hunting in {pods}: {limits}, and {clocks}; the results go to {hunt.folder.path}"
+
+
+def _summary(hunt: RealHunt) -> list[str]:
+    tally, statistics = hunt.tally, hunt.tally.statistics
+    lines = [*judged_lines(tally), hits_line(statistics.strikes)] if statistics.done > len(tally.untested) else []
+    if hunt.left_out:
+        why = "the steady state did not return in time, or two pods shared a node"
+        lines.append(f"left out, because {why}: {counted(hunt.left_out, 'fault')}")
+    if hunt.spoiled:
+        lines.append(f"not counted, because the machine was overloaded: {counted(hunt.spoiled, 'run')}")
+    found = counted(len(hunt.cases), "finding") if hunt.cases else "nothing found"
+    how = f"{elapsed_text(statistics.seconds)}, up to {statistics.workers} at a time"
+    lines.append(f"{counted(statistics.done, 'run')}{f' ({how})' if statistics.workers else ''}: {found}")
+    for case in hunt.cases.values():
+        lines.append(f"    {counted(tally.findings[case.kind].runs, 'run')}: {case.first.reason}")
+        lines += (f"        {each}" for each in _ways_to(case.place / FOUND, case.place / "found"))
+    if tally.outcome == "unknown" or tally.untested:
+        lines.append(f"unknown: {tally.doubt}")
+        report = hunt.folder.record(real.name_of(tally.doubtful_seed or 0)) / REPORT
+        lines += [f"    report: {report}"] * (tally.doubtful_seed is not None and report.exists())
+    return lines
+
+
+def _ways_to(file: Path, record: Path) -> list[str]:
+    return [command_line("run", file), *[f"report: {record / REPORT}"] * (record / REPORT).exists()]
+
+
+def _shrunk(hunt: RealHunt, case: Case) -> list[str]:
+    if case.again is None:
+        return []
+    lines = [f"with its {counted(hunt.size(case.again.plan), 'fault')}, it came back in {_share(case.again)}"]
+    if (best := case.minimal) is None:
+        return [*lines, f"no smaller scenario has failed repeatedly{'' if case.is_complete else ' so far'}"]
+    faults = faults_of(hunt.scenario, best.plan)
+    lines.append(f"shrunk to {counted(len(faults), 'fault')}, and violated in {_share(best)}")
+    for each in faults:
+        own = {name: value for name, value in each.items() if name not in ("when", "within", "blocking")}
+        lines.append(f"  - {yaml.safe_dump(own, default_flow_style=True, sort_keys=False, width=10_000).strip()}")
+    if not best.is_reliable and not hunt.model.leader and hunt.model.size > 1:
+        lines.append("it may depend on which pod leads; with `nemesis.leader` a hunt can aim at that one")
+    return [*lines, *_ways_to(case.place / MINIMAL, case.place / "run")]
+
+
+def _share(rate: Rate) -> str:
+    return f"{len(rate.failed)} of {counted(rate.runs, 'run')}"
+
+
+def _data(hunt: RealHunt) -> dict[str, Any]:
+    tally, statistics = hunt.tally, hunt.tally.statistics
+
+    def rated(rate: Rate | None, file: Path) -> dict[str, Any] | None:
+        if rate is None:
+            return None
+        return {"file": str(file), "faults": hunt.size(rate.plan), "violated": len(rate.failed), "runs": rate.runs}
+
+    findings = [
+        {
+            "kind": each.kind,
+            "runs": tally.findings[each.kind].runs,
+            "seed": each.first.seed,
+            "reason": each.first.reason,
+            "replay": command_line("run", each.place / FOUND),
+            "again": rated(each.again, each.place / FOUND),
+            "shrunk": rated(each.minimal, each.place / MINIMAL),
+        }
+        for each in hunt.cases.values()
+    ]
+    common = {name: statistics.data()[name] for name in ("outcomes", "strikes", "operations", "workers", "interrupted")}
+    return common | {
+        "outcome": tally.outcome,
+        "reason": tally.doubt if tally.outcome == "unknown" else "",
+        "folder": str(hunt.folder.path),
+        "notes": list(tally.scope.notes),
+        "runs": statistics.done,
+        "spoiled": hunt.spoiled,
+        "leftOut": hunt.left_out,
+        "seconds": {"real": statistics.seconds, "runs": statistics.cpu, "timelines": statistics.virtual},
+        "findings": findings,
+        "checks": {name: {"asked": each.asked, "judged": each.judged} for name, each in tally.checks.items()},
+        "themes": dict(tally.themes),
+        "untested": [{"seed": each.seed, "reason": each.reason} for each in tally.untested],
+    }

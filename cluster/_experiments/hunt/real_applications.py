@@ -1,0 +1,124 @@
+"""The catalogue for the user's own application on real containers: its themes, its settings and its timeline.
+
+How long a real program needs to recover is not known beforehand. So a plan has no fixed times: each move waits until
+the steady state holds again, and is left out if that takes too long.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from random import Random
+from typing import Any
+
+from cluster._experiments.hunt import edits
+from cluster._experiments.hunt.catalogue import Catalogue, Entry, Scope, Stage, Theme, walk
+from cluster._experiments.hunt.fault_model import all_groups, model_of
+from cluster._experiments.hunt.plan import Move
+from cluster._experiments.hunt.pod_faults import FAULTS, OVERLAPPING
+from cluster._experiments.scenario.own_client import USUAL_CHECKS
+from cluster._kubernetes.api.meta import name_of
+
+_RECOVERY_LIMIT = 45
+"""Seconds for which a move waits for the steady state. That covers a kubelet's third back-off."""
+_LEAST_CALM = 1.5
+"""Seconds before each move in which the clients write something that it could destroy."""
+
+_PARTITIONS = {"cut-off": 5.0, "halves": 3.0, "slow": 2.0, "cut-off-and-killed": 2.0}
+_PARTITIONS |= dict.fromkeys(("ring", "bridge", "one-way", "all-apart", "lossy"), 1.0)
+_CLOCKS = dict.fromkeys(("clock-jump", "clock-strobe", "clock-drift"), 1.0)
+THEMES: Mapping[str, Theme] = {
+    "partitions": Theme("The pods are divided, or their network is bad.", _PARTITIONS, 4),
+    "crashes": Theme(
+        "Pods are killed, paused and isolated.", {"killed": 2, "paused": 2, "cut-off-and-killed": 2, "isolated": 1}, 1.5
+    ),
+    "power": Theme("Nodes lose power.", {"power-cut": 1}, 2.5),
+    "disks": Theme(
+        "Volumes are slow, fail or are lost.", {"disk-fails": 2, "slow-disk": 1, "disk-lost": 3, "files-damaged": 2}
+    ),
+    "clocks": Theme("Clocks are wrong, also while pods are cut off.", {**_CLOCKS, "cut-off": 1}, 0.7),
+    "operations": Theme("Pods are replaced.", dict.fromkeys(("pod-deleted", "rollout", "drained", "scaled"), 1.0)),
+    "everything": Theme("Faults of every kind.", {**dict.fromkeys(FAULTS, 1.0), "cut-off": 3, "power-cut": 3}, 3),
+}
+
+
+def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
+    model = model_of(stage)
+    with_disks = [name for each in model.groups if each.has_disk for name in each.names]
+    return {
+        "worlds": ["proc"],
+        "cluster.masters": 1,
+        "cluster.workers": max(model.size, 3 if _names_machines(stage) else 1),
+        "cluster.profile": "kubernetes",
+        "cluster.journal": "events",
+        "steadyState.within": 120,
+        "steadyState.after": 120,
+        "settle": 1,
+        "nemesis.for": 30,
+        "nemesis.calm": 3,
+        "nemesis.lanes": rng.choice((1, 1, 2)),
+        "rest": _LEAST_CALM,
+        "doomed": rng.sample(with_disks, min(model.lost_disks, len(with_disks))),
+    }
+
+
+def _names_machines(stage: Stage) -> bool:
+    """Returns whether the file may count on the workers that a cluster has by default."""
+    return stage.has("timeline") or any("at" in each for each in stage.get("workloads", ()))
+
+
+def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
+    workloads = stage.get("workloads", ())
+    checks: list[str | Entry] = [
+        {check: {"workload": each.get("name") or each["type"]}} if len(workloads) > 1 else check
+        for each in workloads
+        if "client" in each
+        # A run counts under its first violated check, and a loss explains most of the anomalies that follow it.
+        for check in sorted(USUAL_CHECKS.get(each["type"], ()), key=lambda name: name != "lost-writes")
+    ]
+    return [*checks, "steady-state"]
+
+
+def _course(stage: Stage, lanes: Sequence[Sequence[tuple[Move, Sequence[Entry]]]]) -> dict[str, Any]:
+    """Returns the timeline and the steady state for the moves of each lane."""
+    calm = stage.seconds("nemesis.calm")
+
+    def step(move: Move, entries: Sequence[Entry], *, waits: bool) -> Entry:
+        gate = {"when": "steady state holds", "within": _RECOVERY_LIMIT} if waits else {}
+        pause = {"wait": round(Random(f"{move.key}/calm").uniform(min(calm, _LEAST_CALM), calm), 1)}
+        return {**gate, "sequence": [pause, *entries], "blocking": True, "mayMiss": True}
+
+    rows = [[step(*each, waits=not number) for each in lane] for number, lane in enumerate(lanes) if lane]
+    if len(rows) > 1:
+        rows = [[{"parallel": [{"sequence": each} for each in rows]}]]
+    timeline = rows[0] if rows else [{"wait": stage.seconds("nemesis.for")}]
+    if any("poweroff" in each for each in walk(timeline)):  # on a real machine, the set-up would be long ago
+        timeline = [{"sync": None}, *timeline]
+    return {"timeline": timeline, "steadyState": {**stage["steadyState"], "conditions": _steady_state(stage)}}
+
+
+def _steady_state(stage: Stage) -> list[str]:
+    """Returns the file's conditions and the readiness of the pods, without which one that is down could go unseen."""
+    if own := stage.get("steadyState.conditions"):
+        return list(dict.fromkeys([*(each.readiness for each in model_of(stage).groups), *own]))
+    jobs = [f"job {edits.namespace(each)}/{name_of(each)} is complete" for each in edits.objects(stage, "Job")]
+    return [*(each.readiness for each in all_groups(stage)), *jobs]
+
+
+def _scope(stage: Stage) -> Scope:
+    model, notes = model_of(stage), []
+    for group in model.groups:
+        containers = edits.field(group.pod, "spec.containers") or ()
+        is_probed = stage.has("steadyState") or any(edits.field(each, "readinessProbe") for each in containers)
+        if not is_probed and model.down < model.size:
+            notes.append(f"{group.key} has no readiness probe, so a fault may come before a pod has recovered")
+        if not group.is_replaceable:
+            why = "nothing would make it again" if group.kind == "Pod" else "its data is on no claim"
+            notes.append(f"no pod is deleted and no node is drained, and {group.key} is not rolled out, because {why}")
+    if stage.adds_checks() and not stage.get("checks") and _checks(stage, ()) == ["steady-state"]:
+        notes.append("only the recovery of the pods is checked; give a workload a `client`, or name `checks`")
+    return Scope(notes)
+
+
+CATALOGUE = Catalogue(
+    "real application", FAULTS, THEMES, _settings, _checks, _scope, overlapping=frozenset(OVERLAPPING), course=_course
+)
