@@ -114,3 +114,13 @@ def test_lease_reads_are_refused(monkeypatch):
     monkeypatch.setattr(etcd_client, "READS", "lease")
     with pytest.raises(SystemExit, match="etcd has no lease reads"):
         etcd_client.main()
+
+
+def test_sets_counters_and_ids(url, connect):
+    perform = connect(url).perform
+    for key, element in (("s", 1), ("s", 2), ("s0", 3), ("s-1", 4)):
+        perform("set", "add", key, element)
+        perform("counter", "add", "n", element)
+    assert [perform("set", "read", key, None) for key in ("s", "t")] == [[1, 2], []]
+    assert perform("counter", "read", "n", None) == 10
+    assert [perform("unique-ids", "generate", "i", None) for _ in range(2)] == [1, 2]

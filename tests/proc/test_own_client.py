@@ -84,10 +84,14 @@ def processes_with(word):
     return found
 
 
-def test_the_example_of_the_manual_loses_writes_and_is_judged_the_same_again(tmp_path):
-    shell = Shell(tmp_path)
+def save_examples(shell):
     for name, text in re.findall(r"`(\w+\.(?:py|yaml))`[^`]*\n```\w+\n(.*?)```", PAGE, re.DOTALL):
         shell.file(name, text)
+
+
+def test_the_example_of_the_manual_loses_writes_and_is_judged_the_same_again(tmp_path):
+    shell = Shell(tmp_path)
+    save_examples(shell)
     scenario = (tmp_path / "restart.yaml").read_text()
     scenario = scenario.replace("rate: 10", "rate: 30\n  timeout: 100s").replace("env: {", "within: 100s, env: {")
     shell.file("restart.yaml", scenario + "settle: 0s\n")
@@ -186,6 +190,28 @@ def test_a_run_that_is_killed_leaves_no_process(shell):
         until(lambda: len(processes_with(mark)) == 2)
         command.send_signal(signal.SIGKILL)
     until(lambda: not processes_with(mark))
+
+
+SEATS = """
+import json, socket, sys
+with socket.create_connection(("db", 7000)) as server, server.makefile("rw") as db:
+    for asked in map(json.loads, sys.stdin):
+        cas = {"f": "cas", "value": [None, asked.get("value")]}
+        print(json.dumps(asked | {"book": cas, "holder": {"f": "read"}}.get(asked["f"], {})), file=db, flush=True)
+        print(db.readline(), end="", flush=True)
+"""
+
+
+def test_the_generator_and_the_check_of_the_manual(shell):
+    save_examples(shell)
+    shell.file("booking.py", SEATS)
+    programs = {"generator": "seats.py:bookings", "final": "seats.py:holders"}
+    seats = workload({"command": ["booking.py"], "within": "100s"}, type="custom", clients=2, **programs)
+    start(shell, "seats", [seats], awaited("operations ok >= 20"), [{"own": {"run": "judge.py:bookings_kept"}}]).end()
+    run, verdict = run_directory.load(shell.folder / "seats")
+    assert (verdict.subject, sum(o.mode == "final" for o in run.operations)) == ("application db", 100)
+    (shell.folder / "judge.py").unlink()
+    assert "bookings were kept" in shell.run("check", "seats")
 
 
 def test_a_client_is_off_while_its_machine_is(shell):

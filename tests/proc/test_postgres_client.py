@@ -184,3 +184,19 @@ def test_it_takes_the_first_host_that_accepts_writes(client, url):
 def test_a_mistake_ends_the_client_with_the_remedy(client, more, isolation, message):
     with pytest.raises(SystemExit, match=message):
         client(more, isolation)
+
+
+def test_the_other_workloads(client, monkeypatch):
+    monkeypatch.setattr(postgres_client, "ACCOUNTS", 2)
+    perform = client().perform
+    for number in (3, 4):
+        perform("set", "add", "s", number)
+        perform("counter", "add", "n", number)
+    assert (perform("set", "read", "s", None), perform("counter", "read", "n", None)) == ([3, 4], 7)
+    assert [perform("unique-ids", "generate", "i", None) for _ in range(2)] == [1, 2]
+    steps = [["r", "r", None], ["w", "r", 1], ["r", "r", None]]
+    assert perform("rw-register", "txn", "", steps) == [*steps[:2], ["r", "r", 1]]
+    assert perform("bank", "read", "b", None) == [None, None]
+    for paid in (True, False):
+        perform("bank", "init", "b", [5, 5])
+        assert (perform("bank", "transfer", "b", [1, 0, 5]), perform("bank", "read", "b", None)) == (paid, [10, 0])

@@ -5,10 +5,12 @@ import signal
 import subprocess
 import sys
 from contextlib import ExitStack, contextmanager
+from unittest.mock import ANY
 
 import pytest
 import redis
 
+from cluster._experiments.execution.workloads.clients import redis_client
 from tests import debian_images
 from tests.proc.harness import PATIENCE, until
 from tests.subnets import free_ports
@@ -122,3 +124,23 @@ def test_a_mistake_in_the_settings_ends_the_client_with_the_remedy(tmp_path):
             env["CAPSTAN_TIMEOUT"] = str(PATIENCE)
             done = subprocess.run(PROGRAM, input='{"id": 0, "f": "open"}\n', capture_output=True, text=True, env=env)
             assert (done.returncode, remedy in done.stderr) == (1, True), done
+
+
+def test_the_other_workloads(tmp_path, monkeypatch):
+    monkeypatch.setattr(redis_client, "ACCOUNTS", 2)
+    steps = [["r", "r", None], ["w", "r", 1], ["r", "r", None]]
+    transfers = [("init", [5, 5], ANY), ("transfer", [1, 0, 5], True), ("init", [5, 5], ANY)]
+    held = [("acquire", ["a", 1000], 1), ("acquire", ["b", 1000], False), ("release", "b", False)]
+    talks = {
+        "set": [("read", None, []), ("add", 3, ANY), ("read", None, [3])],
+        "counter": [("add", 3, ANY), ("add", 3, ANY), ("read", None, 6)],
+        "bank": [("read", None, [None, None]), *transfers, ("transfer", [1, 0, 1], False), ("read", None, [10, 0])],
+        "queue": [("dequeue", None, None), ("enqueue", 3, ANY), ("enqueue", 4, ANY), ("dequeue", None, 3)],
+        "lock": [*held, ("release", "a", True), ("acquire", ["b", 1000], 2)],
+        "unique-ids": [("generate", None, 1), ("generate", None, 2)],
+        "rw-register": [("txn", steps, [*steps[:2], ["r", "r", 1]])],
+        "log": [("send", 7, 0), ("send", 8, 1), ("poll", [["log", 1]], [["log", [(1, 8)]]])],
+    }
+    with server(tmp_path, *free_ports(1)) as (_, direct):
+        for type, talk in talks.items():
+            assert [(f, value, redis_client.OPERATIONS[type, f](direct, type, value)) for f, value, _ in talk] == talk

@@ -11,6 +11,7 @@ import os
 import signal
 import sys
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -272,6 +273,11 @@ def replay_command(directory: str, output: str) -> int:
     named = run_directory.scenario_path(place)
     beside = Path(named).parent if named else place
     scenario = files.parse(before.scenario, named or str(place / run_directory.SCENARIO), beside)
+    # The folder may be a stranger's, so none of the programs that its scenario names is run.
+    if any(each.generator for each in scenario.workloads):
+        remedy = "if you trust that program, run the scenario again with the same seed"
+        raise UsageError("this run's operations came from a generator", place=str(place), remedy=remedy)
+    scenario = replace(scenario, checks=tuple(each for each in scenario.checks if each.check != "own"))
     _plain_for_labs(scenario)
     again = simulate(scenario, before.meta.seed, environment=RunEnvironment(schedule=before.meta.schedule))
     same = again.meta.digest == before.meta.digest

@@ -11,7 +11,7 @@ from cluster._experiments.scenario.model import CheckSpec
 from cluster._experiments.scenario.sections import CHECK_WORKLOADS
 
 MOST_FITTING = 5
-_NEED_OPTIONS = ("availability", "latency", "staleness", "steady-state")
+_NEED_OPTIONS = ("availability", "latency", "own", "staleness", "steady-state")
 """They say nothing without limits or conditions, which the page writes only for what the user has watched."""
 _BY_KIND = {
     "StatefulSet": ("one-running-pod-per-identity",),
@@ -34,7 +34,7 @@ def offers(draft: Draft) -> dict[str, Any]:
 
 
 def _can_judge(name: str, draft: Draft) -> bool:
-    if name in _NEED_OPTIONS or "register" not in CHECK_WORKLOADS.get(name, ("register",)):
+    if name in (*_NEED_OPTIONS, "replicas-agree") or "register" not in CHECK_WORKLOADS.get(name, ("register",)):
         return False
     if name == "converged":
         return draft.shape.masters > 1

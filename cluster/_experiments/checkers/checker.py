@@ -211,6 +211,12 @@ class Needs:
     """For an ok, the run must have started and each fault must have hit. Only the check of just that needs neither."""
     effect: bool = False
     """It expects the faults to do something, so a violation needs their hits too."""
+    any_workload: bool = False
+    """It reads the data of workloads of every type. If pods answer them, it judges an application."""
+
+    @property
+    def of_all_types(self) -> bool:
+        return self.any_workload or bool(self.requests)
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,7 +5,7 @@
     fault      Every entry of the timeline hit something.
     history    The observer missed no change of the kinds that the check reads.
     real       No placeholder or guess ran in the pods that it depends on, and policies were enforced.
-    client     A workload's own client kept to the protocol, and got answers.
+    client     A workload's own client and generator kept to the protocol, and got answers.
     data       There was something to look at, and a read of an own client returned a value that was written.
     reach      The clients of an application reached one of its pods.
     touch      A fault touched the subject.
@@ -163,9 +163,12 @@ class Grounds:
         return min(counting, key=lambda gap: gap.since, default=None)
 
     def _explained(self, finding: Finding, own: Sequence[str]) -> Finding:
-        """Returns an unknown finding, which names the fault of an own client if that is why it had nothing to judge."""
+        """Returns an unknown finding, which names the fault of an own client or generator if that is the reason."""
+        if not self.false_start and (why := own_clients.generator_gap(self._recorded, "", needs_requests=False)):
+            return replace(finding, summary=why, missing="client")
         if not own or finding.looked_at:
-            return finding
+            broken = self._broken_client(own)
+            return replace(finding, summary=broken.why, missing=broken.ground) if broken else finding
         missing = _NO_START if self.false_start else self._broken_client(own)
         missing = missing or next(filter(None, map(self._never_answered, own)), None)
         missing = missing or self._idle_client(own, each_kind=True)
@@ -180,7 +183,7 @@ class Grounds:
             return _NO_START
         if needs.time == "end" and not self._recorded.meta.complete:
             return Missing("end", "the run did not reach its end")
-        no_client = self._broken_client(case.own)
+        no_client = self._broken_client(case.own) or self._gap_in_operations(case, ok=ok)
         if application and needs.requests and needs.answers:
             no_client = no_client or self._never_answered(case.options["workload"])
         if no_client:  # which may be why a fault had nothing to hit
@@ -226,6 +229,16 @@ class Grounds:
     def _broken_client(self, workloads: Iterable[str]) -> Missing | None:
         problems = (own_clients.report_of(self._recorded, each).get("problem") for each in workloads)
         return next((Missing("client", why) for why in problems if why), None)
+
+    def _gap_in_operations(self, case: _Case, *, ok: bool) -> Missing | None:
+        run, needs, why = self._recorded, case.check.needs, ""
+        if ok and "operations" in case.check.looks_at:
+            only = case.options.values.get("workload") or ""
+            why = own_clients.generator_gap(run, only, needs_requests=bool(needs.requests))
+        # A user's check may take a part of the final state for the whole, and then see a loss or miss one.
+        for each in case.own if needs.any_workload else ():
+            why = why or own_clients.unanswered_at_last(run, each)
+        return Missing("client", why) if why else None
 
     def _idle_client(self, workloads: Iterable[str], *, each_kind: bool) -> Missing | None:
         sentences = (own_clients.never_done(self._recorded, each, each_kind=each_kind) for each in workloads)

@@ -14,7 +14,7 @@ from typing import Any, Literal
 from cluster._base.errors import UsageError
 from cluster._base.units import parse_duration, parse_share
 
-OptionType = Literal["duration", "share", "number", "integer", "flag", "word", "words", "text"]
+OptionType = Literal["duration", "share", "number", "integer", "flag", "word", "words", "text", "program"]
 Clock = Callable[[], float]
 
 
@@ -117,6 +117,10 @@ def _text(_: Option, value: Any) -> str:
     return str(value)
 
 
+def _program(option: Option, value: Any) -> str | tuple[str, ...]:
+    return tuple(_text(option, word) for word in value) if isinstance(value, list | tuple) else _text(option, value)
+
+
 def _plain(value: Any, what: str) -> float:
     if isinstance(value, bool):
         raise ValueError(what)
@@ -134,4 +138,5 @@ _READERS: Mapping[str, Callable[[Option, Any], Any]] = {
     "word": _word,
     "words": _words,
     "text": _text,
+    "program": _program,
 }

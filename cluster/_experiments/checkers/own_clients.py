@@ -9,6 +9,8 @@ from typing import Any
 from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import Run
 
+GENERATORS = "generators"
+"""The entry of `Run.finals` that has, for each workload with a generator, its "problem" or the time when it "ended"."""
 _WITHOUT_READS = ("lock", "unique-ids", "custom")
 _OF_SUMS = ("counter", "bank")
 """The types of workload whose reads show the sum of the writes, and not their values."""
@@ -17,6 +19,24 @@ _OF_SUMS = ("counter", "bank")
 def report_of(run: Run, workload: str) -> Mapping[str, Any]:
     found: Mapping[str, Any] = (run.finals.get("clients") or {}).get(workload) or {}
     return found
+
+
+def generator_gap(run: Run, only: str, *, needs_requests: bool) -> str:
+    """Returns a sentence if a generator has failed, or with `needs_requests` if it ended before the faults did."""
+    healing = run.meta.phases.get("healing", (run.meta.seconds,))[0]
+    for workload, report in (run.finals.get(GENERATORS) or {}).items():
+        if only in ("", workload) and report.get("problem"):
+            return str(report["problem"])
+        if only in ("", workload) and needs_requests and report.get("ended", healing) < healing:
+            return f"the generator of the workload {workload} ended at {report['ended']:.1f} s, before the timeline did"
+    return ""
+
+
+def unanswered_at_last(run: Run, workload: str) -> str:
+    """Returns a sentence if a client has given up on its final operations."""
+    last = {o.client: o for o in run.operations if o.workload == workload and o.mode == FINAL_MODE}
+    silent = (o for o in last.values() if o.outcome != "ok")
+    return next((f"the final {o.function} of {o.client} was not answered ({o.error})" for o in silent), "")
 
 
 def never_done(run: Run, workload: str, *, each_kind: bool) -> str:

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Literal, Protocol
 
 from cluster._base.errors import UsageError
-from cluster._experiments.checkers import clusters, failover, fairness, inspection, raft, run_validity
+from cluster._experiments.checkers import clusters, failover, fairness, inspection, own_check, raft, run_validity
 from cluster._experiments.checkers.checker import (
     COULD_NOT_START,
     Check,
@@ -24,6 +24,7 @@ from cluster._experiments.checkers.clients import (
     latency,
     locks,
     lost_writes,
+    replicas_agree,
     sessions,
     staleness,
     watches,
@@ -31,6 +32,7 @@ from cluster._experiments.checkers.clients import (
 from cluster._experiments.checkers.clients.one_workload import for_one_workload
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.crash_points import last_crash_point
+from cluster._experiments.checkers.datatypes import check as datatypes_check
 from cluster._experiments.checkers.federation import cluster_failover, convergence, hub_loss, once, replicas
 from cluster._experiments.checkers.grounds import Grounds
 from cluster._experiments.checkers.kubernetes import (
@@ -56,6 +58,7 @@ from cluster._experiments.checkers.linearizability import check as linearizabili
 from cluster._experiments.checkers.options import Clock, Options, resolve
 from cluster._experiments.checkers.subjects import Subject
 from cluster._experiments.checkers.transactions import check as transactions_check
+from cluster._experiments.checkers.transactions import rw_register
 from cluster._experiments.history.run import EVENT_SPOOLING, Run
 from cluster._kubernetes.api.meta import revision_of
 
@@ -94,8 +97,11 @@ class ManualCheckRequest:
 _MODULES = (
     linearizability_check,
     transactions_check,
+    rw_register,
+    datatypes_check,
     sessions,
     lost_writes,
+    replicas_agree,
     staleness,
     availability,
     latency,
@@ -127,6 +133,7 @@ _MODULES = (
     convergence,
     hub_loss,
     cluster_failover,
+    own_check,
 )
 CHECKS: Mapping[str, Check] = {
     name: clusters.with_option(for_one_workload(check) if check.needs.clients and not check.needs.requests else check)

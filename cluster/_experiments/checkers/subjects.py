@@ -74,10 +74,10 @@ class Subjects:
     def of_check(self, check: Check, options: Options) -> Subject:
         """A check of operations judges whatever answers the workloads that it reads."""
         meta, needs = self._run.meta, check.needs
-        if not (needs.clients or needs.requests) or not (meta.asks_pods or meta.api_workloads):
+        if not (needs.clients or needs.of_all_types) or not (meta.asks_pods or meta.api_workloads):
             return self.part(check.about)
         read = self._workloads_read(check, options)
-        of_pods = [name for name in read if name in (self.asking_pods if needs.requests else ())]
+        of_pods = [name for name in read if name in (self.asking_pods if needs.of_all_types else ())]
         if of_pods := of_pods or own_clients_read(self._run, check, options):
             return self.application(of_pods)
         if needs.requests and meta.asks_pods and not (self.asking_pods or (read and options["workload"])):
@@ -123,7 +123,7 @@ def scope_of(application: Application) -> Scope:
 def own_clients_read(run: Run, check: Check, options: Options) -> list[str]:
     """Returns the names of the workloads with an own client whose operations the check reads."""
     only = options.values.get("workload")
-    types = run.meta.own_clients.values() if check.needs.requests else check.needs.clients
+    types = run.meta.own_clients.values() if check.needs.of_all_types else check.needs.clients
     return [each for each, type in run.meta.own_clients.items() if type in types and only in (None, "", each)]
 
 

@@ -24,7 +24,7 @@ from cluster._experiments.execution.timeline import Timeline
 from cluster._experiments.execution.workloads.runner import WorkloadRunner
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import EVENT_SPOOLING, ContainerLog, Marks, MemberRecord, Meta, Role, Run
-from cluster._experiments.scenario import inspection
+from cluster._experiments.scenario import inspection, own_programs
 from cluster._experiments.scenario.model import Condition, Scenario, Step
 from cluster._experiments.scenario.semantics import crash_point_waits
 from cluster._kubernetes.topology import upstream_programs
@@ -68,6 +68,10 @@ class Runner:
         self._complete = False
         self._container_logs: dict[str, list[ContainerLog]] = {}
         cluster_setup.check_supported(scenario, environment.name, environment.spec)
+        if own_programs.programs(scenario):
+            from cluster._experiments.execution.own_checks import refuse_impossible  # a slow import that few runs need
+
+            refuse_impossible(scenario)
 
     async def run(self) -> None:
         """Run the scenario to its end. An unexpected error is raised again after healing; a StatusError or TimeoutError
@@ -213,7 +217,8 @@ class Runner:
         return self.build_run(await self.world.journal(), await self.world.fault_counts(), digest)
 
     def build_run(self, journal: Any, evidence: Mapping[str, Any], digest: str = "") -> Run:
-        return replace(self.without_operations(journal, evidence, digest), operations=self.log.recorder.history())
+        run = replace(self.without_operations(journal, evidence, digest), operations=self.log.recorder.history())
+        return _with_own_checks(run, self.scenario)
 
     def without_operations(self, journal: Any, evidence: Mapping[str, Any], digest: str) -> Run:
         began = self._began
@@ -327,7 +332,15 @@ def simulate(
     run, load_operations = _simulate(scenario, seed, environment, on_progress)
     if isinstance(run.records, Spool):
         gc.collect()  # operations, checks and reports can then use the memory of the world, which consists of cycles
-    return replace(run, operations=load_operations())
+    return _with_own_checks(replace(run, operations=load_operations()), scenario)
+
+
+def _with_own_checks(run: Run, scenario: Scenario) -> Run:
+    if not run.meta.complete or not own_programs.checks_of(scenario):
+        return run
+    from cluster._experiments.execution.own_checks import with_answers
+
+    return with_answers(run, scenario)
 
 
 def _simulate(
@@ -342,6 +355,8 @@ def _simulate(
             raise
         except (Exception, KeyboardInterrupt) as error:  # a component may raise anything in a callback
             runner.log.fail_by(error, overrule=True)
+        finally:
+            runner.workloads.close_generators()
         run = runner.without_operations(world.network.records, world.network.rules.counts(), world.digest())
         return run, runner.log.recorder.history_for_later()
 

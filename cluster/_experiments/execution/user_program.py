@@ -87,7 +87,7 @@ class UserProgram:
             os.killpg(group, signal.SIGKILL)
 
     def line(self, wait: float) -> bytes | None:
-        """Returns the next line. It returns None if there is none within `wait` seconds, or if the program has ended."""
+        """Returns the next line, or None if there is none within `wait` seconds, or if the program has ended."""
         end = time.monotonic() + wait
         while b"\n" not in self._output and not self.has_ended:
             self._read(min(wait, GLANCE))
@@ -112,7 +112,7 @@ class UserProgram:
         return lines
 
     def _read(self, wait: float) -> None:
-        # The status comes first, since all that an ended process wrote is in its pipes. Its children may keep them open.
+        # The status comes first, since all that an ended process wrote is in its pipes. A child may keep them open.
         status = self._process.poll()
         ready = self._pipes.select(wait if status is None else 0)
         for key, _ in ready:

@@ -34,6 +34,7 @@ FieldType = Literal[
     "mapping",
     "bytes",
     "command",
+    "program",
     "variables",
     "client",
     "scheduler",

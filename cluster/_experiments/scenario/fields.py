@@ -16,7 +16,7 @@ from cluster._base.errors import UsageError
 from cluster._experiments.scenario import condition, federation, scheduler_file, target
 from cluster._experiments.scenario.actions import LONGEST, FieldSpec
 from cluster._experiments.scenario.condition_subjects import OF_THE_WHOLE
-from cluster._experiments.scenario.model import Condition, MemberShape, OwnClient, Target
+from cluster._experiments.scenario.model import Condition, MemberShape, OwnClient, Program, Target
 from cluster._experiments.scenario.parse_context import ParseContext
 from cluster._experiments.scenario.ready_clients import READY_CLIENTS
 from cluster._experiments.scenario.sections import CLIENT, MEMBER
@@ -284,6 +284,15 @@ def _command(_: FieldSpec, part: YamlPart, __: ParseContext) -> tuple[str, ...]:
     return words
 
 
+def _program(spec: FieldSpec, part: YamlPart, reading: ParseContext) -> Program:
+    if part.is_list:
+        return _command(spec, part, reading)
+    if not re.fullmatch(r"[^\0]+\.py:\w+", part.text or ""):
+        remedy = "a Python function such as mine.py:judge, or a list such as [./mine, --fast]"
+        raise UsageError("this is neither a function nor a command", remedy=remedy)
+    return _argument(part)
+
+
 def _variables(_: FieldSpec, part: YamlPart, __: ParseContext) -> dict[str, str]:
     if not part.is_mapping:
         raise UsageError(f"{part.describe_type()} where a mapping is meant", remedy="such as {HOST: db}")
@@ -345,6 +354,7 @@ _READERS: Mapping[str, Callable[[FieldSpec, YamlPart, ParseContext], Any]] = {
     "mapping": _mapping,
     "bytes": _bytes,
     "command": _command,
+    "program": _program,
     "variables": _variables,
     "client": _client,
     "scheduler": _scheduler,

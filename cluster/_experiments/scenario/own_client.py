@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from importlib.util import find_spec
 from typing import Any
 
+from cluster._experiments.scenario import own_programs
 from cluster._experiments.scenario.federation import member_shape
 from cluster._experiments.scenario.limits import MAX_OWN_CLIENTS
 from cluster._experiments.scenario.model import Scenario, Workload
@@ -14,9 +15,21 @@ from cluster._experiments.scenario.sections import WORKLOADS
 
 TYPES = ("register", "append", "lock", *(name for name, spec in WORKLOADS.items() if spec.needs_client))
 MAX_BANKS = 100
-USUAL_CHECKS = {"register": ("linearizable", "lost-writes"), "append": ("list-append", "lost-writes")}
+USUAL_CHECKS: Mapping[str, tuple[str, ...]] = {
+    "register": ("linearizable", "lost-writes", "replicas-agree"),
+    "append": ("list-append", "lost-writes", "replicas-agree"),
+    "lock": ("lock-exclusive", "fencing-tokens"),
+    **{type: (type, "replicas-agree") for type in ("set", "counter", "bank", "rw-register")},
+    **{type: (type,) for type in ("queue", "unique-ids", "log")},
+    "custom": (),
+}
 """The checks that a hunt makes for each type of workload, unless its scenario names others."""
 NOT_SIMULATED = "a client is a real program, and the simulator runs none"
+
+
+def usual_checks(type: str, clients: int) -> list[str]:
+    """Returns the USUAL_CHECKS that so many clients can decide. A single client has no other to agree with."""
+    return [name for name in USUAL_CHECKS.get(type, ()) if clients > 1 or name != "replicas-agree"]
 
 
 def option_of(workload: Workload, name: str) -> Any:
@@ -24,13 +37,14 @@ def option_of(workload: Workload, name: str) -> Any:
 
 
 def problems(workload: Workload, scenario: Scenario) -> Iterator[tuple[str, str]]:
-    """Yields each mistake that concerns a workload's client, or its lack of one, with the remedy."""
+    """Yields each mistake that concerns a workload's client or generator, with the remedy."""
     if workload.client is not None:
         yield from _type_problems(workload, workload.client.use)
         yield from _place_problems(workload, scenario)
     elif WORKLOADS[workload.type].needs_client:
         remedy = "add `client: {command: [python3, client.py]}`, as docs/your-client.md describes"
         yield f"workload {workload.type} needs a client that performs it on your system", remedy
+    yield from own_programs.generator_problems(workload, scenario)
 
 
 def _type_problems(workload: Workload, use: str) -> Iterator[tuple[str, str]]:
@@ -64,3 +78,11 @@ def missing_extras(scenario: Scenario) -> list[str]:
     """Returns the extras of Capstan that the scenario's ready clients need, and that are not installed."""
     needed = (READY_CLIENTS[each.client.use] for each in scenario.workloads if each.client and each.client.use)
     return sorted({each.extra for each in needed if find_spec(each.library) is None})
+
+
+def program_words(scenario: Scenario) -> list[str]:
+    """Returns every word that may name a file which the scenario's clients on machines, checks or generators need."""
+    words = [word for w in scenario.workloads if w.client and w.client.pod is None for word in w.client.command]
+    for _, program in own_programs.programs(scenario):
+        words += [program.rpartition(":")[0]] if isinstance(program, str) else program
+    return list(dict.fromkeys(words))

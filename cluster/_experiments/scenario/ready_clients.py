@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+_OF_ALL = ("register", "append", "set", "counter", "unique-ids")
+
 
 @dataclass(frozen=True, slots=True)
 class ReadyClient:
@@ -15,7 +17,7 @@ class ReadyClient:
     extra: str
     variables: tuple[str, ...]
     library_variables: tuple[str, ...] = ()
-    workloads: tuple[str, ...] = ("register", "append")
+    workloads: tuple[str, ...] = _OF_ALL
 
 
 _LIBPQ = """CHANNELBINDING CLIENTENCODING DATABASE DATESTYLE GEQO GSSDELEGATION GSSENCMODE GSSLIB HOSTADDR KRBSRVNAME
@@ -25,9 +27,18 @@ _LIBPQ = """CHANNELBINDING CLIENTENCODING DATABASE DATESTYLE GEQO GSSDELEGATION 
 """The variables of libpq, without their prefix PG, and without those whose parameter the client always sets."""
 
 READY_CLIENTS: Mapping[str, ReadyClient] = {
-    "redis": ReadyClient("redis", "redis", ("REDIS_URL", "REDIS_SENTINELS", "REDIS_MASTER")),
+    "redis": ReadyClient(
+        "redis",
+        "redis",
+        ("REDIS_URL", "REDIS_SENTINELS", "REDIS_MASTER"),
+        workloads=(*_OF_ALL, "bank", "rw-register", "queue", "lock", "log"),
+    ),
     "postgres": ReadyClient(
-        "psycopg", "postgres", ("POSTGRES_URL", "POSTGRES_ISOLATION"), tuple(f"PG{name}" for name in _LIBPQ.split())
+        "psycopg",
+        "postgres",
+        ("POSTGRES_URL", "POSTGRES_ISOLATION"),
+        tuple(f"PG{name}" for name in _LIBPQ.split()),
+        (*_OF_ALL, "bank", "rw-register"),
     ),
     "etcd": ReadyClient("etcd3gw", "etcd-client", ("ETCD_ENDPOINTS",)),
 }

@@ -105,6 +105,8 @@ WORKLOAD: Mapping[str, FieldSpec] = {
     "timeout": FieldSpec("duration", "how long a client waits for an answer", Workload("", "").timeout),
     "options": FieldSpec("mapping", "options of the type", {}),
     "client": FieldSpec("client", "a program that performs the operations on your system"),
+    "generator": FieldSpec("program", "a function (FILE.py:FUNCTION) or a command (a list) that draws the operations"),
+    "final": FieldSpec("program", "the same for what each client of a `custom` workload performs after healing"),
     "cluster": FieldSpec("word", "member of a federation that the clients use; default: the hub", ""),
 }
 
@@ -354,6 +356,7 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
     "log": _for_clients(
         "messages sent to logs and polled by offset, as in Kafka", sends=FieldSpec("share", "share of sends", 0.5)
     ),
+    "custom": _for_clients("operations with names of your own, from a `generator`"),
 }
 
 CHECK_WORKLOADS: Mapping[str, tuple[str, ...]] = {
@@ -368,6 +371,9 @@ CHECK_WORKLOADS: Mapping[str, tuple[str, ...]] = {
     "phantom-writes": ("register", "keyspace", "append", "watch"),
     "duplicated-writes": ("register", "keyspace", "append", "watch"),
     "lock-exclusive": ("lock",),
+    "fencing-tokens": ("lock",),
+    **{name: (name,) for name in ("set", "counter", "bank", "queue", "unique-ids", "rw-register", "log")},
+    "replicas-agree": ("register", "append", "set", "counter", "bank", "rw-register"),
     "lease-not-early": ("lease",),
     **dict.fromkeys(("answers-fit", "leases-fit", "watches-fit"), ("mixed",)),
 }

@@ -18,6 +18,7 @@ from cluster._experiments.scenario import (
     inspection,
     limits,
     own_client,
+    own_programs,
     target_semantics,
     tcp_options,
 )
@@ -56,6 +57,7 @@ def validate_scenario(scenario: Scenario, part: YamlPart, reading: ParseContext)
             remedy = suggest(condition.name, names) if names else "a workload"
             reading.problems.add(where, f"there is no workload {condition.name!r}", remedy)
     _steady_references(scenario, reading)
+    _own_checks(scenario, reading)
     _checks(scenario, given.get("checks", part), reading)
     parts = {where.place: where for _, where in (*reading.workloads, *reading.steps, *reading.checks)}
     for place, text, remedy in islice(inspection.refusals(scenario, "sim" if "sim" in scenario.worlds else "proc"), 1):
@@ -75,6 +77,12 @@ def _steady_references(scenario: Scenario, reading: ParseContext) -> None:
             reading.problems.add(where, "the steady state cannot rest on itself", "leave this condition out")
         elif not scenario.steady.conditions and scenario.nemesis is None:
             reading.problems.add(where, "there is no steady state", "add `steadyState`")
+
+
+def _own_checks(scenario: Scenario, reading: ParseContext) -> None:
+    for check, part in reading.checks:
+        for text, remedy in own_programs.check_problems(check, scenario):
+            reading.problems.add(part, text, remedy)
 
 
 def _clusters(scenario: Scenario, reading: ParseContext) -> None:

@@ -22,7 +22,8 @@ from cluster._experiments.execution.context import RunContext, gather_all
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.targets import TargetResolver
 from cluster._experiments.execution.workloads.client import OperationResult, WorkloadClient, object_name
-from cluster._experiments.execution.workloads.own_final import Ask, Ledger, Unanswered, read_until_agreed
+from cluster._experiments.execution.workloads.generator import Generator
+from cluster._experiments.execution.workloads.own_final import Ask, Ledger, Unanswered, perform_all, read_until_agreed
 from cluster._experiments.execution.workloads.own_operations import Request
 from cluster._experiments.execution.workloads.own_process import (
     ClientProcess,
@@ -77,6 +78,7 @@ class OwnClients:
         self.marks = (f"{self.socket}/{self.prefix}/{number}" for number in itertools.count())
         self._drivers: dict[str, _Driver] = {}
         self._type = OWN_TYPES.get(workload.type)
+        self.generator: Generator | None = None
         self._ledger = Ledger()
         self._wants_witnesses = any(check.check == "lost-writes" for check in context.scenario.checks)
         self._witness_turns = itertools.cycle((True, False))
@@ -117,7 +119,7 @@ class OwnClients:
 
     async def run_client(self, client: WorkloadClient) -> None:
         driver = self._drivers[client.name]
-        generate = OWN_TYPES[self.workload.type].generate
+        generate = (self.generator or OWN_TYPES[self.workload.type]).generate
         try:
             await generate(client, partial(self._perform, driver))
         except ProtocolError as error:
@@ -128,7 +130,7 @@ class OwnClients:
     async def _perform(
         self, driver: _Driver, kind: Kind | DatatypeKind, key: str, value: Any, mode: str
     ) -> OperationResult | None:
-        if kind == "write" and self._wants_witnesses and next(self._witness_turns):
+        if kind == "write" and self._wants_witnesses and not self.generator and next(self._witness_turns):
             key = f"{self.prefix}-once-{value}"  # the loss of a write that is overwritten leaves no trace
         request, final = Request(kind, key, value), mode == FINAL_MODE
         self._ledger.tried(request)
@@ -156,6 +158,8 @@ class OwnClients:
         try:
             if self._type and (read := self._type.read_finally):
                 await read_until_agreed(self._final_readers(), read, self._ledger, self.program.within)
+            elif self.generator and self.generator.final:
+                await gather_all(*(perform_all(ask, self.generator.final) for ask in self._final_readers()))
         finally:
             await self.end()
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections import Counter, defaultdict
 from collections.abc import Awaitable, Callable, Hashable, Sequence
+from contextlib import suppress
 from typing import Any
 
 from cluster._experiments.checkers.own_clients import values_read, values_written
@@ -74,6 +75,12 @@ async def read_until_agreed(readers: Sequence[Ask], read: ReadKey, ledger: Ledge
         if pause >= left:
             return
         pause *= 2
+
+
+async def perform_all(ask: Ask, requests: Sequence[Request]) -> None:
+    with suppress(Unanswered):  # the history shows it
+        for request in requests:
+            await ask(request)
 
 
 async def read_value(ask: Ask, key: str, most: int) -> Any:

@@ -21,6 +21,7 @@ from cluster._kubernetes.api.federation.names import imported_service
 from cluster._world.host import Address
 
 if TYPE_CHECKING:
+    from cluster._experiments.execution.workloads.generator import Generator
     from cluster._experiments.execution.workloads.own import OwnClients
 
 _FIRST_ANSWER_WITHIN = 2.0
@@ -44,6 +45,8 @@ class WorkloadRunner:
         self._running: dict[Address, asyncio.Task[None]] = {}
         self._tasks: list[asyncio.Task[None]] = []
         self._own: list[OwnClients] = []
+        self._generators: dict[int, Generator] = {}
+        """The generators of the user, by the id of their workload."""
         self._limit: asyncio.Timeout | None = None
         self._first_ends: dict[str, float] = {}
         """The time at which each workload's first operation ended."""
@@ -67,6 +70,8 @@ class WorkloadRunner:
             shared: dict[str, Any] = {}
             if workload.client is not None:
                 type = replace(type, run_client=self._add_own(workload).run_client)
+            elif workload.generator is not None:
+                type = replace(type, run_client=lambda each: self._generators[id(each.workload)].run_on_store(each))
             for number in range(workload.clients):
                 label = workload.name or (workload.type if index == 0 else f"{workload.type}-{index}")
                 if "." in label and self.context.spec.federation:  # a dot in a host's name would name a cluster
@@ -87,6 +92,8 @@ class WorkloadRunner:
             await own.start([client for client, _ in self._clients if client.workload is own.workload])
         for client, _ in self._clients:
             self._note_machine(client.workload, client.name, client.site or CLIENTS)  # those in pods
+            if client.workload.generator is not None and client.number == 0:
+                await self._start_generator(client)
         self.context.on_power.append(self._follow_power)
         self._follow_power()
 
@@ -121,6 +128,19 @@ class WorkloadRunner:
         observer = (self._observer or Observer(self.context)).in_cluster(workload.cluster)
         self._own.append(OwnClients(observer.context, workload, observer, self.abort))
         return self._own[-1]
+
+    async def _start_generator(self, first: WorkloadClient) -> None:
+        from cluster._experiments.execution.workloads.generator import Generator  # a slow import that few runs need
+
+        generator = self._generators[id(first.workload)] = Generator(first, self.abort)
+        for own in self._own:
+            if own.workload is first.workload:
+                own.generator = generator
+        await generator.start()
+
+    def close_generators(self) -> None:
+        for generator in self._generators.values():
+            generator.close()
 
     async def unless_aborted(self, timeline: Awaitable[None]) -> None:
         """Awaits the timeline. Raises TimeoutError as soon as `abort` is called, as after a protocol error."""
@@ -173,7 +193,7 @@ class WorkloadRunner:
         return sites
 
     def _on_done(self, task: asyncio.Task[None]) -> None:
-        """A client ends only when it is cancelled. Any other end is a bug, which is reported as the run's problem."""
+        """A client ends when it is cancelled or its generator ends. An error is a bug, and fails the run."""
         if not task.cancelled() and (error := task.exception()) is not None:
             error = error.exceptions[0] if isinstance(error, ExceptionGroup) else error
             kind = f"client {task.get_name()}: {type(error).__name__}"
@@ -184,6 +204,7 @@ class WorkloadRunner:
         tasks, self._tasks, self._clients = self._tasks, [], []
         for task in tasks:
             task.cancel()
+        self.close_generators()
         for task in tasks:
             with suppress(asyncio.CancelledError, StatusError, UsageError, ExceptionGroup):
                 await task

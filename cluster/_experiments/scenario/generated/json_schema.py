@@ -177,6 +177,7 @@ _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "members": _members,
     "nemesis": lambda spec: {"anyOf": [{"const": "all"}, _object(NEMESIS, spec.doc)]},
     "command": lambda _: {"type": "array", "items": _SCALAR, "minItems": 1},
+    "program": lambda spec: {"anyOf": [{"type": "string", "pattern": r"\.py:"}, _TYPES["command"](spec)]},
     "variables": lambda _: {"type": "object", "additionalProperties": _SCALAR},
     "client": lambda spec: {**_object(CLIENT, spec.doc), "oneOf": [{"required": ["command"]}, {"required": ["use"]}]},
     "workloads": lambda _: _many({"$ref": "#/definitions/workload"}),

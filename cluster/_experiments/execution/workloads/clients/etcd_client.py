@@ -68,6 +68,28 @@ class EtcdClient(Client):
             self._commit({key: row.get("mod_revision", 0) for key, row in stored.items()}, changed)
         return done
 
+    def perform(self, workload: str, name: str, key: str, value: Any) -> Any:
+        match workload, name:
+            case "set", "add":
+                return self.write(f"{key}/{value}", value)
+            case "set", "read":
+                return self._elements(key)
+            case "counter", "read":
+                return self.read(key)
+            case ("counter", "add") | ("unique-ids", "generate"):
+                old = self.read(key)
+                if not self.cas(key, old, new := (old or 0) + (1 if value is None else value)):
+                    raise Failed("conflict")
+                return new
+        return super().perform(workload, name, key, value)
+
+    def _elements(self, key: str) -> list[int]:
+        # "0" is the character after "/".
+        below = {"key": _name(f"{key}/"), "range_end": _name(f"{key}0"), "serializable": READS == "serializable"}
+        with _request(writes=False):
+            answer: Any = self._etcd.transaction({"success": [{"request_range": below}]})
+        return [int(b64decode(row["value"])) for row in answer["responses"][0]["response_range"].get("kvs", ())]
+
     def _snapshot(self, keys: list[str]) -> dict[str, dict[str, Any]]:
         """Returns etcd's record of each key, which is empty for an absent one."""
         ranges = [{"request_range": {"key": _name(key), "serializable": READS == "serializable"}} for key in keys]

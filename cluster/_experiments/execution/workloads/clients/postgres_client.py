@@ -18,7 +18,7 @@ from typing import Any
 import psycopg
 from psycopg.conninfo import conninfo_to_dict
 
-from cluster._experiments.execution.workloads.clients.protocol import READS, TIMEOUT, Client, Failed, serve
+from cluster._experiments.execution.workloads.clients.protocol import ACCOUNTS, READS, TIMEOUT, Client, Failed, serve
 
 Connection = psycopg.Connection[tuple[Any, ...]]
 
@@ -33,6 +33,9 @@ TABLES = {"capstan_registers": "value bigint", "capstan_lists": "elements bigint
 WRITE = "INSERT INTO capstan_registers VALUES (%s, %s) ON CONFLICT (key) DO UPDATE SET value = excluded.value"
 APPEND = """INSERT INTO capstan_lists AS old VALUES (%s, ARRAY[%s::bigint])
     ON CONFLICT (key) DO UPDATE SET elements = old.elements || excluded.elements"""
+CREATE = "INSERT INTO capstan_registers VALUES (%s, %s) ON CONFLICT DO NOTHING"
+ADD = """INSERT INTO capstan_registers AS old VALUES (%s, %s)
+    ON CONFLICT (key) DO UPDATE SET value = old.value + excluded.value RETURNING value"""
 ROLLED_BACK = ("40001", "40P01")
 """The SQLSTATEs of a serialization failure and a deadlock. After any other error, a COMMIT may have taken effect."""
 WRONG_LOGIN = re.compile(r'authentication failed|no password supplied|(role|database) ".*" does not exist')
@@ -63,8 +66,7 @@ class PostgresClient(Client):
 
     def read(self, key: str) -> int | None:
         with self._transaction() as db:
-            row = db.execute("SELECT value FROM capstan_registers WHERE key = %s", [key]).fetchone()
-        return row[0] if row else None
+            return _register(db, key)
 
     def write(self, key: str, value: int) -> None:
         with self._transaction() as db:
@@ -73,7 +75,7 @@ class PostgresClient(Client):
     def cas(self, key: str, expected: int | None, new: int) -> bool:
         with self._transaction() as db:
             if expected is None:
-                done = db.execute("INSERT INTO capstan_registers VALUES (%s, %s) ON CONFLICT DO NOTHING", [key, new])
+                done = db.execute(CREATE, [key, new])
             else:
                 update = "UPDATE capstan_registers SET value = %s WHERE key = %s AND value = %s"
                 done = db.execute(update, [new, key, expected])
@@ -87,9 +89,27 @@ class PostgresClient(Client):
                     db.execute(APPEND, [key, element])
                     seen.append([name, key, element])
                 else:
-                    row = db.execute("SELECT elements FROM capstan_lists WHERE key = %s", [key]).fetchone()
-                    seen.append([name, key, row[0] if row else []])
+                    seen.append([name, key, _list(db, key)])
         return seen
+
+    def perform(self, workload: str, name: str, key: str, value: Any) -> Any:
+        with self._transaction() as db:
+            match workload, name:
+                case "set", "add":
+                    db.execute(APPEND, [key, value])
+                case "set", "read":
+                    return _list(db, key)
+                case ("counter", "add") | ("unique-ids", "generate"):
+                    return db.execute(ADD, [key, 1 if value is None else value]).fetchall()[0][0]
+                case "counter", "read":
+                    return _register(db, key)
+                case "bank", _:
+                    return _in_bank(db, name, [f"{key}/{number}" for number in range(ACCOUNTS)], value)
+                case "rw-register", "txn":
+                    return [_on_register(db, *step) for step in value]
+                case _:
+                    super().perform(workload, name, key, value)
+        return None
 
     @contextmanager
     def _transaction(self) -> Iterator[Connection]:
@@ -129,6 +149,36 @@ class PostgresClient(Client):
             db.isolation_level = self._level
             self._connection = db
         return self._connection
+
+
+def _register(db: Connection, key: str) -> int | None:
+    row = db.execute("SELECT value FROM capstan_registers WHERE key = %s", [key]).fetchone()
+    return row[0] if row else None
+
+
+def _list(db: Connection, key: str) -> list[int]:
+    row = db.execute("SELECT elements FROM capstan_lists WHERE key = %s", [key]).fetchone()
+    return row[0] if row else []
+
+
+def _on_register(db: Connection, name: str, key: str, value: int | None) -> list[Any]:
+    if name == "w":
+        db.execute(WRITE, [key, value])
+    return [name, key, value if name == "w" else _register(db, key)]
+
+
+def _in_bank(db: Connection, name: str, accounts: list[str], value: Any) -> Any:
+    """Reads and writes each account by itself, so that only the isolation level keeps the total."""
+    if name == "read":
+        return [_register(db, account) for account in accounts]
+    if name == "init":
+        return db.cursor().executemany(CREATE, zip(accounts, value, strict=True))
+    source, target, amount = accounts[value[0]], accounts[value[1]], value[2]
+    balances = {source: (_register(db, source) or 0) - amount, target: (_register(db, target) or 0) + amount}
+    if balances[source] >= 0:
+        for row in sorted(balances.items()):  # one order for all, against deadlocks
+            db.execute(WRITE, row)
+    return balances[source] >= 0
 
 
 def _prepare(db: Connection) -> None:

@@ -16,6 +16,10 @@ TIMEOUT = float(os.environ.get("CAPSTAN_TIMEOUT", "1"))
 """Seconds after which Capstan gives up on an operation and kills this process."""
 READS = os.environ.get("CAPSTAN_READS", "linearizable")
 """The kind of read that the workload asks for."""
+WORKLOAD = os.environ.get("CAPSTAN_WORKLOAD", "register")
+"""The type of the workload, which says what a `read`, an `add` or a `txn` means."""
+ACCOUNTS = int(os.environ.get("CAPSTAN_ACCOUNTS", "0"))
+"""The number of accounts in a bank."""
 
 
 class Failed(Exception):
@@ -44,6 +48,10 @@ class Client:
         with the list that each read has seen in place of None."""
         raise SystemExit("this client has no transactions: use the workload `register`")
 
+    def perform(self, workload: str, name: str, key: str, value: Any) -> Any:
+        """Performs an operation of any workload but `register` and `append`, and returns the value of its answer."""
+        raise SystemExit(f"this client does not know the operation {name!r} of the workload {workload}")
+
 
 def serve(client: Client) -> None:
     """Answers requests until standard input ends."""
@@ -62,6 +70,8 @@ def _perform(client: Client, request: dict[str, Any]) -> Any:
     match request["f"]:
         case "open":
             return client.open()
+        case name if WORKLOAD not in ("register", "append"):
+            return client.perform(WORKLOAD, name, request.get("key", ""), request.get("value"))
         case "read":
             return client.read(request["key"])
         case "write":

@@ -7,7 +7,7 @@ named REDIS_MASTER instead, and the URL only gives the user, password and databa
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
@@ -15,7 +15,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from cluster._experiments.execution.workloads.clients.protocol import READS, TIMEOUT, Client, Failed, serve
+from cluster._experiments.execution.workloads.clients.protocol import ACCOUNTS, READS, TIMEOUT, Client, Failed, serve
 
 WAIT = 0.8 * TIMEOUT
 """Seconds to wait for the server. A timeout that this process reports itself saves the start of a new one."""
@@ -24,10 +24,55 @@ if (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then return 0 end
 redis.call('SET', KEYS[1], ARGV[2])
 return 1
 """
+INIT = "for i, balance in ipairs(ARGV) do redis.call('HSETNX', KEYS[1], i - 1, balance) end"
+TRANSFER = """
+if tonumber(redis.call('HGET', KEYS[1], ARGV[1]) or 0) < tonumber(ARGV[3]) then return 0 end
+redis.call('HINCRBY', KEYS[1], ARGV[1], -ARGV[3])
+redis.call('HINCRBY', KEYS[1], ARGV[2], ARGV[3])
+return 1
+"""
+ACQUIRE = "return redis.call('SET', KEYS[1], ARGV[1], 'NX', 'EX', ARGV[2]) and redis.call('INCR', KEYS[2])"
+RELEASE = "return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1])"
+PER_POLL = 1000
 REFUSALS = {redis.ReadOnlyError: "READONLY", redis.BusyLoadingError: "LOADING", redis.OutOfMemoryError: "OOM"}
 """Errors with which Redis rejects a command before it runs. redis-py takes their codes out of the message."""
 OTHER_REFUSALS = ("NOREPLICAS", "MISCONF")
 """The codes of further such errors, which stay in the message."""
+
+
+def _number(reply: bytes | None) -> int | None:
+    return None if reply is None else int(reply)
+
+
+def _poll(server: Any, _: str, positions: list[list[Any]]) -> list[Any]:
+    return [[key, [*enumerate(map(int, server.lrange(key, at, at + PER_POLL - 1)), at)]] for key, at in positions]
+
+
+def _on_registers(server: Any, _: str, steps: list[list[Any]]) -> list[Any]:
+    with server.pipeline(transaction=True) as commands:
+        for kind, key, value in steps:
+            commands.execute_command(*(("GET", key) if kind == "r" else ("SET", key, value)))
+        replies = zip(steps, commands.execute(), strict=True)
+    return [[kind, key, _number(reply) if kind == "r" else value] for (kind, key, value), reply in replies]
+
+
+OPERATIONS: dict[tuple[str, str], Callable[[Any, str, Any], Any]] = {
+    ("set", "add"): lambda server, key, element: server.sadd(key, element),
+    ("set", "read"): lambda server, key, _: sorted(map(int, server.smembers(key))),
+    ("counter", "add"): lambda server, key, delta: server.incrby(key, delta),
+    ("counter", "read"): lambda server, key, _: _number(server.get(key)),
+    ("bank", "init"): lambda server, key, balances: server.eval(INIT, 1, key, *balances),
+    ("bank", "transfer"): lambda server, key, transfer: bool(server.eval(TRANSFER, 1, key, *transfer)),
+    ("bank", "read"): lambda server, key, _: list(map(_number, server.hmget(key, range(ACCOUNTS)))),
+    ("queue", "enqueue"): lambda server, key, element: server.rpush(key, element),
+    ("queue", "dequeue"): lambda server, key, _: _number(server.lpop(key)),
+    ("lock", "acquire"): lambda server, key, claim: server.eval(ACQUIRE, 2, key, f"{key}:token", *claim) or False,
+    ("lock", "release"): lambda server, key, owner: bool(server.eval(RELEASE, 1, key, owner)),
+    ("unique-ids", "generate"): lambda server, key, _: server.incr(key),
+    ("rw-register", "txn"): _on_registers,
+    ("log", "send"): lambda server, key, message: server.rpush(key, message) - 1,
+    ("log", "poll"): _poll,
+}
 
 
 class RedisClient(Client):
@@ -49,8 +94,7 @@ class RedisClient(Client):
 
     def read(self, key: str) -> int | None:
         with self._server() as server:
-            value = server.get(key)
-        return None if value is None else int(value)
+            return _number(server.get(key))
 
     def write(self, key: str, value: int) -> None:
         with self._server() as server:
@@ -69,6 +113,10 @@ class RedisClient(Client):
             [kind, key, list(map(int, reply)) if kind == "r" else element]
             for (kind, key, element), reply in zip(steps, replies, strict=True)
         ]
+
+    def perform(self, workload: str, name: str, key: str, value: Any) -> Any:
+        with self._server() as server:
+            return OPERATIONS[workload, name](server, key, value)
 
     def _connect(self) -> redis.ConnectionPool:
         if self._pool is None:

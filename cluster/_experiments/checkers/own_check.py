@@ -1,0 +1,96 @@
+"""The check `own`, which reports what a program or a function of the user has said about a run.
+
+The program runs once, at the end of the run (`execution/own_checks.py`), and the run keeps its answer. So judging a
+run's folder executes nothing.
+"""
+
+from __future__ import annotations
+
+import json
+import shlex
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, Needs, PodChoice
+from cluster._experiments.checkers.clients.requests import workload_of
+from cluster._experiments.checkers.grounds import OF_PODS
+from cluster._experiments.checkers.options import Option, Options
+from cluster._experiments.history.run import Run
+
+NAME = "own"
+ANSWERS = "ownChecks"
+"""The entry of `Run.finals` that has a row for each question: its "answer" and "lookedAt", or else a "problem"."""
+OPTIONS = {
+    "run": Option("program", "a Python function as FILE.py:FUNCTION, or a command as a list; it is required"),
+    "name": Option("text", "name in the verdict; default: what `run` says", ""),
+    "workload": Option("text", "give it only the operations of this workload", ""),
+    "objects": Option("words", "kinds of API objects whose final state it gets, such as Pod", ()),
+    "within": Option("duration", "time limit of the program", 60.0),
+}
+
+
+def question(options: Mapping[str, Any]) -> str:
+    """Returns the key under which a run keeps the answer to a check with these options."""
+    return json.dumps([options.get(name) or "" for name in ("run", "workload", "objects", "cluster", "within")])
+
+
+def shown(run: Run, workload: str) -> list[int]:
+    """Returns the numbers of the operations that the program gets."""
+    return [number for number, o in enumerate(run.operations) if workload in ("", workload_of(o))]
+
+
+def mistake_in(answer: Any, operations: int) -> str:
+    """Returns what keeps a JSON value from being the answer about a history of this length, or ""."""
+    if not isinstance(answer, dict):
+        return 'is not an object such as {"verdict": "ok", "reason": "all orders were paid"}'
+    if answer.get("verdict") not in ("ok", "violated", "unknown"):
+        return 'needs a "verdict" that is "ok", "violated" or "unknown"'
+    if not isinstance(answer.get("reason"), str) or not answer["reason"].strip():
+        return 'needs a text as its "reason"'
+    if answer.keys() - {"verdict", "reason", "operations"}:
+        return 'may have only the fields "verdict", "reason" and "operations"'
+    indexes = answer.get("operations", [])
+    if not isinstance(indexes, list) or not all(type(each) is int and 0 <= each < operations for each in indexes):
+        return f'needs a list of indexes below {operations} as its "operations"'
+    return ""
+
+
+def _judge(run: Run, options: Options) -> Finding:
+    program, numbers = options["run"] or NAME, shown(run, options["workload"])
+    name = options["name"] or (program if isinstance(program, str) else shlex.join(program))
+    rows = run.finals.get(ANSWERS)
+    match rows.get(question(options.values)) if isinstance(rows, Mapping) else None:
+        case {"answer": answer, "lookedAt": int(looked_at)} if not mistake_in(answer, len(numbers)):
+            named = [numbers[index] for index in answer.get("operations", ())[:MAX_SENTENCES]]
+            summary = f"{name}: {answer['reason']}"
+            because = (summary, *(run.operations[number].sentence() for number in named)) if named else ()
+            return Finding(NAME, answer["verdict"], summary, looked_at, because, {"operations": named} if named else {})
+        case {"problem": str(problem), "lookedAt": int(looked_at)}:
+            return Finding(NAME, "unknown", f"{name}: {problem}", looked_at)
+    if not run.meta.complete:
+        why = f"it was not asked, because the run did not finish: {run.meta.problem or 'it was interrupted'}"
+        return Finding(NAME, "unknown", f"{name}: {why}", missing="end")
+    why = "this run has no answer of it; an own check is asked only by a run of a scenario that names it"
+    return Finding(NAME, "unknown", f"{name}: {why}", missing="data")
+
+
+def _with_objects(check: Check, options: Options) -> Check:
+    if not (kinds := options.values.get("objects")):
+        return check
+    needs = replace(check.needs, kinds=kinds, pods=PodChoice() if set(kinds) & set(OF_PODS) else None)
+    return replace(check, looks_at=(*check.looks_at, "events"), about="cluster", needs=needs)
+
+
+CHECKS: Mapping[str, Check] = {
+    NAME: Check(
+        "A program or a Python function of yours accepts the history and the final state.",
+        _judge,
+        ("operations", "finals"),
+        OPTIONS,
+        about="store",
+        needs=Needs(time="end", any_workload=True),
+        clusters="together",
+        vary=_with_objects,
+    )
+}

@@ -1,0 +1,119 @@
+"""Asks the user's own checks about a finished run, and adds their answers to it."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from contextlib import closing
+from dataclasses import replace
+from typing import Any
+
+from cluster._base.errors import UsageError
+from cluster._experiments.checkers import clusters, own_check
+from cluster._experiments.checkers.clients.requests import workload_of
+from cluster._experiments.checkers.observation import observation_of
+from cluster._experiments.checkers.options import resolve
+from cluster._experiments.execution.observer import KINDS
+from cluster._experiments.execution.user_program import ProgramError, UserProgram, absence
+from cluster._experiments.execution.workloads.own_protocol import describe_line, one_line, parse_line, request_for
+from cluster._experiments.execution.workloads.own_values import ProtocolError
+from cluster._experiments.history.members import of_cluster
+from cluster._experiments.history.record import FINAL_MODE, NEVER, Operation
+from cluster._experiments.history.run import EVENT_SPOOLING, Run
+from cluster._experiments.scenario.model import CheckSpec, Scenario
+from cluster._experiments.scenario.own_programs import checks_of, programs
+from cluster._experiments.scenario.yaml_source import suggest
+from cluster._kubernetes.api import meta
+
+MAX_REASON = 1000
+"""Characters that are kept of an answer's reason."""
+
+
+def refuse_impossible(scenario: Scenario) -> None:
+    """Raises UsageError if a check or a generator is absent, or a check asks for objects that no run records."""
+    for place, program in programs(scenario):
+        if why := absence(program, scenario.folder):
+            raise UsageError(why, place=place, remedy="a path from the scenario's folder, such as ./check")
+    for check in checks_of(scenario):
+        for kind in (kind for kind in _options(check)["objects"] if kind not in KINDS):
+            raise UsageError(f"a run records no objects of kind {kind}", place=check.place, remedy=suggest(kind, KINDS))
+
+
+def with_answers(run: Run, scenario: Scenario) -> Run:
+    rows = {}
+    for check in checks_of(scenario):
+        options = _options(check)
+        given = _input(of_cluster(run, options["cluster"]) if options["cluster"] else run, options)
+        row: dict[str, Any] = {"lookedAt": len(given["history"]) + len(given["final"]["objects"])}
+        try:
+            row["answer"] = _ask(options, scenario.folder, given)
+        except ProgramError as error:
+            row["problem"] = f"the check at {check.place} gave no verdict: {error}"
+        rows[own_check.question(options)] = row
+    answers = {own_check.ANSWERS: rows}
+    members = {name: replace(each, finals={**each.finals, **answers}) for name, each in run.members.items()}
+    return replace(run, finals={**run.finals, **answers}, members=members)
+
+
+def _options(check: CheckSpec) -> dict[str, Any]:
+    return resolve({**own_check.OPTIONS, "cluster": clusters.OPTION}, check.options, check.place)
+
+
+def _ask(options: Mapping[str, Any], folder: str, given: Mapping[str, Any]) -> dict[str, Any]:
+    with closing(UserProgram(options["run"], folder, given)) as program:
+        lines = program.all_lines(options["within"], 1)
+    if not lines:
+        raise ProgramError("it ended without writing an answer to its standard output")
+    try:
+        answer = parse_line(lines[0])
+        if mistake := own_check.mistake_in(answer, len(given["history"])):
+            raise ProtocolError(mistake)
+    except ProtocolError as error:
+        raise ProgramError(describe_line(1, lines[0], str(error))) from None
+    return {**answer, "reason": one_line(answer["reason"], MAX_REASON)}
+
+
+def _input(run: Run, options: Mapping[str, Any]) -> dict[str, Any]:
+    numbers = own_check.shown(run, options["workload"])
+    history = [_operation(index, run.operations[number]) for index, number in enumerate(numbers)]
+    reads = [each for each in history if each["final"] and each["type"] == "ok"]
+    final = {
+        "reads": _without_repeated(reads, run),
+        "keys": run.finals.get("keys"),
+        "objects": _objects(run, options["objects"]),
+    }
+    faults = [{"action": f.action, "targets": f.targets, "start": f.since, "end": f.until} for f in run.strikes]
+    return {"seed": run.meta.seed, "history": history, "final": final, "faults": faults}
+
+
+def _operation(index: int, o: Operation) -> dict[str, Any]:
+    return {
+        "index": index,
+        "workload": workload_of(o),
+        "client": o.client,
+        "key": o.key,
+        "value": None,
+        **request_for(o.kind, o.key, o.value),
+        "type": o.outcome,
+        "result": json.loads(o.result) if o.kind == "own" and o.outcome == "ok" else o.result,
+        "error": o.error,
+        "start": o.start,
+        "end": None if o.end == NEVER else o.end,
+        "final": o.mode == FINAL_MODE,
+    }
+
+
+def _without_repeated(reads: Sequence[dict[str, Any]], run: Run) -> list[dict[str, Any]]:
+    """Returns the last answer to each read. Dequeues and the user's own operations are never repetitions."""
+
+    def identity(read: Mapping[str, Any]) -> Any:
+        is_single = run.meta.own_clients.get(read["workload"]) in ("queue", "custom")
+        return read["index"] if is_single else (read["client"], read["key"], read["value"])
+
+    return list({identity(read): read for read in reads}.values())
+
+
+def _objects(run: Run, kinds: Sequence[str]) -> list[Mapping[str, Any]]:
+    events = EVENT_SPOOLING.select(observation_of(run).events, kinds) if kinds else ()
+    last = {(event.kind, meta.key_of(event.object)): event for event in events}
+    return [{"kind": event.kind, **event.object} for event in last.values() if event.type != "DELETED"]

@@ -1,0 +1,51 @@
+"""Lists the checks and generators of the user that a scenario names, and says what they need of it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from cluster._experiments.scenario.model import CheckSpec, Program, Scenario, Workload
+
+CHECK, CUSTOM = "own", "custom"
+"""The name of the user's check, and the type of workload whose operations have names of the user's."""
+ON_STORE = ("register", "append")
+"""The types whose generated operations Capstan can perform on its own store."""
+
+
+def checks_of(scenario: Scenario) -> list[CheckSpec]:
+    return [each for each in scenario.checks if each.check == CHECK and each.options.get("run")]
+
+
+def programs(scenario: Scenario) -> list[tuple[str, Program]]:
+    """Returns each check and generator after its place."""
+    generators = [(w.place, each) for w in scenario.workloads for each in (w.generator, w.final) if each]
+    return [*generators, *((each.place, each.options["run"]) for each in checks_of(scenario))]
+
+
+def generator_problems(workload: Workload, scenario: Scenario) -> Iterator[tuple[str, str]]:
+    owners = [each.options.get("keysOf") or each.name or each.type for each in scenario.workloads]
+    if workload.generator and owners.count(workload.options.get("keysOf") or workload.name or workload.type) > 1:
+        remedy = "give it a `name` of its own, and leave out `keysOf`"
+        yield "a generator could write the same values as another workload on the same keys", remedy
+    if workload.type == CUSTOM and not workload.generator:
+        yield "workload custom needs a generator of its operations", "add `generator: FILE.py:FUNCTION`"
+    if workload.type != CUSTOM and workload.final:
+        yield f"Capstan chooses the final operations of workload {workload.type}", "leave out `final`, or type: custom"
+    if workload.generator and workload.client is None and workload.type not in ON_STORE:
+        remedy = f"give it a `client`, or choose the type {' or '.join(ON_STORE)}"
+        yield f"Capstan cannot perform a generator's operations for workload {workload.type}", remedy
+
+
+def check_problems(check: CheckSpec, scenario: Scenario) -> Iterator[tuple[str, str]]:
+    if check.check != CHECK:
+        return
+    if not check.options.get("run"):
+        yield "an own check needs `run`", "such as own: {run: check.py:judge}"
+    if (name := check.options.get("name")) and sum(
+        name == each.options.get("name") for each in checks_of(scenario)
+    ) > 1:
+        yield f"two own checks are called {name!r}", "names that tell them apart"
+    if check.options.get("objects") and scenario.shape.only == "store":
+        yield "a cluster of the store alone has no API objects", "cluster.only: cluster"
+    if not (check.options.get("objects") or scenario.workloads or scenario.nemesis):
+        yield "this own check has nothing to look at", "a workload, or the option `objects: [Pod]`"
