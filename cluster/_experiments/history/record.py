@@ -62,6 +62,8 @@ CLIENT_OFF = "the client's machine was switched off"
 """The error of an operation that was open at that moment. It says nothing about the service."""
 FINAL_MODE = "final"
 """The mode of the reads with which a run finds out what is left after healing."""
+REWIND_MODE = "rewind"
+"""The mode of an assign that puts its consumer at the beginning of each log."""
 WITH_OLD_READ = "old-read"
 """The mode of a write whose transaction also reads an old revision."""
 MOST_TURNS = 10**7

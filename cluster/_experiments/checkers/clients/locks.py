@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from cluster._experiments.checkers.checker import Check, Finding, nothing_to_check
+from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.fault_windows import explain_faults
 from cluster._experiments.checkers.linearizability.lock_models import parse_acquire
 from cluster._experiments.checkers.numbers import counted
@@ -75,6 +75,8 @@ def _check_lock_exclusive(run: Run, options: Options) -> Finding:
                 sites += [other.site, hold.site]
                 sentences += _describe_overlap(run, other, hold)
         holding[hold.key] = [*others, hold]
+        if len(sentences) >= MAX_SENTENCES:  # holds that never end all overlap each other
+            break
     if not sentences and (clients := len({hold.client for hold in found})) < options["holders"]:
         summary = f"only {counted(clients, 'client')} held a lock, and at least {options['holders']} should have"
         return Finding("lock-exclusive", "unknown", summary, len(found))
@@ -158,6 +160,7 @@ CHECKS: Mapping[str, Check] = {
         ("operations",),
         {"holders": Option("integer", "the fewest clients that must have held a lock; fewer is unknown", 1, above=0)},
         about="store",
+        needs=Needs(clients=("lock",)),
     ),
     "lease-not-early": Check(
         "No lease expires before its time.",

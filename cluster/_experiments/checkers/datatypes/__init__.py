@@ -1,1 +1,1 @@
-"""Checks of the data types in Maelstrom's workloads: functions from a history to a finding."""
+"""The checks of sets, counters, banks, queues, ids, tokens and logs, for own clients, files and the course."""

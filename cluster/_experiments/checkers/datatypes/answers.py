@@ -6,7 +6,10 @@ from collections.abc import Sequence
 from typing import Any
 
 from cluster._experiments.checkers.checker import Finding, summarize_located
+from cluster._experiments.checkers.datatypes.tally import Tally, by_key, course_finding
 from cluster._experiments.history.record import Operation
+
+_TWICE = "the id {id!s:.200} was given by {0.server} at {0.end} and by {1.server} at {1.end}"
 
 
 def check_echo(history: Sequence[Operation]) -> Finding:
@@ -20,14 +23,20 @@ def check_echo(history: Sequence[Operation]) -> Finding:
 
 
 def check_unique_ids(history: Sequence[Operation]) -> Finding:
-    answered = [o for o in history if o.outcome == "ok"]
-    given: dict[Any, Operation] = {}
-    wrong = [
-        (
-            f"the id {o.result!s:.200} was given by {first.site} at {first.end:.3f} s and by {o.site} at {o.end:.3f} s",
-            [first.site, o.site],
-        )
-        for o in answered
-        if (first := given.setdefault(o.result, o)) is not o
-    ]
-    return summarize_located("unique-ids", wrong, len(answered), "ids")
+    """Returns the course's finding."""
+    return course_finding("unique-ids", judge_ids(history))
+
+
+def judge_ids(history: Sequence[Operation]) -> Tally:
+    """Judges each key. An id counts as one duplicate, however often it was given."""
+    tally = Tally("ids")
+    answered = tally.answered(history, "generate")
+    tally.judged = len(answered)
+    tally.counts.update(attempted=len(history), acknowledged=len(answered), duplicated=0)
+    for operations in by_key(answered):
+        given: dict[Any, Operation | None] = {}
+        for o in operations:
+            if (first := given.setdefault(o.result, o)) is not o and first:
+                tally.found("duplicated", _TWICE, first, o, id=o.result)
+                given[o.result] = None
+    return tally

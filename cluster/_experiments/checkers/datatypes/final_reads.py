@@ -2,27 +2,35 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import replace
+from collections.abc import Iterable, Sequence
 
-from cluster._experiments.checkers.checker import Finding
+from cluster._experiments.checkers.datatypes.tally import Tally
 from cluster._experiments.history.record import FINAL_MODE, Operation
 
 FINAL = FINAL_MODE
 """Their `mode`."""
+MAY_BE_STALE = ("serializable", FINAL)
+"""The modes of reads that a replica may answer while it is behind. That excuses no client's last final read."""
+NO_FINAL_READS = "there are no final reads"
+UNANSWERED = "no final read was answered by {0.server} ({0.error})"
 
 
-def final_reads(history: Sequence[Operation]) -> list[Operation]:
-    return [o for o in history if o.mode == FINAL and o.outcome == "ok"]
+def is_foreign(history: Sequence[Operation]) -> bool:
+    """Returns whether another tool has recorded the history, so that nothing marks its final reads."""
+    return not any(o.workload or o.mode == FINAL for o in history)
 
 
-def missing_final_reads(history: Sequence[Operation]) -> str:
-    """Why the end is not known; "" if every node answered the last of them."""
-    last = {o.site: o for o in history if o.mode == FINAL}
-    silent = ", ".join(f"{site} ({o.error})" for site, o in last.items() if o.outcome != "ok")
-    return "there are no final reads" if not last else silent and f"no final read was answered by {silent}"
+def last_final_reads(history: Iterable[Operation]) -> list[Operation]:
+    """Returns each reader's last one, answered or not."""
+    return list({(o.client, o.site): o for o in history if o.mode == FINAL}.values())
 
 
-def unless_unread(finding: Finding, history: Sequence[Operation]) -> Finding:
-    why = missing_final_reads(history)
-    return replace(finding, outcome="unknown", summary=why) if why and finding.outcome == "ok" else finding
+def final_reads(history: Iterable[Operation], tally: Tally) -> list[Operation]:
+    """Returns the last final reads that were answered, and notes a gap for each other one."""
+    last = last_final_reads(history)
+    if not last:
+        tally.gap(NO_FINAL_READS)
+    for o in last:
+        if o.outcome != "ok":
+            tally.gap(UNANSWERED, o)
+    return [o for o in last if o.outcome == "ok"]

@@ -1,118 +1,184 @@
 """Logs as in Kafka: a message has one offset, polls neither skip nor go back, and no acknowledged message is lost.
 
-Offsets may be sparse. Operations: `send` (value: the message, result: its offset), `poll` ((key, offset) pairs, result:
-(key, (offset, message) pairs) pairs), `commit` ((key, offset) pairs) and `committed` (result: the same).
+Offsets may be sparse. Own clients and the course say where each poll begins:
+
+    send        value: the message; result: its offset
+    poll        value: (key, offset) pairs; result: (key, (offset, message) pairs) pairs
+    commit      value: (key, offset) pairs
+    committed   value: keys; result: (key, offset) pairs
+
+In Jepsen's histories each process is a consumer that keeps its own positions:
+
+    assign, subscribe   value: the keys that it polls from now on; with the mode "rewind", from their beginnings
+    log-txn             value and result: steps ("send", key, offset or None, message), ("poll", what a poll returns)
+                        and ("rebalance", keys); it may have a result whatever its outcome is
 """
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
 
-from cluster._experiments.checkers.checker import Finding, Located, summarize_located
-from cluster._experiments.checkers.datatypes.final_reads import missing_final_reads, unless_unread
-from cluster._experiments.history.record import Operation
+from cluster._experiments.checkers.checker import Finding
+from cluster._experiments.checkers.datatypes.log_entries import Entry, Log, batches_of, logs_of, sends_of
+from cluster._experiments.checkers.datatypes.log_losses import judge_consumed, judge_delivery, judge_final_polls
+from cluster._experiments.checkers.datatypes.tally import Tally, course_finding
+from cluster._experiments.checkers.transactions.cycles import WR, find_cycles
+from cluster._experiments.history.record import REWIND_MODE, Operation
 
+_TWO_MESSAGES = (
+    'inconsistent offsets: offset {offset} of "{key}" holds {first!r:.200} ({0.brief}) and {message!r:.200} ({1.brief})'
+)
+_TWO_OFFSETS = (
+    'duplicate: {message!r:.200} was sent to "{key}" once, '
+    "and has the offsets {first} ({0.brief}) and {offset} ({1.brief})"
+)
+_RESENT = '{message!r:.200} was sent to "{key}" again ({0.brief}), so its copies cannot be told apart'
+_UNSENT = '{message!r:.200} is in "{key}" ({0.brief}), and had not been sent'
+_ABORTED = 'aborted read: {message!r:.200} is in "{key}" ({0.brief}), and was refused ({1.brief})'
+_SENT_BACK = 'nonmonotonic send: offset {offset} of "{key}" ({0.brief}) after offset {before}'
+_POLLED_BACK = 'nonmonotonic poll: offset {offset} of "{key}" where {due} or more was due ({0.brief})'
+_SKIP = 'poll skip: offset {offset} of "{key}" came without offset {due} before it ({0.brief})'
+_AHEAD = '{0.server} listed offset {offset} of "{key}" at {0.end}, which no client had committed'
+_OWN_SEND = 'precommitted read: a transaction polled its own {message!r:.200} from "{key}" ({0.brief})'
+_CYCLE = "G1c: each of {length} transactions polled what another of them sent, among them {0.brief} and {1.brief}"
 
-class _Entry(NamedTuple):
-    """A message at an offset, according to one answer."""
-
-    key: str
-    offset: int
-    message: Any
-    source: Operation
+Losses = Callable[[Sequence[Operation], Mapping[str, Log], Tally], None]
 
 
 def check_logs(history: Sequence[Operation]) -> Finding:
-    sent = [_Entry(o.key, o.result, o.value, o) for o in history if o.kind == "send" and o.outcome == "ok"]
-    polls = [o for o in history if o.kind == "poll" and o.outcome == "ok"]
-    polled = [_Entry(key, offset, message, o) for o in polls for key, pairs in o.result for offset, message in pairs]
-    wrong = [
-        *_contradictions([*sent, *polled]),
-        *_never_sent(history, polled),
-        *_send_order(sent),
-        *_poll_order(polls, [*sent, *polled]),
-        *_commits(history),
-    ]
-    if not missing_final_reads(history):
-        seen = {(e.key, e.message) for e in polled}
-        wrong += [
-            (
-                f'lost write: no poll shows {e.message!r} at offset {e.offset} of "{e.key}" ({_at(e.source)})',
-                [e.source.site],
-            )
-            for e in sent
-            if (e.key, e.message) not in seen
-        ]
-    return unless_unread(summarize_located("kafka", wrong, len(sent), "messages"), history)
+    """Returns the course's finding."""
+    tally = judge_logs(history, judge_delivery)
+    tally.judged = tally.counts["acknowledged"]
+    return course_finding("kafka", tally)
 
 
-def _at(o: Operation) -> str:
-    return f"{o.kind} by {o.client} at {o.site}, {o.end:.3f} s"
+def judge_logs(history: Sequence[Operation], losses: Losses | None = None) -> Tally:
+    """Judges all keys. `losses` is a function of `log_losses`; by default it is the one that fits the operations."""
+    tally, logs = Tally("messages"), logs_of(history)
+    tally.start_counts("attempted", "acknowledged", "recovered", "lost-write", "unseen", "unexpected", "duplicate")
+    tally.start_counts("inconsistent-offsets", "G1a", "poll-skip", "nonmonotonic-poll", "nonmonotonic-send")
+    for judge in (_count, _contradictions, _never_sent, _send_order):
+        for key, log in logs.items():
+            judge(key, log, tally)
+    for o in tally.answered(history, "poll"):
+        _poll_order(o, logs, tally)
+    _commits(history, tally)
+    if has_consumers := any(o.kind == "log-txn" for o in history):
+        _consumer_order(history, logs, tally)
+        _information_flow(history, logs, tally)
+    (losses or (judge_consumed if has_consumers else judge_final_polls))(history, logs, tally)
+    return tally
 
 
-def _contradictions(entries: Sequence[_Entry]) -> Iterator[Located]:
-    by_offset: dict[tuple[str, int], _Entry] = {}
-    by_message: dict[tuple[str, Any], _Entry] = {}
-    seen = set()
-    for e in entries:
-        if e[:3] in seen:
-            continue
-        seen.add(e[:3])
-        if (first := by_offset.setdefault((e.key, e.offset), e)) is not e:
-            both = f"{first.message!r} ({_at(first.source)}) and {e.message!r} ({_at(e.source)})"
-            text = f'inconsistent offsets: offset {e.offset} of "{e.key}" holds {both}'
-            yield text, [first.source.site, e.source.site]
-        if (first := by_message.setdefault((e.key, e.message), e)) is not e:
-            both = f"{first.offset} ({_at(first.source)}) and {e.offset} ({_at(e.source)})"
-            text = f'duplicate: {e.message!r} was sent to "{e.key}" once, and has the offsets {both}'
-            yield text, [first.source.site, e.source.site]
+def _count(key: str, log: Log, tally: Tally) -> None:
+    done = sum(o.outcome == "ok" for o in log.committed.values())
+    tally.counts.update(attempted=len(log.senders), acknowledged=done, recovered=len(log.committed) - done)
+    tally.judged += len(log.committed)
+    for message, o in log.resent.items():
+        tally.gap(_RESENT, o, key=key, message=message)
 
 
-def _never_sent(history: Sequence[Operation], polled: Sequence[_Entry]) -> Iterator[Located]:
-    sends = {(o.key, o.value): o for o in history if o.kind == "send"}
-    for e in polled:
-        send = sends.get((e.key, e.message))
+def _contradictions(key: str, log: Log, tally: Tally) -> None:
+    by_offset: dict[int, Entry] = {}
+    by_message: dict[Any, Entry] = {}
+    for e in log.entries.values():
+        if (one := by_offset.setdefault(e.offset, e)) is not e:
+            tally.found("inconsistent-offsets", _TWO_MESSAGES, one.source, e.source, first=one.message, **e._asdict())
+        if (one := by_message.setdefault(e.message, e)) is not e and e.message not in log.resent:
+            tally.found("duplicate", _TWO_OFFSETS, one.source, e.source, first=one.offset, **e._asdict())
+
+
+def _never_sent(key: str, log: Log, tally: Tally) -> None:
+    for message, e in log.polled.items():
+        send = log.senders.get(message)
         if send is None or send.start > e.source.end:
-            yield f'{e.message!r:.200} is in "{e.key}" ({_at(e.source)}), and had not been sent', [e.source.site]
-        elif send.outcome == "fail":
-            text = f'aborted read: {e.message!r} is in "{e.key}" ({_at(e.source)}), and was refused ({_at(send)})'
-            yield text, [e.source.site, send.site]
+            tally.found("unexpected", _UNSENT, e.source, key=key, message=message)
+        elif send.outcome == "fail" and e.source.outcome == "ok":
+            tally.found("G1a", _ABORTED, e.source, send, key=key, message=message)
 
 
-def _send_order(sent: Sequence[_Entry]) -> Iterator[Located]:
-    latest: dict[tuple[int, str], _Entry] = {}
-    for e in sent:
-        before = latest.get((e.source.process, e.key))
-        if before and e.offset < before.offset:
-            text = f'nonmonotonic send: offset {e.offset} of "{e.key}" ({_at(e.source)}) after offset {before.offset}'
-            yield text, [e.source.site]
-        latest[e.source.process, e.key] = e
+def _send_order(key: str, log: Log, tally: Tally) -> None:
+    latest: dict[int, Entry] = {}
+    for e in log.sent:
+        before, o = latest.get(e.source.process, e), e.source
+        # An unanswered send may arrive at any time, so it is in order only within its transaction.
+        if e.offset < before.offset and (before.source is o or before.source.outcome == o.outcome == "ok"):
+            kind = "int-nonmonotonic-send" if before.source is o else "nonmonotonic-send"
+            tally.found(kind, _SENT_BACK, o, key=key, offset=e.offset, before=before.offset)
+        latest[o.process] = e
 
 
-def _poll_order(polls: Sequence[Operation], entries: Sequence[_Entry]) -> Iterator[Located]:
-    offsets = defaultdict(list)
-    for key, offset in sorted({(e.key, e.offset) for e in entries}):
-        offsets[key].append(offset)
-    for o in polls:
-        asked = dict(o.value)
-        for key, pairs in o.result:
-            position = asked.get(key, 0)
-            for offset, _ in pairs:
-                if offset < position:
-                    text = f'nonmonotonic poll: offset {offset} of "{key}" where {position} or more was due ({_at(o)})'
-                    yield text, [o.site]
-                    break
-                if (due := offsets[key][bisect_left(offsets[key], position)]) != offset:
-                    text = f'poll skip: offset {offset} of "{key}" came without offset {due} before it ({_at(o)})'
-                    yield text, [o.site]
-                    break
-                position = offset + 1
+def _misstep(e: Entry, position: int, log: Log, tally: Tally, prefix: str = "") -> bool:
+    """Counts an anomaly and returns True, unless the entry is the next one for a reader at this position."""
+    if e.offset < position:
+        tally.found(f"{prefix}nonmonotonic-poll", _POLLED_BACK, e.source, due=position, **e._asdict())
+    elif (due := log.next_offset(position)) != e.offset:
+        tally.found(f"{prefix}poll-skip", _SKIP, e.source, due=due, **e._asdict())
+    else:
+        return False
+    return True
 
 
-def _commits(history: Sequence[Operation]) -> Iterator[Located]:
+def _poll_order(o: Operation, logs: Mapping[str, Log], tally: Tally) -> None:
+    asked = {str(key): offset for key, offset in o.value}
+    for key, pairs in batches_of(o):
+        position = asked.get(key, 0)
+        for offset, message in pairs:
+            if offset != position and _misstep(Entry(key, offset, message, o), position, logs[key], tally):
+                break
+            position = offset + 1
+
+
+def _consumer_order(history: Sequence[Operation], logs: Mapping[str, Log], tally: Tally) -> None:
+    positions: dict[int, dict[str, int]] = defaultdict(dict)
+    subscribed: dict[int, bool] = {}
+    for o in history:
+        own = positions[o.process]
+        if o.kind in ("assign", "subscribe") and o.outcome != "fail":
+            subscribed[o.process] = o.kind == "subscribe"
+            kept = map(str, o.value) if o.kind == "assign" and o.outcome == "ok" and o.mode != REWIND_MODE else ()
+            positions[o.process] = {key: own[key] for key in kept if key in own}
+        elif o.kind == "log-txn":
+            reached = _advance(o, own, logs, tally)
+            if subscribed.get(o.process):  # its group may move it between any two transactions
+                tally.left_out["the first offsets in polls of subscribed consumers"] += len(reached)
+            elif o.outcome == "ok":  # any other transaction puts the consumer back
+                own.update(reached)
+
+
+def _advance(o: Operation, positions: dict[str, int], logs: Mapping[str, Log], tally: Tally) -> dict[str, int]:
+    """Judges the polls of a transaction that begins at these positions, and returns those that it reaches."""
+    moved = {str(key) for step in o.result or () if step[0] == "rebalance" for key in step[1]}
+    for key in moved:
+        positions.pop(key, None)
+    reached: dict[str, int] = {}
+    for key, pairs in batches_of(o):
+        for offset, message in pairs if key not in moved else ():
+            if offset != (position := reached.get(key, positions.get(key, offset))):
+                _misstep(Entry(key, offset, message, o), position, logs[key], tally, "int-" if key in reached else "")
+            reached[key] = offset + 1
+    return reached
+
+
+def _information_flow(history: Sequence[Operation], logs: Mapping[str, Log], tally: Tally) -> None:
+    """Finds transactions that have polled their own sends, directly or through others."""
+    both = [o for o in history if o.outcome == "ok" and sends_of(o) and batches_of(o)]
+    numbers = {id(o): number for number, o in enumerate(both)}
+    graph: list[dict[int, int]] = [{} for _ in both]
+    for reader, o in enumerate(both):
+        for key, message in ((key, message) for key, pairs in batches_of(o) for _, message in pairs):
+            writer = None if message in logs[key].resent else numbers.get(id(logs[key].senders.get(message)))
+            if writer == reader:
+                tally.found("precommitted-read", _OWN_SEND, o, key=key, message=message)
+            elif writer is not None:
+                graph[writer][reader] = WR
+    for cycle in find_cycles(graph, WR):
+        tally.found("G1c", _CYCLE, *(both[edge[0]] for edge in cycle.edges), length=len(cycle.edges))
+
+
+def _commits(history: Sequence[Operation], tally: Tally) -> None:
     """An old offset makes a consumer repeat messages, which is allowed. One that is ahead makes it miss some."""
     commits = [(o.start, o) for o in history if o.kind == "commit" and o.outcome != "fail"]
     lists = [(o.end, o) for o in history if o.kind == "committed" and o.outcome == "ok"]
@@ -122,5 +188,4 @@ def _commits(history: Sequence[Operation]) -> Iterator[Located]:
             if o.kind == "commit":
                 highest[key] = max(offset, highest.get(key, 0))
             elif offset > highest.get(key, -1) + 1:
-                text = f'{o.site} listed offset {offset} of "{key}" at {o.end:.3f} s, which no client had committed'
-                yield text, [o.site]
+                tally.found("uncommitted-offset", _AHEAD, o, key=key, offset=offset)

@@ -3,57 +3,143 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
+from operator import attrgetter
 from typing import Any
 
 from cluster._base.quantiles import quantile
-from cluster._experiments.checkers.checker import Finding, summarize_located
-from cluster._experiments.checkers.datatypes.final_reads import final_reads, unless_unread
+from cluster._experiments.checkers.checker import Finding
+from cluster._experiments.checkers.datatypes.final_reads import MAY_BE_STALE, final_reads, is_foreign
+from cluster._experiments.checkers.datatypes.tally import Tally, by_key, course_finding
 from cluster._experiments.history.record import Operation
+
+_READ = "{0.server} answered a read at {0.end} with {element!r:.200}"
+_UNEXPECTED = _READ + ", which had not been added"
+_REFUSED = _UNEXPECTED + ": its add failed at {1.end} ({1.error})"
+_TWICE = _READ + " twice"
+_LOST = "{element!r:.200} is lost: {0.server} {how} it at {0.end}, and "
+_LOST_ON_SOME = _LOST + "it is not on {others} in the end"
+_LOST_ON_ALL = _LOST + "no final read has it (from {1.start} on)"
+_STALE = "the read by {1.client} at {1.start} lacks {element!r:.200}, but {0.server} {how} it at {0.end}"
+_HOW = {"add": "acknowledged", "read": "showed"}
 
 
 def check_set(history: Sequence[Operation], name: str = "g-set", *, repeats: bool = False) -> Finding:
-    """`repeats`: a read may list an element twice."""
-    added: dict[Any, Operation] = {}
-    certain: dict[Any, Operation] = {}
-    for o in history:
-        if o.kind == "add" and o.outcome != "fail":
-            added.setdefault(o.value, o)
-            if o.outcome == "ok":
-                certain.setdefault(o.value, o)
-    reads = [o for o in history if o.kind == "read" and o.outcome == "ok"]
-    wrong, seen = [], set()
-    for read in sorted(reads, key=lambda o: o.end):
-        where = f"{read.site} answered a read at {read.end:.3f} s with"
-        for element in [each for each in read.result if each not in seen]:
-            seen.add(element)
-            if element in added and added[element].start <= read.end:
-                certain.setdefault(element, read)
-            else:
-                wrong.append((f"{where} {element!r:.200}, which had not been added", [read.site]))
-        if not repeats and len(set(read.result)) < len(read.result):
-            wrong.append((f"{where} {Counter(read.result).most_common(1)[0][0]!r:.200} twice", [read.site]))
-    finals = {read.site: set(read.result) for read in final_reads(history)}
-    for element, o in certain.items():
-        if lacking := [site for site, elements in finals.items() if element not in elements]:
-            how = "acknowledged it" if o.kind == "add" else "showed it"
-            text = f"{element!r} is lost: {o.site} {how} at {o.end:.3f} s, and it is not on {', '.join(lacking)}"
-            wrong.append((f"{text} in the end", [o.site, *lacking]))
-    finding = unless_unread(summarize_located(name, wrong, len(certain), "elements"), history)
+    """Returns the course's finding. With `repeats`, a read may list an element twice."""
+    tally = judge_sets(history, duplicates=repeats, settled=True)
+    finding = course_finding(name, tally)
     if finding.outcome != "ok":
         return finding
-    delays = _stable_latencies(certain, reads)
-    median, most = quantile(delays, 0.5), delays[-1]
+    median, most = tally.measures["stable-median"], tally.measures["stable-max"]
     summary = f"{finding.summary}; in every read after {median * 1000:.0f} ms (median), {most * 1000:.0f} ms at most"
-    return replace(finding, summary=summary, figures={"stable-median": median, "stable-max": most})
+    return replace(finding, summary=summary, figures=tally.measures)
 
 
-def _stable_latencies(certain: Mapping[Any, Operation], reads: Sequence[Operation]) -> list[float]:
-    """For each element, the time from its acknowledgement to the last read without it."""
-    left, delays = set(certain), []
+def judge_sets(
+    history: Sequence[Operation], *, duplicates: bool = False, linearizable: bool = False, settled: bool = False
+) -> Tally:
+    """Judges each key. With `settled`, final reads are required, and no add may take effect between two of them."""
+    tally = Tally("elements", frozenset(["duplicated"] * duplicates + ["stale"] * (not linearizable)))
+    tally.start_counts("attempted", "acknowledged", "ok", "lost", "recovered", "unexpected", "duplicated", "stale")
+    foreign, delays = not settled and is_foreign(history), []
+    for operations in by_key(history):
+        one = _Set(operations, tally)
+        if one.attempts:
+            finals = one.reads[-1:] if foreign and one.reads else final_reads(operations, tally)
+            delays += one.judge_delays(one.judge_end(finals, settled))
+    if delays:
+        delays.sort()
+        tally.measures.update({"stable-median": quantile(delays, 0.5), "stable-max": delays[-1]})
+    return tally
+
+
+class _Set:
+    """The elements of one key. Making it judges what each read has too much."""
+
+    def __init__(self, operations: Sequence[Operation], tally: Tally) -> None:
+        self._tally = tally
+        self.attempts: dict[Any, Operation] = {}
+        """Each element's first add that may have taken effect, or else one that failed."""
+        self._acknowledged: dict[Any, Operation] = {}
+        for o in operations:
+            if o.kind == "add":
+                if self.attempts.setdefault(o.value, o).outcome == "fail":
+                    self.attempts[o.value] = o
+                if o.outcome == "ok":
+                    self._acknowledged.setdefault(o.value, o)
+        tally.counts.update(attempted=len(self.attempts), acknowledged=len(self._acknowledged))
+        self._known = dict(self._acknowledged)
+        """The first answer that showed each element to be in the set."""
+        self.reads = sorted(tally.answered(operations, "read"), key=attrgetter("start"))
+        self._judge_reads()
+
+    def _judge_reads(self) -> None:
+        seen, twice = set[Any](), set[Any]()
+        for read in sorted(self.reads, key=attrgetter("end")):
+            elements = dict.fromkeys(read.result or ())
+            for element in [each for each in elements if each not in seen]:
+                seen.add(element)
+                self._first_seen(element, read)
+            if len(elements) < len(read.result or ()):
+                for element, times in Counter(read.result).items():
+                    if times > 1 and element not in twice:
+                        twice.add(element)
+                        self._tally.found("duplicated", _TWICE, read, element=element)
+
+    def _first_seen(self, element: Any, read: Operation) -> None:
+        add = self.attempts.get(element)
+        if add is None or add.start > read.end:
+            self._tally.found("unexpected", _UNEXPECTED, read, element=element)
+        elif add.outcome == "fail":
+            self._tally.found("unexpected", _REFUSED, read, add, element=element)
+        elif read.end <= self._known.get(element, read).end:
+            self._known[element] = read
+
+    def judge_end(self, finals: Sequence[Operation], settled: bool) -> list[Any]:
+        """Counts the elements that are lost, and returns those that are kept."""
+        tally, kept = self._tally, []
+        lacking: dict[Any, list[Operation]] = {}
+        for read in finals:
+            for element in self._known.keys() - (read.result or ()):
+                lacking.setdefault(element, []).append(read)
+        for element, known in self._known.items():
+            if finals and element not in lacking:
+                kept.append(element)
+            elif later := [read for read in lacking.get(element, ()) if settled or known.end < read.start]:
+                ack = self._acknowledged.get(element, known)
+                proof = ack if ack.end < later[0].start else known
+                template = _LOST_ON_ALL if len(later) == len(finals) else _LOST_ON_SOME
+                tally.found("lost", template, proof, *later, element=element, how=_HOW[proof.kind])
+                tally.judged += 1
+            else:
+                tally.left_out["elements that no final read came after"] += 1
+        tally.judged += len(kept)
+        tally.counts.update(ok=len(kept), recovered=sum(element not in self._acknowledged for element in kept))
+        return kept
+
+    def judge_delays(self, kept: Sequence[Any]) -> list[float]:
+        """Counts the stale elements. Returns each one's time from its acknowledgement to the last read without it."""
+        last = binding = _last_without(kept, self.reads)
+        if "stale" not in self._tally.allowed:
+            fresh = [read for read in self.reads if read.mode not in MAY_BE_STALE]
+            self._tally.left_out["the age of serializable reads"] += sum(o.mode == "serializable" for o in self.reads)
+            binding = _last_without(kept, fresh)
+        delays = []
+        for element in kept:
+            known, read = self._known[element], binding.get(element)
+            if read and known.end < read.start:
+                self._tally.found("stale", _STALE, known, read, element=element, how=_HOW[known.kind])
+            read = last.get(element)
+            delays.append(max(0.0, read.start - self._acknowledged.get(element, known).end) if read else 0.0)
+        return delays
+
+
+def _last_without(elements: Sequence[Any], reads: Sequence[Operation]) -> dict[Any, Operation]:
+    """Returns the last read that lacks each element. What is left is never more than the read before has listed."""
+    left, last = set(elements), dict[Any, Operation]()
     for read in reversed(reads):
-        missing = left.difference(read.result)
-        delays += [max(0.0, read.start - certain[element].end) for element in missing]
-        left -= missing
-    return sorted([*delays, *[0.0] * len(left)])
+        present = left.intersection(read.result or ())
+        last.update(dict.fromkeys(left - present, read))
+        left = present
+    return last

@@ -21,6 +21,7 @@ from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run
 
 NAME = "list-append"
+MODEL = Option("word", "the consistency model to check", "strict-serializable", tuple(MODELS))
 MAX_ANOMALIES_PER_KIND = 5
 """Anomalies of each kind that are explained."""
 
@@ -71,7 +72,7 @@ def _finding(model: str, analysis: ListAppendAnalysis, numbers: Sequence[int], a
             ]
     excluded = dict.fromkeys(name for kind in bad for name in weakest_forbidding_models(kind))
     summary = f"not {model}: {', '.join(bad)}; {_describe_excluded_models(list(excluded))}"
-    return Finding(NAME, "violated", summary, answered, because, _evidence(analysis, found, bad, numbers), figures)
+    return Finding(NAME, "violated", summary, answered, because, evidence_of(analysis, found, bad, numbers), figures)
 
 
 def _describe_excluded_models(models: list[str]) -> str:
@@ -103,7 +104,7 @@ def _op(analysis: ListAppendAnalysis, number: int) -> Operation:
     return analysis.history[number]
 
 
-def _evidence(
+def evidence_of(
     analysis: ListAppendAnalysis, found: list[Cycle], bad: list[str], numbers: Sequence[int]
 ) -> dict[str, object]:
     """The first cycle as [from, to, dependency] with numbers of operations, else the operations of the first
@@ -121,7 +122,7 @@ CHECKS: Mapping[str, Check] = {
         "Transactions on lists have no anomaly that the consistency model forbids (after Elle).",
         check_list_append,
         ("operations",),
-        {"model": Option("word", "the consistency model to check", "strict-serializable", tuple(MODELS))},
+        {"model": MODEL},
         about="store",
         needs=Needs(clients=("append",)),
     )

@@ -247,23 +247,29 @@ def dependency_graph(analysis: ListAppendAnalysis) -> list[dict[int, int]]:
     return _subgraph(analysis, range(len(analysis.history)))
 
 
-def dependency_cycles(analysis: ListAppendAnalysis, allowed: int) -> list[Cycle]:
-    """`find_cycles` in the dependency graph, which is built only of the transactions that can lie on one."""
+def dependency_cycles(
+    analysis: ListAppendAnalysis, allowed: int, more: Sequence[tuple[int, int, int]] = ()
+) -> list[Cycle]:
+    """`find_cycles` in the dependency graph, which is built only of the transactions that can lie on one.
+
+    `more` are the dependencies through data other than lists, each (from, to, bit)."""
     history = analysis.history
-    edges = chain(_data_edges(analysis, analysis.orders), _process_edges(analysis) if allowed & PROCESS else ())
+    edges = chain(_data_edges(analysis, analysis.orders), more, _process_edges(analysis) if allowed & PROCESS else ())
     starts = [o.start for o in history] if allowed & REALTIME else [-NEVER] * len(history)
     nodes = find_suspects(edges, starts, [o.end if o.outcome == "ok" else NEVER for o in history])
-    found = find_cycles(_subgraph(analysis, nodes), allowed) if nodes else []
+    found = find_cycles(_subgraph(analysis, nodes, more), allowed) if nodes else []
     return [Cycle(cycle.kind, tuple((nodes[u], nodes[v], bit) for u, v, bit in cycle.edges)) for cycle in found]
 
 
-def _subgraph(analysis: ListAppendAnalysis, nodes: Sequence[int]) -> list[dict[int, int]]:
+def _subgraph(
+    analysis: ListAppendAnalysis, nodes: Sequence[int], more: Sequence[tuple[int, int, int]] = ()
+) -> list[dict[int, int]]:
     """Of these transactions, numbered by their places among them."""
     index = {number: place for place, number in enumerate(nodes)}
     graph: list[dict[int, int]] = [{} for _ in nodes]
     used = {step[1] for n in nodes if analysis.history[n].kind == "txn" for step in analysis.history[n].value}
     keys = (key for key in analysis.orders if key in used)
-    for u, v, bit in chain(_data_edges(analysis, keys), _process_edges(analysis), _time_edges(analysis, nodes)):
+    for u, v, bit in chain(_data_edges(analysis, keys), _process_edges(analysis), _time_edges(analysis, nodes), more):
         if u in index and v in index:
             successors = graph[index[u]]
             successors[index[v]] = successors.get(index[v], 0) | bit

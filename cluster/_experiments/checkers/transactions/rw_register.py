@@ -2,27 +2,46 @@
 
 A register does not show its earlier versions, so their order is known only in part: nil is first, a write follows what
 its transaction read, and models with sessions or real time order what a process, or all, saw in turn. What is found is
-certain; an anomaly among blind writes (G0) is not found.
+certain; an anomaly among blind writes whose order no read shows is not found.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Sequence
+from bisect import insort
+from collections import Counter, defaultdict
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import permutations
+from itertools import islice
+from operator import itemgetter
 from typing import Any
 
-from cluster._experiments.checkers.checker import Finding, nothing_to_check
+from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
+from cluster._experiments.checkers.datatypes.tally import left_out_text
+from cluster._experiments.checkers.options import Options
 from cluster._experiments.checkers.transactions.anomalies import describe_anomaly
-from cluster._experiments.checkers.transactions.check import MAX_ANOMALIES_PER_KIND, edges_of, explain_anomalies
-from cluster._experiments.checkers.transactions.cycles import PROCESS, REALTIME, RW, WR, Cycle, find_cycles
+from cluster._experiments.checkers.transactions.check import (
+    MAX_ANOMALIES_PER_KIND,
+    MODEL,
+    edges_of,
+    evidence_of,
+    explain_anomalies,
+)
+from cluster._experiments.checkers.transactions.cycles import PROCESS, REALTIME, RW, WR, WW, Cycle
 from cluster._experiments.checkers.transactions.elle_models import FORBIDDEN
 from cluster._experiments.checkers.transactions.explain import explain_cycle, format_cycle
-from cluster._experiments.checkers.transactions.list_append import Anomaly, ListAppendAnalysis, dependency_graph
-from cluster._experiments.history.record import Operation
+from cluster._experiments.checkers.transactions.list_append import Anomaly, ListAppendAnalysis, dependency_cycles
+from cluster._experiments.history.record import FINAL_MODE, Operation
+from cluster._experiments.history.run import Run
 
 NAME = "rw-register"
+MAX_LATER = 100
+"""The later versions that one version is compared with, earliest first. Without a limit, a register whose reads are
+all very stale takes quadratic time."""
+
+_Reason = tuple[Any, ...]
+"""Why one version is before another: the suffix of the anomalies that rest on it, a template, and its arguments."""
+_BEGINS_EMPTY = ("", "a register begins empty")
+_HAD_READ = ("", "it had read {earlier}")
 
 
 @dataclass(slots=True)
@@ -32,27 +51,55 @@ class _Register:
     """By value: the transactions that read it before any write of their own."""
     seen: list[tuple[Operation, Any]] = field(default_factory=list)
     """What answered transactions found and left, in the order of their calls."""
-    order: dict[tuple[Any, Any], tuple[str, str]] = field(default_factory=dict)
-    """(earlier, later) to the reason, and the suffix of the anomalies that rest on it."""
+    order: dict[tuple[Any, Any], _Reason] = field(default_factory=dict)
+    """The keys are (earlier, later)."""
     updaters: dict[Any, int] = field(default_factory=dict)
 
 
 def check_rw_register(history: Sequence[Operation], model: str) -> Finding:
-    answered = [o for o in history if o.outcome == "ok"]
-    if not any(step[0] == "r" for o in answered for step in o.value):
+    """Returns the course's finding, which does not ask that the orders of blind writes agree between keys."""
+    return _finding(history, range(len(history)), model, edges_of(model) & ~WW)
+
+
+def _check(run: Run, options: Options) -> Finding:
+    every = [(n, o) for n, o in enumerate(run.operations) if o.kind == "rw-txn"]
+    last = {(o.client, step[1]): n for n, o in every if o.mode == FINAL_MODE for step in o.value}
+    finals = set(last.values())
+    numbers = [n for n, o in every if o.mode != FINAL_MODE or n in finals or _last_writes(o)]
+    finding = _finding([run.operations[n] for n in numbers], numbers, options["model"], edges_of(options["model"]))
+    if finding.outcome == "ok" and (silent := [o for n, o in every if n in finals and o.outcome != "ok"]):
+        summary = f"the final read of {silent[0].client} was not answered ({silent[0].error})"
+        finding = replace(finding, outcome="unknown", summary=summary, missing="data")
+    left_out = {
+        "the reads of transactions without an answer": sum(run.operations[n].outcome != "ok" for n in numbers),
+        "final reads that were repeated": len(every) - len(numbers),
+        "operations on other data": len(run.operations) - len(every),
+    }
+    summary = "; ".join(filter(None, (finding.summary, left_out_text(left_out))))
+    return replace(finding, summary=summary, figures={**finding.figures, "left-out": sum(left_out.values())})
+
+
+def _finding(history: Sequence[Operation], numbers: Sequence[int], model: str, edges: int) -> Finding:
+    answered, forbidden = sum(o.outcome == "ok" for o in history), FORBIDDEN[model]
+    if not any(step[0] == "r" for o in history if o.outcome == "ok" for step in o.value):
         return nothing_to_check(NAME, "answered transactions with a read")
     found = _Dependencies(history)
-    cycles = [cycle for cycle in found.cycles(model) if cycle.kind in FORBIDDEN[model]]
-    anomalies = [anomaly for anomaly in found.analysis.anomalies if anomaly.kind in FORBIDDEN[model]]
-    if not cycles and not anomalies:
-        return Finding(NAME, "ok", f"{len(answered)} transactions show no anomaly that {model} forbids", len(answered))
+    if found.written_twice:
+        key, value = found.written_twice
+        text = f'{value!r:.200} is written to "{key}" twice, so its versions cannot be distinguished'
+        return Finding(NAME, "unknown", text, answered)
+    cycles = found.cycles(edges if "G-single" in forbidden else edges & ~(RW | WW))
+    figures = dict(Counter([*(a.kind for a in found.analysis.anomalies), *(c.kind for c in cycles)]))
+    bad = [kind for kind in figures if kind in forbidden]
+    if not bad:
+        summary = f"{answered} transactions show no anomaly that {model} forbids"
+        return Finding(NAME, "ok", summary, answered, figures=figures)
     because = explain_anomalies(found.analysis, model)
-    for cycle in cycles[:MAX_ANOMALIES_PER_KIND]:
+    for cycle in [cycle for cycle in cycles if cycle.kind in bad][:MAX_ANOMALIES_PER_KIND]:
         because.append(f"{cycle.kind}: {describe_anomaly(cycle.kind)}. {format_cycle(cycle)}")
         because += explain_cycle(found.analysis, cycle, found.reason)
-    kinds = ", ".join(dict.fromkeys([*(a.kind for a in anomalies), *(c.kind for c in cycles)]))
-    numbers = list(anomalies[0].numbers) if anomalies else [edge[0] for edge in cycles[0].edges]
-    return Finding(NAME, "violated", f"not {model}: {kinds}", len(answered), because, {"operations": numbers})
+    evidence = evidence_of(found.analysis, cycles, bad, numbers)
+    return Finding(NAME, "violated", f"not {model}: {', '.join(bad)}", answered, because, evidence, figures)
 
 
 def _last_writes(o: Operation) -> dict[Any, Any]:
@@ -67,10 +114,11 @@ class _Dependencies:
         self._registers: dict[Any, _Register] = defaultdict(_Register)
         self._edges: dict[tuple[int, int, int], tuple[Any, Any, Any]] = {}
         """To the key, the value that was read, and the one that was written."""
+        self.written_twice: tuple[Any, Any] | None = None
         for number, o in enumerate(history):
             for name, key, value in o.value:
-                if name == "w":
-                    self._registers[key].writers[value] = number
+                if name == "w" and self._registers[key].writers.setdefault(value, number) != number:
+                    self.written_twice = (key, value)
         for number, o in enumerate(history):
             if o.outcome == "ok":
                 self._add(number, o)
@@ -91,7 +139,7 @@ class _Dependencies:
                 register.readers[value].append(number)
                 register.seen.append((o, value))
                 if key in written:
-                    register.order[value, written[key]] = (f"it had read {value}", "")
+                    register.order[value, written[key]] = _HAD_READ
                     if (first := register.updaters.setdefault(value, number)) != number:
                         self._anomaly("lost-update", f'both read "{key}" as {value}, and both wrote it', first, number)
             current[key] = value
@@ -119,59 +167,88 @@ class _Dependencies:
             return True
         return False
 
-    def cycles(self, model: str) -> list[Cycle]:
-        allowed = edges_of(model) if "G-single" in FORBIDDEN[model] else edges_of(model) & ~RW
-        for key, register in self._registers.items():
-            for value, writer in register.writers.items():
-                if self.analysis.took_effect(writer):
-                    register.order[None, value] = ("a register begins empty", "")
+    def cycles(self, allowed: int) -> list[Cycle]:
+        """Returns the cycles of the dependencies whose bits are `allowed`."""
+        for key, register in self._registers.items() if allowed & RW else ():
+            written = [value for value, writer in register.writers.items() if self.analysis.took_effect(writer)]
+            if readers := len(register.readers[None]):
+                for value in written if readers <= MAX_LATER else written[:MAX_LATER]:
+                    register.order[None, value] = _BEGINS_EMPTY
             if allowed & PROCESS:
                 _order_by_process(register)
             if allowed & REALTIME:
-                _order_by_time(register)
-            for earlier, later in register.order:
-                for reader in register.readers[earlier]:
-                    if reader != register.writers[later]:
-                        self._edges.setdefault((reader, register.writers[later], RW), (key, earlier, later))
-        graph = dependency_graph(self.analysis)
-        for u, v, bit in self._edges:
-            graph[u][v] = graph[u].get(v, 0) | bit & allowed
-        return [self._named(cycle) for cycle in find_cycles(graph, allowed)]
+                _order_by_time(register, self._history)
+            self._add_order(key, register, allowed)
+        return [self._named(cycle) for cycle in dependency_cycles(self.analysis, allowed, list(self._edges))]
+
+    def _add_order(self, key: Any, register: _Register, allowed: int) -> None:
+        for earlier, later in register.order:
+            writer, versions = register.writers[later], (key, earlier, later)
+            for reader in register.readers.get(earlier, ()):
+                if reader != writer:
+                    self._edges.setdefault((reader, writer, RW), versions)
+            before = register.writers.get(earlier, writer)
+            if allowed & WW and before != writer and (before, writer, WR) not in self._edges:
+                self._edges.setdefault((before, writer, WW), versions)
 
     def _named(self, cycle: Cycle) -> Cycle:
         """With the suffix of the strongest order that its versions rest on."""
         base = cycle.kind.removesuffix("-process").removesuffix("-realtime")
-        missed = [self._edges[edge] for edge in cycle.edges if edge[2] == RW]
-        suffixes = [self._registers[key].order[earlier, later][1] for key, earlier, later in missed]
+        missed = [self._edges[edge] for edge in cycle.edges if edge[2] in (RW, WW)]
+        suffixes = [self._registers[key].order[earlier, later][0] for key, earlier, later in missed]
         return replace(cycle, kind=base + max([cycle.kind.removeprefix(base), *suffixes]))
 
     def reason(self, u: int, v: int, bit: int, a: str, b: str) -> str:
         key, read, written = self._edges[u, v, bit]
         if bit == WR:
             return f'{a} wrote {read} to "{key}" and {b} read it'
-        why = self._registers[key].order[read, written][0]
-        return f'{a} read "{key}" as {"nil" if read is None else read}, and {b} wrote the later {written} ({why})'
-
-
-def _order(register: _Register, earlier: Any, later: Any, why: str, suffix: str) -> None:
-    if later is not None and earlier != later:
-        register.order.setdefault((earlier, later), (why, suffix))
+        _, template, *facts = self._registers[key].order[read, written]
+        earlier = "nil" if read is None else read
+        did = f'wrote {read} to "{key}"' if bit == WW else f'read "{key}" as {earlier}'
+        why = template.format(*facts, earlier=earlier, later=written)
+        return f"{a} {did}, and {b} wrote the later {written} ({why})"
 
 
 def _order_by_process(register: _Register) -> None:
     latest: dict[int, Any] = {}
     for o, value in register.seen:
         before = latest.get(o.process)
-        _order(register, before, value, f"{o.client} had {before} before {value}", "-process")
+        if before is not None and value is not None and before != value:
+            register.order.setdefault((before, value), ("-process", "{} had {earlier} before {later}", o.client))
         latest[o.process] = value
 
 
-def _order_by_time(register: _Register) -> None:
+def _order_by_time(register: _Register, history: Sequence[Operation]) -> None:
+    """Puts a version before those that were seen after it. If the later one's writer began after all who saw the
+    earlier one had ended, real time orders those transactions already, and the pair is left out."""
     first_end: dict[Any, float] = {}
+    last_end: dict[Any, float] = {}
     last_start: dict[Any, float] = {}
     for o, value in register.seen:
-        first_end[value], last_start[value] = min(o.end, first_end.get(value, o.end)), o.start
-    for one, other in permutations(first_end, 2):
-        if first_end[one] < last_start[other]:
-            why = f"it held {one} by {first_end[one]:.3f} s, and {other} after {last_start[other]:.3f} s"
-            _order(register, one, other, why, "-realtime")
+        if value is not None:
+            first_end[value], last_start[value] = min(o.end, first_end.get(value, o.end)), o.start
+            last_end[value] = max(o.end, last_end.get(value, o.end))
+    waiting = sorted(last_start, key=last_start.__getitem__)
+    seen_later: list[tuple[float, Any]] = []  # by the negated start of their writers, so that most are put at the end
+    for one, end in sorted(first_end.items(), key=itemgetter(1), reverse=True):
+        while waiting and end < last_start[waiting[-1]]:
+            other = waiting.pop()
+            insort(seen_later, (-history[register.writers[other]].start, other), key=itemgetter(0))
+        for negated, other in islice(reversed(seen_later), MAX_LATER):
+            if -negated > last_end[one]:
+                break
+            if other != one:
+                why = ("-realtime", "it held {earlier} by {:.3f} s, and {later} after {:.3f} s", end, last_start[other])
+                register.order.setdefault((one, other), why)
+
+
+CHECKS: Mapping[str, Check] = {
+    NAME: Check(
+        "Transactions on registers have no anomaly that the consistency model forbids (after Elle).",
+        _check,
+        ("operations",),
+        {"model": MODEL},
+        about="store",
+        needs=Needs(clients=(NAME,)),
+    )
+}

@@ -1,0 +1,84 @@
+"""The checks of data types as a scenario or `capstan check` names them: their options, and the operations they read."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+
+from cluster._experiments.checkers.checker import Check, Finding, Needs
+from cluster._experiments.checkers.datatypes.answers import judge_ids
+from cluster._experiments.checkers.datatypes.banks import judge_banks
+from cluster._experiments.checkers.datatypes.counters import judge_counters
+from cluster._experiments.checkers.datatypes.logs import judge_logs
+from cluster._experiments.checkers.datatypes.queues import judge_queues
+from cluster._experiments.checkers.datatypes.sets import judge_sets
+from cluster._experiments.checkers.datatypes.tally import Tally, full_finding
+from cluster._experiments.checkers.datatypes.tokens import judge_tokens
+from cluster._experiments.checkers.options import Option, Options
+from cluster._experiments.history.datatypes import KINDS_OF, first_misfit, operations_on
+from cluster._experiments.history.record import Operation
+from cluster._experiments.history.run import Run
+
+
+def _operations(run: Run, datatype: str) -> Sequence[Operation]:
+    if types := run.meta.own_clients:
+        return [o for o in run.operations if types.get(o.workload) == datatype and o.kind in KINDS_OF[datatype]]
+    return operations_on(datatype, run.operations)
+
+
+def _check(name: str, datatype: str, decide: Callable[..., Tally], doc: str, **declared: Option) -> dict[str, Check]:
+    """Returns a check under its name. `decide` gets the operations, and the options as keywords."""
+
+    def judge(run: Run, options: Options) -> Finding:
+        operations = _operations(run, datatype)
+        if misfit := first_misfit(datatype, operations):
+            place = f"{misfit.operation.client} at {misfit.operation.start:.3f} s"
+            return Finding(name, "unknown", f"{place}: {misfit.sentence()}", missing="client")
+        tally = decide(operations, **{option: options[option] for option in declared})
+        tally.left_out["operations on other data"] += len(run.operations) - len(operations)
+        return full_finding(name, tally, run.operations)
+
+    return {name: Check(doc, judge, ("operations",), declared, about="store", needs=Needs(clients=(datatype,)))}
+
+
+_LINEARIZABLE = Option("flag", "every read must have the adds that were acknowledged before it", False)
+CHECKS: Mapping[str, Check] = {
+    **_check(
+        "set",
+        "set",
+        judge_sets,
+        "Every element that was acknowledged or read is in each final read, and no read has one that was not added.",
+        linearizable=_LINEARIZABLE,
+        duplicates=Option("flag", "a read may list an element twice", False),
+    ),
+    **_check(
+        "counter",
+        "counter",
+        judge_counters,
+        "A read of a counter has the sum of the acknowledged adds, and of some that are open or unanswered.",
+        linearizable=replace(_LINEARIZABLE, default=True),
+    ),
+    **_check(
+        "bank",
+        "bank",
+        judge_banks,
+        "Every read of a bank has all accounts and the same total, and no balance is negative.",
+        total=Option("integer", "the money in the bank; by default what it was opened with, or its first read"),
+        overdrafts=Option("flag", "a balance may be negative", False),
+    ),
+    **_check(
+        "queue",
+        "queue",
+        judge_queues,
+        "Every acknowledged element comes out of the queue, and none that did not go in.",
+        duplicates=Option("flag", "an element may come out more than once", True),
+    ),
+    **_check("fencing-tokens", "lock", judge_tokens, "Each holder of a lock gets a higher token than all before it."),
+    **_check("unique-ids", "unique-ids", judge_ids, "No id is given twice."),
+    **_check(
+        "log",
+        "log",
+        judge_logs,
+        "A message of a log has one offset, polls neither skip nor go back, and no acknowledged message is lost.",
+    ),
+}

@@ -1,0 +1,42 @@
+"""Fencing tokens: each holder of a lock gets a higher token than all before it, so old holders can be refused."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from operator import attrgetter
+
+from cluster._experiments.checkers.datatypes.tally import Tally, by_key
+from cluster._experiments.checkers.linearizability.lock_models import parse_acquire
+from cluster._experiments.history.record import Operation
+
+_TWICE = "{0.client} got the token {token} at {0.end}, and {1.client} got it for another owner at {1.end}"
+_LOWER = "{1.client} asked for the lock at {1.start} and got the token {token}, but {0.client} had {higher} at {0.end}"
+
+
+def judge_tokens(history: Sequence[Operation]) -> Tally:
+    """Judges each key. Acquires that overlap may get their tokens in any order, and an owner may get its own again."""
+    tally = Tally("fencing tokens")
+    tally.start_counts("duplicated", "nonmonotonic")
+    for operations in by_key(history):
+        granted = [o for o in tally.answered(operations, "acquire") if o.result is not False]
+        fenced = [o for o in granted if type(o.result) is int]
+        tally.judged += len(fenced)
+        tally.left_out["acquires without a token"] += len(granted) - len(fenced)
+        _judge_lock(fenced, tally)
+    return tally
+
+
+def _judge_lock(acquires: Sequence[Operation], tally: Tally) -> None:
+    open_ = sorted(acquires, key=attrgetter("end"), reverse=True)
+    given: dict[int, Operation] = {}
+    highest: Operation | None = None
+    for o in sorted(acquires, key=attrgetter("start")):
+        while open_[-1].end < o.start:
+            ended = open_.pop()
+            if highest is None or ended.result > highest.result:
+                highest = ended
+        first = given.setdefault(o.result, o)
+        if first is not o and parse_acquire(first.value)[0] != parse_acquire(o.value)[0]:
+            tally.found("duplicated", _TWICE, first, o, token=o.result)
+        elif highest and o.result < highest.result:
+            tally.found("nonmonotonic", _LOWER, highest, o, token=o.result, higher=highest.result)
