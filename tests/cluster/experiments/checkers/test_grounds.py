@@ -27,6 +27,14 @@ APPEND = (("append", "x", 1),)
 OPERATIONS_OF = {
     "register": [("write", 2, None), ("read", None, 2), ("cas", (2, 3), True)],
     "append": [("txn", APPEND, APPEND), ("txn", (("r", "x", None),), (("r", "x", (1,)),))],
+    "rw-register": [("rw-txn", *[(("w", "x", 4),)] * 2), ("rw-txn", (("r", "x", None),), (("r", "x", 4),))],
+    "set": [("add", 5, None), ("read", None, (5,))],
+    "counter": [("add", 6, None), ("read", None, 6)],
+    "bank": [("init", (1, 1), None), ("transfer", (0, 1, 1), True), ("read", None, (0, 2))],
+    "queue": [("enqueue", 7, None), ("dequeue", None, 7)],
+    "log": [("send", 8, 0), ("poll", (("x", 0),), (("x", ((0, 8),)),))],
+    "lock": [("acquire", ("a", 2), 1), ("release", "a", True)],
+    "unique-ids": [("generate", None, 1)],
 }
 OF_FAULTS = [name for name in CHECKS if name != "faults-hit"]
 
@@ -141,15 +149,18 @@ def with_own_client(name, *, fails="", **report):
     for type in READ_BY[name]:
         for kind, value, result in OPERATIONS_OF[type]:
             failed = {"outcome": "fail", "error": "NOAUTH"} if fails in (kind, "all") else {}
-            operations.append(op(kind, value, 3, 4, result, workload=type, **failed))
+            operations.append(op(kind, value, 3, 4, result, key="x", workload=type, **failed))
     own = {type: type for type in READ_BY[name]}
     return with_meta(run(operations=operations, finals={"clients": dict.fromkeys(own, report)}), own_clients=own)
 
 
 def reading(case, value):
-    """Returns the run in which every read finds this value."""
+    """Returns the run in which every read finds this value, or a sum that no write has changed."""
     results = {None: value, (("r", "x", None),): (("r", "x", (value,) if value else ()),)}
-    return replace(case, operations=tuple(replace(o, result=results.get(o.value, o.result)) for o in case.operations))
+    results[(("x", 0),)] = (("x", ((0, value),) if value else ()),)
+    sums = {"counter": {None: 0}, "bank": {None: (1, 1)}}
+    read = (replace(o, result=sums.get(o.workload, results).get(o.value, o.result)) for o in case.operations)
+    return replace(case, operations=tuple(read))
 
 
 @pytest.mark.parametrize("outcome", ["ok", "violated"])
@@ -170,7 +181,7 @@ def test_every_check_of_an_own_client_rests_on_the_application_and_the_client(na
         kinds = [kind for type in READ_BY[name] for kind, *_ in OPERATIONS_OF[type]]
         failing = ["all"] if name in MEASURES else kinds
         cases += [(with_own_client(name, fails=kind), "x NOAUTH)") for kind in failing]
-    if outcome == "ok" and name not in MEASURES:
+    if outcome == "ok" and name not in MEASURES and READ_BY[name] not in (("lock",), ("unique-ids",)):
         cases += [(reading(with_own_client(name), value), "returned a value that was written") for value in (None, 9)]
     for case, reason in cases:
         assert finding(case).outcome == "unknown", reason
@@ -179,15 +190,15 @@ def test_every_check_of_an_own_client_rests_on_the_application_and_the_client(na
 
 
 def test_each_check_that_reads_registers_or_lists_is_known_to_rest_on_own_clients():
-    of_locks_and_watches = {"lock-exclusive", "lease-not-early", "watch-order", "watch-complete", "failover"}
+    of_locks_and_watches = {"lease-not-early", "watch-order", "watch-complete", "failover"}
     of_locks_and_watches.add("watch-resumable")
     reading = {name for name, check in CHECKS.items() if "operations" in check.looks_at}
-    assert reading - of_locks_and_watches == set(READ_BY)
+    assert reading - of_locks_and_watches == {*READ_BY, *(name for name, needs in NEEDS.items() if needs.any_workload)}
 
 
 def test_only_a_check_of_events_names_kinds():
     assert {name for name, needs in NEEDS.items() if needs.kinds} <= set(OF_EVENTS)
-    assert len(AT_THE_END) == 6
+    assert len(AT_THE_END) == 7
 
 
 def test_a_gap_counts_only_where_a_check_rests_on_it(content):
