@@ -35,7 +35,8 @@ OperationFate = Literal["fresh", "stale", "written", "lost", "refused", "unanswe
 class AvailabilityRow:
     """Counts of one kind of operation (`what`) on one side. `period`: the partition's name, or "no partition";
     `strike`: its id. `refused`: failed without effect; `unanswered`: of unknown outcome. `staleness`: seconds for each
-    stale read, sorted. `lost`: acknowledged writes that were missing afterwards."""
+    stale read, sorted. `lost`: acknowledged writes that were missing afterwards. `may_be_stale`: they are reads of
+    registers, the only ones whose staleness is measured."""
 
     period: str
     strike: str
@@ -47,6 +48,7 @@ class AvailabilityRow:
     unanswered: int
     staleness: tuple[float, ...] = ()
     lost: int = 0
+    may_be_stale: bool = False
 
     @property
     def stale(self) -> int:
@@ -63,7 +65,7 @@ def operation_label(operation: Operation) -> str:
     """The kind of an operation with its consistency: "write", "cas", "linearizable read", ..."""
     if operation.asks_service:
         return f"HTTP {str(operation.value or 'GET').partition(' ')[0]}" if operation.is_http else "TCP"
-    return f"{operation.mode} {operation.kind}".strip()
+    return f"{operation.mode} {operation.function}".strip()
 
 
 class StalenessIndex:
@@ -95,9 +97,13 @@ class StalenessIndex:
         missed = self.first_missed(read)
         return read.start - missed.end if missed else 0.0
 
+    def is_measured(self, operation: Operation) -> bool:
+        """Returns whether it reads a register that was written, and not a set or a counter, for example."""
+        return operation.kind == "read" and operation.key in self._starts
+
     def first_missed(self, read: Operation) -> Operation | None:
         """Returns the first write that had certainly overwritten the value before the read began, if there is one."""
-        if read.kind != "read" or read.outcome != "ok" or read.key not in self._starts:
+        if read.outcome != "ok" or not self.is_measured(read):
             return None
         if read.result is None:
             known = self._ends.get((read.key, None), float("-inf"))
@@ -137,7 +143,8 @@ class Ledger(StalenessIndex):
         counts = (len(requests), outcomes["ok"], outcomes["fail"], outcomes["unknown"])
         ages = tuple(sorted(filter(None, map(self.staleness, sent))))
         lost = sum(self.fate(operation) == "lost" for operation in sent)
-        return AvailabilityRow(period, strike, side, operation_label(requests[0].operation), *counts, ages, lost)
+        label, may_be_stale = operation_label(requests[0].operation), any(map(self.is_measured, sent))
+        return AvailabilityRow(period, strike, side, label, *counts, ages, lost, may_be_stale)
 
 
 def _ending_first(one: Operation, other: Operation) -> Operation:
@@ -176,6 +183,8 @@ def availability_rows(run: Run) -> list[AvailabilityRow]:
             if band.since <= request.due < band.until:
                 in_partition = True
                 side = _side(operation.site, groups, run.meta.machines)
+                if operation.workload in run.meta.own_clients:
+                    side = _side_of_own_client(operation, groups.get(side) if band.strike.groups else None)
                 place = (band.strike.id, band.strike.name or band.strike.action, side, operation_label(operation))
                 rows.setdefault(place, []).append(request)
         if not in_partition:
@@ -203,6 +212,12 @@ def layout(band: Band, run: Run) -> dict[str, tuple[str, ...]]:
         word = "majority" if 2 * count > len(members) > 0 else "minority" if count else "without the store"
         named[f"{word}: {some_of(group)}"] = group
     return named
+
+
+def _side_of_own_client(operation: Operation, group: Sequence[str] | None) -> str:
+    """The majority of Capstan's store says nothing about an application. A client on neither side has a row of its
+    own, since it may speak to a pod on either."""
+    return some_of(group) if group else " at ".join(filter(None, (operation.client, operation.site)))
 
 
 def _side(site: str, groups: Mapping[str, Sequence[str]], machines: Mapping[str, str]) -> str:

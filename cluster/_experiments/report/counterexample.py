@@ -49,10 +49,12 @@ def drawings(finding: Finding, run: Run, limits: Limits) -> list[Drawing]:
         if cycle.nodes:
             found.append(cycle)
     numbers = valid_indexes(evidence.get("operations"), run.operations)
-    order = valid_indexes(evidence.get("order"), run.operations)
+    witnesses = valid_indexes(evidence.get("witnesses"), run.operations)
+    # Where a few operations prove the violation, the order of all the others would only hide them.
+    order = [] if numbers and evidence.get("anomaly") else valid_indexes(evidence.get("order"), run.operations)
     # Requests to a Service have no order to show, and the page's strip has drawn them already.
     if order or not all(run.operations[n].asks_service for n in numbers):
-        found.append(operation_lanes(numbers, order, run, limits.operations))
+        found.append(operation_lanes(numbers, order, run, limits.operations, witnesses))
     if evidence.get("intervals"):
         found.append(interval_lanes(evidence["intervals"], run))
     elif evidence.get("objects"):

@@ -6,23 +6,30 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
-from typing import Any
+from dataclasses import dataclass, field, replace
+from typing import Any, Literal
 
 from cluster._experiments.checkers.kubernetes.containers import container_runs
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import ObjectEvent, Run
-from cluster._experiments.report.page_data import summarize_object, text_of
+from cluster._experiments.report.page_data import summarize_object, text_of, texts_of
+from cluster._experiments.report.templates import shorten
 from cluster._kubernetes.api.meta import key_of
+
+MAX_LABEL, MAX_NAME, MAX_TEXT = 32, 22, 400
+"""Characters of a bar's label, of a row's name, and of a bar's description."""
+LETTER = 7 / 8.6
+"""The width of a character, in percent of the diagram."""
 
 
 @dataclass(frozen=True, slots=True)
 class Bar:
     """A bar from `left` on, both in percent of the diagram. `text`: its description. `open`: it has no known end.
 
-    `look`, for an operation: "placed" (in the legal order), "stuck" (cannot come after it), "left-out"; for others
-    "plain" or "wrong". `place`: number in the legal order, or 0; `point`: percent at which it may have taken effect."""
+    `look`, for an operation: "placed" (in the legal order), "stuck" (cannot come after it), "witness" (what a stuck
+    one contradicts), "left-out"; for others "plain" or "wrong". `place`: number in the legal order, or 0; `point`:
+    percent at which it may have taken effect. `beside`: where its label stands if that does not fit inside."""
 
     left: float
     width: float
@@ -32,12 +39,22 @@ class Bar:
     open: bool = False
     place: int = 0
     point: float | None = None
+    beside: Literal["", "left", "right"] = ""
+
+    @property
+    def is_marked(self) -> bool:
+        return self.look in ("stuck", "witness")
 
 
 @dataclass(slots=True)
 class Lane:
     name: str
     bars: list[Bar] = field(default_factory=list)
+
+    @property
+    def label(self) -> str:
+        """Its name, which is cut in the middle because the names of clients differ at their ends."""
+        return self.name if len(self.name) <= MAX_NAME else f"{self.name[:8]}...{self.name[11 - MAX_NAME :]}"
 
 
 @dataclass(slots=True)
@@ -60,11 +77,13 @@ class Lanes:
         return [(100 * n / count, f"{self.since + span * n / count:.{digits}f} s") for n in range(count + 1)]
 
 
-def operation_lanes(numbers: Sequence[int], order: Sequence[int], run: Run, most: int) -> Lanes:
-    """The operations with these `numbers`, the end of the longest legal `order`, and others near them in time; about
-    `most` in total."""
+def operation_lanes(
+    numbers: Sequence[int], order: Sequence[int], run: Run, most: int, witnesses: Sequence[int] = ()
+) -> Lanes:
+    """The operations with these `numbers`, their `witnesses`, the end of the longest legal `order`, and others near
+    them in time; about `most` in total."""
     focus = [run.operations[n] for n in numbers]
-    shown = dict.fromkeys([*numbers[:most], *order[-(most * 2 // 3) :]])
+    shown = dict.fromkeys([*numbers[:most], *witnesses[:most], *order[-(most * 2 // 3) :]])
     keys = {o.key for o in focus} or {run.operations[n].key for n in order}
     around = focus[0].start if focus else run.operations[order[-1]].start
     placed = set(order)
@@ -83,20 +102,41 @@ def operation_lanes(numbers: Sequence[int], order: Sequence[int], run: Run, most
     for n in sorted(shown, key=lambda n: run.operations[n].start):
         o = run.operations[n]
         lane = lanes.setdefault(o.client, Lane(o.client))
-        look = "stuck" if n in numbers else "placed" if n in placed else "left-out"
+        look = "stuck" if n in numbers else "placed" if n in placed else "witness" if n in witnesses else "left-out"
         point = span.percent(points[places[n] - 1]) if n in placed and points[places[n] - 1] >= since else None
         left, width = span.bar(o.start, o.end)
-        lane.bars.append(
-            Bar(left, width, abbreviate_operation(o), o.sentence(), look, math.isinf(o.end), places.get(n, 0), point)
-        )
+        label, text = shorten(abbreviate_operation(o), MAX_LABEL), shorten(o.sentence(), MAX_TEXT)
+        lane.bars.append(Bar(left, width, label, text, look, math.isinf(o.end), places.get(n, 0), point))
     names = sorted(lanes)
     path = [
         (span.percent(points[places[n] - 1]), names.index(run.operations[n].client))
         for n in order
         if n in shown and points[places[n] - 1] >= since
     ]
-    caption = f"The longest legal order has {counted(len(order), 'operation')}" if order else ""
-    return Lanes(since, until, [lanes[name] for name in names], path, caption, max(0, len(order) - len(path)))
+    skipped = len(order) - len(path) if order else len(set(numbers) - set(shown))
+    return Lanes(since, until, [_labelled(lanes[name]) for name in names], path, _caption(order, witnesses), skipped)
+
+
+def _caption(order: Sequence[int], witnesses: Sequence[int]) -> str:
+    if order:
+        return f"The longest legal order has {counted(len(order), 'operation')}"
+    marked = "What is red contradicts what is blue" if witnesses else "The red operations show the violation"
+    return f"{marked}, and grey operations are others of that time"
+
+
+def _labelled(lane: Lane) -> Lane:
+    """Returns the lane with labels beside its narrow marked bars, where they cover no other marked bar or label."""
+    marked = [bar for bar in lane.bars if bar.is_marked]
+    taken = [(bar.left, bar.left + bar.width) for bar in marked]
+    labelled = {}
+    for bar in marked:
+        room, end = LETTER * (len(bar.label) + 1), bar.left + bar.width
+        for since, until in ((end, end + room), (bar.left - room, bar.left)) if bar.width < room else ():
+            if since >= 0 and until <= 100 and not any(a < until and since < b for a, b in taken):
+                labelled[bar] = replace(bar, beside="right" if since == end else "left")
+                taken.append((since, until))
+                break
+    return Lane(lane.name, [labelled.get(bar, bar) for bar in lane.bars])
 
 
 def _points(order: Sequence[Operation]) -> list[float]:
@@ -138,14 +178,25 @@ class _Span:
 def abbreviate_operation(operation: Operation) -> str:
     """An operation in a few characters: "r 3", "w 4", "cas 3 4", or "r ?" without an answer."""
     if operation.kind == "read":
-        return f"r {text_of(operation.result) or 'nothing'}" if operation.outcome == "ok" else "r ?"
+        return f"r {texts_of(operation)[1] or 'nothing'}" if operation.outcome == "ok" else "r ?"
     if operation.kind == "write":
         return f"w {text_of(operation.value)}" + ("" if operation.outcome == "ok" else " ?")
     if operation.kind == "cas" and isinstance(operation.value, tuple) and len(operation.value) == 2:
         expected, new = operation.value
         text = f"cas {text_of(expected) or 'nothing'} {text_of(new)}"
         return text + {True: "", False: " no"}.get(operation.result, " ?")
-    return f"{operation.kind} {text_of(operation.value)}".strip()
+    return _abbreviate_other(operation) + {"ok": "", "fail": " failed", "unknown": " ?"}[operation.outcome]
+
+
+def _abbreviate_other(o: Operation) -> str:
+    if o.kind in ("txn", "rw-txn"):
+        steps = o.result or o.value or ()
+        return ", ".join(f"{step[0]} {text_of(step[-1])}".strip() for step in steps) or o.kind
+    if o.kind == "poll" and o.outcome == "ok":
+        return f"poll: {counted(sum(map(len, dict(o.result or ()).values())), 'message')}"
+    value, result = texts_of(o)
+    call = o.function if o.kind in ("acquire", "release", "poll") else f"{o.function} {value}".strip()
+    return f"{call}: {result}" if result and o.result is not True else call
 
 
 def object_lanes(named: Any, run: Run, most: int) -> Lanes:

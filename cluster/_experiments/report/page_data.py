@@ -31,6 +31,8 @@ MAX_TEXT_LENGTH = 120
 """Most characters of one value in a tooltip."""
 MESSAGE_ID_RANGE = 1 << 32
 """The higher bits of a message's id are the boot of its sender, which has a column of its own."""
+_FEW = 10
+"""The values of a read that can be counted at a glance."""
 _ROWS = 2048
 """Rows that are turned into columns at once."""
 _OPEN_REQUEST = re.compile(r"(-client-\d+)\.\d+$")
@@ -82,10 +84,11 @@ def operations_table(operations: Iterable[Operation], header: dict[str, Any]) ->
         if o.error:
             errors[str(texts.index_of(o.error))] = explain_error(o)
         took = -1 if (end := _end_of_waiting(o)) == NEVER else micros(end) - micros(o.start)
+        value, result = texts_of(o)
         return (
             micros(o.start), took, clients.index_of(o.client), o.process, kinds.index_of(o.kind), keys.index_of(o.key),
-            OUTCOMES.index(o.outcome), modes.index_of(o.mode), sites.index_of(o.site), texts.index_of(text_of(o.value)),
-            texts.index_of(text_of(o.result)), texts.index_of(o.error), labels.index_of(operation_label(o)), number,
+            OUTCOMES.index(o.outcome), modes.index_of(o.mode), sites.index_of(o.site), texts.index_of(value),
+            texts.index_of(result), texts.index_of(o.error), labels.index_of(operation_label(o)), number,
         )  # fmt: skip
 
     names = ("+start", "took", "client", "process", "kind", "key", "outcome", "mode", "site", "value", "result",
@@ -100,6 +103,24 @@ def operations_table(operations: Iterable[Operation], header: dict[str, Any]) ->
     }  # fmt: skip
     order = sorted(table["+number"], key=table["+start"].__getitem__)
     return _columns(names, zip(*(map(column.__getitem__, order) for column in table.values()), strict=True))
+
+
+def texts_of(o: Operation) -> tuple[str, str]:
+    """Returns the value and the result of an operation as people read them. Each is empty if there is none."""
+    value, result = o.value, o.result
+    if o.kind == "own":  # both are JSON text already
+        value, result = (None if text == "null" else text for text in (value[1], result))
+    elif o.kind == "transfer":
+        value, result = f"{value[2]} from {value[0]} to {value[1]}", "refused" if result is False else None
+    elif o.kind == "dequeue" and o.outcome == "ok" and result is None:
+        result = "empty"
+    elif o.kind == "acquire" and type(result) is int:
+        result = f"token {result}"
+    elif o.kind == "send" and result is not None:
+        result = f"offset {result}"
+    elif o.kind == "read" and isinstance(result, tuple) and len(result) > _FEW:
+        result = f"{len(result)} values: {text_of(result[:MAX_TEXT_LENGTH])}"
+    return text_of(value), text_of(result)
 
 
 def _end_of_waiting(operation: Operation) -> float:

@@ -14,6 +14,7 @@ from fnmatch import fnmatchcase
 
 from cluster._base.errors import REASONS
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
+from cluster._experiments.checkers.clients.left_out import LeftOut
 from cluster._experiments.checkers.clients.requests import (
     Request,
     Silence,
@@ -51,7 +52,7 @@ def count_requests(run: Run, requests: Iterable[Request]) -> list[OperationCount
     groups: dict[tuple[str, str, str], list[str]] = {}
     for request in requests:
         o = request.operation
-        groups.setdefault((_side(run, request) or o.site, o.kind, o.mode), []).append(request.outcome)
+        groups.setdefault((_side(run, request) or o.site, o.function, o.mode), []).append(request.outcome)
     return [
         OperationCounts(*group, len(found), found.count("ok"), found.count("fail"), found.count("unknown"))
         for group, found in sorted(groups.items())
@@ -68,7 +69,8 @@ def _side(run: Run, request: Request) -> str:
 class _Measurement:
     """The requests that count, the shares of their outcomes, and which limits those break.
 
-    `late` answers came when the fault was over, and `left_out` requests were interrupted."""
+    `late` answers came when the fault was over, `left_out` requests were interrupted, and the options have passed over
+    those that are `not_chosen`."""
 
     requests: Sequence[Request]
     answered: float
@@ -77,6 +79,7 @@ class _Measurement:
     silence: Silence
     late: int
     left_out: int
+    not_chosen: int
     too_few: bool
     too_many: bool
     too_long: bool
@@ -89,6 +92,8 @@ def _check_availability(run: Run, options: Options) -> Finding:
     figures = {"answered": found.answered, "refused": found.refused, "unanswered": found.unanswered}
     figures["silence"] = found.silence.seconds
     summary, sentences = _summary(found, options), _describe(run, found.requests, found.left_out)
+    if found.not_chosen:  # the summary is long already, and the scenario itself has asked for this
+        sentences.append(f"left out: {LeftOut.NOT_CHOSEN.describe(found.not_chosen)}")
     finding = Finding("availability", "ok", summary, len(found.requests), sentences, {}, figures)
     if all(options[limit] is None for limit in ("atLeast", "atMost", "within")):
         return replace(finding, outcome="unknown", summary=f"{summary}; no limit is set")
@@ -98,7 +103,8 @@ def _check_availability(run: Run, options: Options) -> Finding:
 def _measure(run: Run, options: Options) -> _Measurement | None:
     """Decides whether the limits are kept. Returns None if no request counts."""
     chosen, unfinished = counted_windows(run, options["during"]), interrupted(run)
-    matching = [r for r in requests_of(run.operations) if of_these_clients(run, r, options)]
+    due = list(requests_of(run.operations))
+    matching = [r for r in due if of_these_clients(run, r, options)]
     left_out = {r.number for r in matching if r.number in unfinished and in_any_window(r.due, chosen)}
     matching = [r for r in matching if r.number not in unfinished]
     requests = [r for r in matching if in_any_window(r.due, chosen)]
@@ -117,6 +123,7 @@ def _measure(run: Run, options: Options) -> _Measurement | None:
         silence,
         late,
         len(left_out),
+        sum(r.number not in unfinished for r in due) - len(requests),
         too_few=least is not None and answered < least,
         too_many=most is not None and (counts["ok"] - late) / len(requests) > most,
         too_long=within is not None and silence.seconds > within,
@@ -166,7 +173,7 @@ def _sites(run: Run, found: _Measurement) -> list[str]:
 def of_these_clients(run: Run, request: Request, options: Options) -> bool:
     """Returns whether the options `workload`, `site`, `kind` and `mode` select it."""
     o, workload, site = request.operation, options["workload"], options["site"]
-    if options["kind"] not in ("", o.kind) or options["mode"] not in ("", o.mode):
+    if options["kind"] not in ("", o.function) or options["mode"] not in ("", o.mode):
         return False
     at_site = not site or fnmatchcase(o.site, site) or _side(run, request) == site
     return at_site and (not workload or workload_of(o) == workload)

@@ -27,6 +27,10 @@ class LeftOut(Enum):
     NO_FINAL_VALUE = ("write", "whose key was not read afterwards")
     REFUSED = ("request", "that failed")
 
+    def describe(self, count: int) -> str:
+        noun, rest = self.value
+        return f"{counted(count, noun)} {rest}"
+
 
 def with_left_out(finding: Finding, reasons: Iterable[LeftOut]) -> Finding:
     """Returns the finding with a clause on the operations that were left out, each of which has one of the `reasons`.
@@ -35,7 +39,7 @@ def with_left_out(finding: Finding, reasons: Iterable[LeftOut]) -> Finding:
     counts = Counter(reasons)
     if not counts:
         return finding
-    parts = (f"{counted(counts[each], each.value[0])} {each.value[1]}" for each in LeftOut if each in counts)
+    parts = (each.describe(counts[each]) for each in LeftOut if each in counts)
     clause = f"{'also ' if 'leftOut' in finding.figures else ''}left out: {', '.join(parts)}"
     figures = {**finding.figures, "leftOut": finding.figures.get("leftOut", 0.0) + counts.total()}
     if finding.outcome == "ok":

@@ -109,8 +109,9 @@ const Operations = {
     const key = names.keys[table.key[i]];
     const value = names.texts[table.value[i]];
     const result = names.texts[table.result[i]];
+    const name = kind === "own" ? names.labels[table.label[i]] : kind;
     if (kind === "read" && table.outcome[i]) return `${key}: ${names.texts[table.error[i]] || "no answer"}`;
-    return kind === "read" ? `${key} = ${result || "nothing"}` : kind === "write" ? `${key} := ${value}` : `${kind} ${key}`;
+    return kind === "read" ? `${key} = ${result || "nothing"}` : kind === "write" ? `${key} := ${value}` : `${name} ${key}`;
   },
 
   find(x, y) {
@@ -142,9 +143,10 @@ const Operations = {
     const reason = names.texts[table.error[i]];
     const open = table.took[i] < 0 && this.next[i] === names.stopped;
     const error = names.errors[table.error[i]] || reason || (open ? "still open when the clients stopped" : "");
+    const key = names.keys[table.key[i]];
     const site = names.sites[table.site[i]];
     return [
-      `${names.labels[table.label[i]]} of ${names.keys[table.key[i]]}${value ? `: ${value}` : ""}`,
+      `${names.labels[table.label[i]]}${key ? ` of ${key}` : ""}${value ? `: ${value}` : ""}`,
       `${outcome}${took}${error ? `: ${error}` : ""}`,
       result || (kind === "read" && !table.outcome[i]) ? `result: ${result || "nothing"}` : "",
       `${names.rows[names.rowOf[table.client[i]]]} (process ${table.process[i]})${site ? ` at ${site}` : ""}, started at ${seconds(start, 0.01)}`,

@@ -15,6 +15,7 @@ from cluster._experiments.checkers.registry import check_named
 from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import ContainerLog, Run
 from cluster._experiments.report.availability import StalenessIndex
+from cluster._experiments.report.counterexample import valid_indexes
 from cluster._experiments.report.explanation import faults, pods, services
 from cluster._experiments.report.explanation.pod_network import loopback_hints
 from cluster._experiments.report.explanation.scope import SYSTEM, Scope, scope_of
@@ -26,20 +27,23 @@ AROUND = 5.0
 ROUTINE = 3
 """A line of a log is routine if it came so many times before any fault that is shown."""
 MAX_MISTAKES = 4
-_NUMBER = re.compile(r"\d+")
+_NUMBER = re.compile(r"\b(?:0x)?[0-9a-f]{4,}\b|\d+")
+"""A number, or the hexadecimal ID of a session or a connection."""
 
 
 def client_problems(run: Run) -> Iterator[Section]:
     """Yields a section for each workload whose clients could not do their work."""
     for workload in run.meta.own_clients:
         report = own_clients.report_of(run, workload)
-        finals = [o for o in run.operations if o.workload == workload and o.mode == FINAL_MODE]
+        last = {o.client: o for o in run.operations if o.workload == workload and o.mode == FINAL_MODE}
+        failed = [o for o in last.values() if o.outcome != "ok"]
         why = report and (report["problem"] or own_clients.never_done(run, workload, each_kind=True))
-        if not why and finals and finals[-1].outcome != "ok":
-            why = f"the final reads failed ({finals[-1].error or 'no answer'})"
+        if not why and failed:
+            whose = f" of {some_of([o.client for o in failed])}" if len(failed) < len(last) else ""
+            why = f"the final reads{whose} failed ({failed[-1].error or 'no answer'})"
         if not why:
             continue
-        sentences = [f"{why if report['problem'] else why[0].upper() + why[1:]}."]
+        sentences = [f"{why if report.get('problem') else why[0].upper() + why[1:]}."]
         if not any(o.outcome == "ok" and o.workload == workload for o in run.operations):
             sentences += _ways_to_the_system(run)
         else:
@@ -73,29 +77,47 @@ def violations(run: Run, verdict: Verdict) -> Iterator[Section]:
     """Yields a section for each check of data that the operations of own clients have violated."""
     shown = set()
     for finding in (result.finding for result in verdict.results):
-        numbers = [n for n in finding.evidence.get("operations", ()) if 0 <= n < len(run.operations)]
-        found = [
-            o for n in numbers if (o := run.operations[n]).workload in run.meta.own_clients and o.mode != FINAL_MODE
-        ]
-        is_new = not check_named(finding.check).needs.requests and tuple(numbers) not in shown
+        found = _of_own_clients(run, finding.evidence.get("operations"))
+        is_new = not check_named(finding.check).needs.requests and found not in shown
         if finding.outcome == "violated" and found and is_new:
-            shown.add(tuple(numbers))
-            yield _violation(run, finding, found)
+            shown.add(found)
+            yield _violation(run, finding, [run.operations[n] for n in found])
 
 
-def _violation(run: Run, finding: Finding, found: Sequence[Operation]) -> Section:
+def _of_own_clients(run: Run, numbers: object) -> tuple[int, ...]:
+    return tuple(
+        n for n in valid_indexes(numbers, run.operations) if run.operations[n].workload in run.meta.own_clients
+    )
+
+
+def _violation(run: Run, finding: Finding, evidence: Sequence[Operation]) -> Section:
+    # A final read shows the damage long after it was done, so the time is taken from what it contradicts.
+    witnesses = [run.operations[n] for n in _of_own_clients(run, finding.evidence.get("witnesses"))]
+    found = [o for o in evidence if o.mode != FINAL_MODE] or [o for o in witnesses[-1:] if o.mode != FINAL_MODE]
+    if not found:
+        return _violation_at_the_end(run, finding, evidence)
     since = finding.figures.get("lostFrom", min(o.start for o in found))
     until = finding.figures.get("lostUntil", max(o.start if o.end == math.inf else o.end for o in found))
     # A write is lost after it was acknowledged, and no operation tells when. Any other violation is over by `until`.
-    last = until + AROUND if "lostUntil" in finding.figures else until
+    is_loss = "lostUntil" in finding.figures or any(o.mode == FINAL_MODE for o in evidence)
+    last = until + AROUND if is_loss else until
     scope = scope_of(run, (), found)
     near = faults.in_force(run, scope, since - AROUND, last)
     sentences = faults.listed(run, near) or [f"No fault was in force then, or in the {AROUND:g} s before."]
+    if is_loss and not near:
+        sentences += faults.listed(run, faults.in_force(run, scope, last, run.meta.seconds))
     sentences += _stale_reads(run, found)
     if sites := sorted({o.site for o in found} - {""}):
         sentences.append(f"The operations that show it came from clients on {some_of(sites)}.")
     logs = _unusual_logs(run, scope, min(since, near[0].since), last) if near else []
     return section(_title(finding, since, until), since, until, sentences, logs)
+
+
+def _violation_at_the_end(run: Run, finding: Finding, finals: Sequence[Operation]) -> Section:
+    time = min(o.start for o in finals)
+    before = faults.listed(run, faults.in_force(run, scope_of(run, (), finals), 0.0, time))
+    sentences = ["The final reads show it, but not when it began.", *(before or ["The run had no fault."])]
+    return section(_title(finding, time, time), time, time, sentences, ())
 
 
 def _stale_reads(run: Run, found: Sequence[Operation]) -> list[str]:
@@ -109,18 +131,29 @@ def _stale_reads(run: Run, found: Sequence[Operation]) -> list[str]:
 
 def _unusual_logs(run: Run, scope: Scope, since: float, until: float) -> list[Excerpt]:
     """Returns what the busiest pods wrote in that time, without their routine, such as the lines about probes."""
-    logs = tuple(_without_routine(log, since) for log in run.logs if log.pod and scope.has("Pod", log.pod))
+    logs = without_routine([log for log in run.logs if log.pod and scope.has("Pod", log.pod)], since)
     written = Counter(log.pod for log in logs for time, _ in log.lines if since <= time <= until)
     known = pods.objects_at(observer_events(run), run.meta.seconds).by_kind("Pod")
     busiest = [known[key] for key, _ in written.most_common() if key in known and not key.startswith(f"{SYSTEM}/")]
     return pods.excerpts(replace(run, logs=logs), [pods.Replicas(pod, 1) for pod in busiest], since, until)
 
 
-def _without_routine(log: ContainerLog, since: float) -> ContainerLog:
-    """Leaves out the lines that the container had written several times before `since`, apart from their numbers."""
-    before = Counter(_NUMBER.sub("", text) for time, text in log.lines if time < since)
-    return replace(log, lines=tuple(line for line in log.lines if before[_NUMBER.sub("", line[1])] < ROUTINE))
+def without_routine(logs: Sequence[ContainerLog], since: float) -> tuple[ContainerLog, ...]:
+    """Leaves out the lines that a container had written several times before `since`, apart from their numbers.
+
+    What is routine for one counts for all of its name, since a container that was restarted has a new log."""
+    routine = set()
+    for log in (log for log in logs if log.pod):
+        before = Counter(_NUMBER.sub("", text) for time, text in log.lines if time < since)
+        routine |= {(log.container, text) for text, count in before.items() if count >= ROUTINE}
+    return tuple(
+        replace(
+            log, lines=tuple(line for line in log.lines if (log.container, _NUMBER.sub("", line[1])) not in routine)
+        )
+        for log in logs
+    )
 
 
 def _title(finding: Finding, since: float, until: float) -> str:
-    return f"Violation of {finding.check} from {since:.1f} s to {until:.1f} s"
+    when = f"at {since:.1f} s" if round(since, 1) == round(until, 1) else faults.during(since, until)
+    return f"Violation of {finding.check} {when}"

@@ -53,9 +53,11 @@ def _foremost(sentences: Sequence[str]) -> list[str]:
 
 def as_lines(sections: Sequence[Section]) -> list[str]:
     lines, left_out = [], len(sections) > SECTIONS
+    shown: set[Excerpt] = set()
     for part in sections[:SECTIONS]:
         lines += [f"{part.title}:", *(f"  {sentence}" for sentence in _foremost(part.sentences))]
-        for log in part.logs[:LOGS]:
+        for log in (log for log in part.logs[:LOGS] if log not in shown):
+            shown.add(log)
             lines += [f"  {log.title}:", *(f"    | {line}".rstrip() for line in log.lines[-LINES:])]
         left_out |= len(part.sentences) > SENTENCES or len(part.logs) > LOGS
     return [*lines, "The report has more of this explanation."] if left_out else lines

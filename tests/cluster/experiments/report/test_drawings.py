@@ -39,7 +39,7 @@ def violating() -> tuple[Run, Finding]:
 
 def test_an_operation_without_a_place_in_the_order_is_shown_with_others_near_it() -> None:
     run, finding = violating()
-    (lanes,) = drawings(finding, run, LIMITS)
+    (lanes,) = draw({name: finding.evidence[name] for name in ("operations", "order")}, run)
     assert isinstance(lanes, Lanes)
     bars = [bar for lane in lanes.lanes for bar in lane.bars]
     assert sum(bar.look == "stuck" for bar in bars) == 1
@@ -54,6 +54,36 @@ def test_an_operation_without_a_place_in_the_order_is_shown_with_others_near_it(
     for bar in placed:
         assert bar.point is not None
         assert bar.left - 0.01 <= bar.point <= bar.left + bar.width + 0.01
+
+
+def test_an_anomaly_is_shown_with_what_it_contradicts_and_without_an_order() -> None:
+    run, finding = violating()
+    (lanes,) = drawings(finding, run, LIMITS)
+    assert isinstance(lanes, Lanes)
+    for look, name in (("stuck", "operations"), ("witness", "witnesses")):
+        texts = {bar.text for lane in lanes.lanes for bar in lane.bars if bar.look == look}
+        assert texts == {run.operations[n].sentence() for n in finding.evidence[name]} != set()
+    assert not lanes.path
+
+
+@pytest.mark.parametrize(
+    ("kind", "value", "result", "label"),
+    [
+        ("add", 3, None, "add 3"),
+        ("read", None, tuple(range(11)), "r 11 values: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10]"),
+        ("transfer", (0, 1, 5), True, "transfer 5 from 0 to 1"),
+        ("transfer", (0, 1, 5), False, "transfer 5 from 0 to 1: refused"),
+        ("dequeue", None, None, "dequeue: empty"),
+        ("acquire", ("a", 2), 0, "acquire: token 0"),
+        ("generate", None, 7, "generate: 7"),
+        ("rw-txn", (("r", "x", None), ("w", "y", 2)), (("r", "x", 1), ("w", "y", 2)), "r 1, w 2"),
+        ("send", 9, 0, "send 9: offset 0"),
+        ("poll", (("x", 0),), (("x", ((0, 9), (1, 8))),), "poll: 2 messages"),
+        ("own", ("cas", "null"), '{"paid": true}', 'cas: {"paid": true}'),
+    ],
+)
+def test_a_label_has_the_words_of_its_workload(kind: Any, value: Any, result: Any, label: str) -> None:
+    assert abbreviate_operation(Operation("c", 0, kind, "x", value, 0, 1, "ok", result)) == label
 
 
 def test_all_bars_are_within_the_diagram() -> None:
