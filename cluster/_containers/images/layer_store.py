@@ -41,6 +41,13 @@ def checksum(layer: Path) -> bytes:
     return b"%s\n" % whole.hexdigest().encode()
 
 
+def has_checksum(layer: Path, expected: bytes) -> bool:
+    try:
+        return checksum(layer) == expected
+    except OSError:
+        return False
+
+
 def seal(staged: Sequence[Path]) -> None:
     """Writes the checksum of each new layer beside it, and makes both durable."""
     for layer in staged:
@@ -68,7 +75,7 @@ class LayerStore:
             return "unrecorded"
         except OSError:
             return "damaged"
-        return "whole" if self._matches(name, recorded) else "damaged"
+        return "whole" if has_checksum(self._layers / name, recorded) else "damaged"
 
     def adopt(self, staged: Sequence[Path]) -> None:
         """Moves sealed layers in. A layer of the same name stays if it has the same content, and is replaced if not."""
@@ -76,7 +83,7 @@ class LayerStore:
             make_folder(folder)
         for source in staged:
             target = self._layers / source.name
-            if not self._matches(source.name, _seal_of(source).read_bytes()):
+            if not has_checksum(target, _seal_of(source).read_bytes()):
                 if os.path.lexists(target):
                     make_folder(self._replaced)
                     _move(target, self._replaced / f"{source.name}.{os.urandom(4).hex()}")
@@ -95,12 +102,6 @@ class LayerStore:
         for record in list(self._checksums.glob("*")):
             if record.name not in used:
                 record.unlink()
-
-    def _matches(self, name: str, expected: bytes) -> bool:
-        try:
-            return checksum(self._layers / name) == expected
-        except OSError:
-            return False
 
 
 def _move(layer: Path, target: Path) -> None:

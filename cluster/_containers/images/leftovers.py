@@ -26,22 +26,22 @@ def working_in(folder: Path) -> Iterator[None]:
 
 def abandoned_stagings(root: Path) -> list[Path]:
     """Returns the folders in which loads, pulls and builds were unpacking when they were killed."""
-    return [folder for folder in sorted(root.glob("staging/*")) if not _is_locked(folder)]
+    return [folder for folder in sorted(root.glob("staging/*")) if not is_locked(folder)]
 
 
 def leftovers(root: Path) -> list[Path]:
     """Returns all that no running command needs, including the downloads that a later pull could resume."""
     found = abandoned_stagings(root)
-    if not _is_locked(root / "lock"):
+    if not is_locked(root / "lock"):
         found += root.glob("work")
     return found + [
         file
         for file in sorted(root.glob("downloads/*"))
-        if file.suffix != ".lock" and not _is_locked(file.with_name(f"{file.name}.lock"))
+        if file.suffix != ".lock" and not is_locked(file.with_name(f"{file.name}.lock"))
     ]
 
 
-def _is_locked(path: Path) -> bool:
+def is_locked(path: Path) -> bool:
     try:
         fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
     except (FileNotFoundError, PermissionError):

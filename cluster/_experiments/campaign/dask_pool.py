@@ -77,45 +77,51 @@ def question() -> Callable[[], str]:
     return there
 
 
+def connect(where: str, version: str) -> Any:
+    """Returns a client of the scheduler. Raises UsageError unless it has workers, all with this version of Capstan."""
+    address = parse(where)
+    try:
+        distributed: Any = importlib.import_module("distributed")
+    except ImportError:
+        raise UsageError("Dask is not installed here", place="--on", remedy="pip install 'capstan[dask]'") from None
+    try:
+        client = distributed.Client(address, timeout=CONNECT, set_as_default=False)
+    except OSError as error:
+        text = f"no Dask scheduler answers at {where}: {str(error).splitlines()[0]}"
+        raise UsageError(text, place="--on", remedy="start one: dask scheduler, dask worker") from None
+    try:
+        versions: dict[str, str] = client.run(question())
+        if not versions:
+            raise UsageError(f"the scheduler at {where} has no workers", place="--on", remedy="dask worker HOST:PORT")
+        for worker, found in sorted(versions.items()):
+            check_version(worker, found, version)
+    except BaseException:
+        client.close()
+        raise
+    return client
+
+
+def check_version(worker: str, found: str, version: str) -> None:
+    """Raises UsageError unless the worker's answer to the `question` is this version."""
+    if not found:
+        raise UsageError(f"capstan is not installed on {worker}", place="--on", remedy=SAME)
+    if found != version:
+        raise UsageError(f"{worker} has another capstan ({found}) than this one ({version})", place="--on", remedy=SAME)
+
+
 class DaskPool:
     """`where`: "dask://HOST:PORT" of a scheduler."""
 
     def __init__(self, job: Job, where: str) -> None:
-        address = parse(where)
-        try:
-            distributed: Any = importlib.import_module("distributed")
-        except ImportError:
-            raise UsageError("Dask is not installed here", place="--on", remedy="pip install 'capstan[dask]'") from None
-        try:
-            self._client = distributed.Client(address, timeout=CONNECT, set_as_default=False)
-        except OSError as error:
-            text = f"no Dask scheduler answers at {where}: {str(error).splitlines()[0]}"
-            raise UsageError(text, place="--on", remedy="start one: dask scheduler, dask worker") from None
         self._job = job
         self._version = source()
+        self._client = connect(where, self._version)
         self._waiting: deque[list[Task]] = deque()
         self._flying: dict[Any, list[Task]] = {}
         self._suspects: deque[Task] = deque()
         self._alone = False
         """Is the one task that is under way a suspect?"""
         self._ready: queue.SimpleQueue[Any] = queue.SimpleQueue()
-        try:
-            self._check(where)
-        except BaseException:
-            self._client.close()
-            raise
-
-    def _check(self, where: str) -> None:
-        """UsageError unless there are workers, and every one has this very capstan."""
-        versions: dict[str, str] = self._client.run(question())
-        if not versions:
-            raise UsageError(f"the scheduler at {where} has no workers", place="--on", remedy="dask worker HOST:PORT")
-        for worker, version in sorted(versions.items()):
-            if not version:
-                raise UsageError(f"capstan is not installed on {worker}", place="--on", remedy=SAME)
-            if version != self._version:
-                text = f"{worker} has another capstan ({version}) than this one ({self._version})"
-                raise UsageError(text, place="--on", remedy=SAME)
 
     @property
     def size(self) -> int:
