@@ -325,7 +325,8 @@ def _erlang(layer, glibc, applications=("kernel", "stdlib", "compiler")):
     names = ("beam.smp", "erlexec", "erl_child_setup", "inet_gethost", "epmd")
     native = sorted(path for name in applications for path in home.glob(f"lib/{name}-*/priv/lib/*.so"))
     layer.programs([home / "bin/escript", *(runtime / name for name in names), *native], glibc)
-    layer.copy_all(home, "bin/erl", "bin/*.boot", "releases/**/*", *(f"lib/{name}-*/ebin/*" for name in applications))
+    layer.copy_all(home, "**/bin/erl", "bin/*.boot", "releases/**/*")
+    layer.copy_all(home, *(f"lib/{name}-*/ebin/*" for name in applications))
     return {"Env": [f"PATH={PATH}:{home}/bin:{runtime}"]}
 
 

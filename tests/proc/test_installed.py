@@ -106,7 +106,8 @@ def test_shipped_scenarios_are_listed(installed: Installed) -> None:
     real = {f"real/{file.stem}" for file in (ROOT / "scenarios").glob("real/*.yaml")}
     assert {story["name"] for story in stories} == {file.stem for file in (ROOT / "scenarios").glob("*.yaml")} | real
     (folder,) = installed.programs.parent.glob("lib/*/site-packages/cluster/scenarios")
-    assert len(list(folder.rglob("*.yaml"))) == len(list((ROOT / "scenarios").rglob("*.yaml")))
+    for pattern in ("*.yaml", "real/*/client.py", "real/*/README.md"):
+        assert len(list(folder.rglob(pattern))) == len(list((ROOT / "scenarios").rglob(pattern))) > 0
     assert [story["title"] for story in stories if "cannot be read" in story["title"]] == []
     assert installed.run("scenario", "show", STORY) == (ROOT / "scenarios" / f"{STORY}.yaml").read_text()
 

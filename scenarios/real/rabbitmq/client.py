@@ -7,7 +7,7 @@ import sys
 try:
     import pika
 except ImportError:
-    sys.exit(f"the client needs a library: {sys.executable} -m pip install pika")
+    sys.exit(f"the client needs a library: {sys.executable} -m pip install 'pika<2'")
 
 node = pika.URLParameters(f"amqp://client:not-a-secret@rabbitmq-{int(os.environ['CAPSTAN_CLIENT']) % 3}.rabbitmq")
 kind, connection, channel = os.environ["QUEUE_TYPE"], None, None

@@ -60,6 +60,12 @@ spec:
         - {name: RABBITMQ_ERLANG_COOKIE, value: not-a-secret}
         # One scheduler that does not spin while it waits leaves the processors to the other nodes.
         - {name: RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS, value: +S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none}
+        startupProbe:
+          # A node does not sync all that it writes at its start. This does, as soon as port 5672 (hexadecimal 1628) is open.
+          exec: {command: [sh, -c, 'grep -q ":1628 " /proc/net/tcp* && find /var/lib/rabbitmq/mnesia -type f -exec sync {} +']}
+          periodSeconds: 1
+          timeoutSeconds: 10
+          failureThreshold: 300
         # A node opens this port last, when it has joined the cluster.
         readinessProbe: {tcpSocket: {port: 5672}, periodSeconds: 1, timeoutSeconds: 3, failureThreshold: 1}
         volumeMounts:
