@@ -25,8 +25,7 @@ from cluster._world.sim.schedule import parse_schedule
 def command(scenario: Scenario, *, file: str, world: str, output: str, **flags: Any) -> int:
     """Checks the options of `run`, and runs the campaign that they describe."""
     if world not in ("", "sim"):
-        text = f"a campaign needs runs that repeat, and those of {world} do not"
-        raise UsageError(text, place="--world", remedy="--world sim")
+        raise UsageError(f"unknown world {world!r}", place="--world", remedy="one of sim, proc")
     if output not in ("", "json"):
         raise UsageError(f"no output {output!r} of a campaign", place="-o", remedy="json")
     seed = scenario.seed if flags.get("seed") is None else flags["seed"]

@@ -79,12 +79,16 @@ class ProgressPrinter:
             print("\n".join(lines(self.statistics, self._replay)), file=self._out, flush=True)
 
 
-def lines(statistics: CampaignStatistics, replay: Replay) -> list[str]:
-    """The summary, line by line."""
+def outcomes_line(statistics: CampaignStatistics) -> str:
     total = len(statistics.seeds)
     stopped = ", interrupted" if statistics.interrupted else ""
     counts = ", ".join(f"{statistics.outcomes[name]} {name}" for name in ("holds", "violated", "unknown"))
-    found = [*coverage_lines(statistics.coverage), f"{statistics.done} of {total} seeds{stopped}: {counts}"]
+    return f"{statistics.done} of {total} seeds{stopped}: {counts}"
+
+
+def lines(statistics: CampaignStatistics, replay: Replay) -> list[str]:
+    """The summary, line by line."""
+    found = [*coverage_lines(statistics.coverage), outcomes_line(statistics)]
     found += [f"    {count} x {check}" for check, count in statistics.checks.most_common()]
     firsts: dict[str, Result] = {}
     for result in sorted(statistics.failures, key=lambda r: r.seed):

@@ -1,4 +1,4 @@
-"""`capstan hunt` on real containers: its options, and what it prints."""
+"""`capstan hunt` and `run --seeds` on real containers: their options, and what they print."""
 
 from __future__ import annotations
 
@@ -20,16 +20,18 @@ from cluster._entrances.admin.pod_network_choice import best_pod_network
 from cluster._entrances.admin.real_hunt import hunt as real
 from cluster._entrances.admin.real_hunt.folder import HuntFolder
 from cluster._entrances.admin.real_hunt.hunt import FOUND, Case, RealHunt, RealOptions
+from cluster._entrances.admin.real_hunt.repetition import repeat
 from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.session import STATE
 from cluster._entrances.cli.campaign import processes
-from cluster._entrances.cli.campaign_progress import ProgressPrinter, elapsed_text
+from cluster._entrances.cli.campaign_progress import ProgressPrinter, elapsed_text, outcomes_line
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
 from cluster._entrances.cli.hunt_progress import hits_line, judged_lines
 from cluster._experiments.campaign.artifacts import MINIMAL
 from cluster._experiments.campaign.driver import check_new_folder
 from cluster._experiments.campaign.real_shrink import Rate
 from cluster._experiments.campaign.result import Result
+from cluster._experiments.campaign.seeds import parse as parse_seeds
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.run_directory import REPORT
@@ -71,18 +73,48 @@ def scenario_of_options(flags: dict[str, Any]) -> Scenario:
 def start(scenario: Scenario, seeds: range, seconds: float, flags: dict[str, Any], *, as_json: bool) -> int:
     """Begins a hunt, and returns its exit status. Raises UsageError before anything is written."""
     require_linux()
-    if flags["schedule"]:
-        raise UsageError("is for the simulator only", place="--schedule", remedy="leave it out")
     options = _options(flags)
-    check_new_folder(flags["directory"])
     if scenario.shape.pod_network is None:
         network, sentence = best_pod_network()
         scenario = with_pod_network(scenario, network)
         notice(f"note: {sentence}")
-    real.check_possible(scenario, seeds.start)
-    name = f"{scenario.name.replace('/', '-')}-hunt"
-    folder = HuntFolder(Path(flags["directory"]) if flags["directory"] else new_folder(Path(STATE) / RUNS, name))
+    folder = _checked_folder(scenario, seeds, flags, flags["directory"], "hunt")
     return _carry_out(RealHunt(scenario, real.begin(scenario, seeds, seconds), folder, options), as_json=as_json)
+
+
+def _checked_folder(scenario: Scenario, seeds: range, flags: dict[str, Any], named: str, suffix: str) -> HuntFolder:
+    """Returns the folder for the runs. Raises UsageError if they cannot be made."""
+    if flags["schedule"]:
+        raise UsageError("is for the simulator only", place="--schedule", remedy="leave it out")
+    check_new_folder(named)
+    real.check_possible(scenario, seeds.start)
+    name = f"{scenario.name.replace('/', '-')}-{suffix}"
+    return HuntFolder(Path(named) if named else new_folder(Path(STATE) / RUNS, name))
+
+
+def run_seeds(scenario: Scenario, flags: dict[str, Any], *, as_json: bool) -> int:
+    """Carries out `run --seeds` on real processes, and returns its exit status."""
+    require_linux()
+    if flags["shrink"]:
+        remedy = "leave it out; `hunt` shrinks the faults that it has drawn"
+        raise UsageError("a fixed timeline is shrunk only in the simulator", place="--shrink", remedy=remedy)
+    if flags["keep"] and flags["directory"]:
+        raise UsageError("both name the folder for the runs", place="--keep", remedy="leave out --out")
+    if flags["on"] and not flags["on"].startswith("dask:"):
+        raise UsageError("each seed needs a cluster of its own", place="--on", remedy="dask://HOST:PORT")
+    seeds = parse_seeds(flags["seeds"] or "1", scenario.seed if flags["seed"] is None else flags["seed"])
+    jobs, folder = _jobs(flags), _checked_folder(scenario, seeds, flags, flags["keep"] or flags["directory"], "seeds")
+
+    def show(result: Result) -> None:
+        report = folder.record(real.name_of(result.seed)) / REPORT
+        print(printable(_result_line(result)) + f"\n    report: {report}" * report.exists(), flush=True)
+
+    statistics = repeat(scenario, seeds, folder, jobs, flags["on"], (lambda result: None) if as_json else show)
+    if as_json:
+        print(json.dumps({**statistics.data(), "folder": str(folder.path)}, indent=1))
+    else:
+        print(outcomes_line(statistics))
+    return INTERRUPTED if statistics.interrupted else OF_OUTCOME[statistics.outcome]
 
 
 def resume(file: str, flags: dict[str, Any], *, as_json: bool) -> int:
@@ -102,14 +134,17 @@ def resume(file: str, flags: dict[str, Any], *, as_json: bool) -> int:
 
 def _options(flags: dict[str, Any]) -> RealOptions:
     shrink = parse_duration(flags["shrink"], place="--shrink-for") if flags["shrink"] else SECONDS
-    jobs = 0 if flags["jobs"] == "auto" else processes(flags["jobs"])
-    return RealOptions(jobs, flags["on"], shrink, flags["until_first"])
+    return RealOptions(_jobs(flags), flags["on"], shrink, flags["until_first"])
+
+
+def _jobs(flags: dict[str, Any]) -> int:
+    return 0 if flags["jobs"] == "auto" else processes(flags["jobs"])
 
 
 def _carry_out(hunt: RealHunt, *, as_json: bool) -> int:
     printer = _Printer(hunt, quiet=as_json)
     printer.say(_opening(hunt), *(f"note: {each}" for each in hunt.tally.scope.notes))
-    hunt.on_tick, hunt.on_result = printer.tick, printer.result
+    hunt.on_tick, hunt.on_result = printer.tick, lambda result: printer.say(_result_line(result))
     hunt.on_searched = lambda: printer.say("", *_summary(hunt))
     hunt.on_chosen = lambda case: printer.say("", f"{case.kind}: seed {case.first.seed} is run again, and shrunk")
     hunt.on_shrunk = lambda case: printer.say(*(f"    {line}" for line in _shrunk(hunt, case)))
@@ -136,9 +171,10 @@ class _Printer(ProgressPrinter):
     def tick(self, running: int) -> None:
         self._draw(f"{elapsed_text(time.monotonic() - self._began)}: {counted(running, 'run')} under way")
 
-    def result(self, result: Result) -> None:
-        reason = "" if result.outcome == "holds" else f": {result.reason}"
-        self.say(f"seed {result.seed} ({result.theme}, {result.real:.0f} s): {result.outcome}{reason}")
+
+def _result_line(result: Result) -> str:
+    reason = "" if result.outcome == "holds" else f": {result.reason}"
+    return f"seed {result.seed} ({result.theme and f'{result.theme}, '}{result.real:.0f} s): {result.outcome}{reason}"
 
 
 def _opening(hunt: RealHunt) -> str:

@@ -50,6 +50,7 @@ from cluster._experiments.scenario.components import (
     with_pod_network,
 )
 from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.nemesis import states_fault_model
 from cluster._experiments.scenario.upstream import programs_of
 from cluster._world.journal import Record
 from cluster._world.proc.platform import require_linux
@@ -97,7 +98,7 @@ _WHY_DIFFERENT = {
     default="",
     help="Order simulated messages by random priorities, as in pct:3 (docs/campaigns.md).",
 )
-@click.option("--seeds", "seeds", default="", help="Simulate this many seeds, or those from A to B-1: A:B.")
+@click.option("--seeds", "seeds", default="", help="Run this many seeds, or those from A to B-1: A:B.")
 @click.option("--jobs", default="auto", show_default=True, help="Processes that share the seeds.")
 @click.option("--shrink", is_flag=True, help="Reduce a scenario that fails to the smallest one that does.")
 @click.option("--keep", "keep", default="", help="With --seeds: record failing runs in this folder.")
@@ -108,14 +109,12 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
 
     SCENARIO may be a file of Chaos Mesh or Litmus; -f and --url bring its application and clients along.
 
-    With --seeds it is a campaign: many simulated runs, of which only failures are recorded (docs/campaigns.md).
+    With --seeds it is a campaign: many runs, of which only failures are recorded (docs/campaigns.md).
 
     Exit status: 0 all checks hold, 1 one is violated, 2 unknown."""
     scenario, flags["more"] = load(file, flags)
     if flags["seeds"] or flags["shrink"] or flags["on"].startswith("dask:"):
-        from cluster._entrances.cli import campaign  # a slow import that one run does without
-
-        return campaign.command(scenario, file=file, world=world, output=output, **flags)
+        return _campaign(scenario, file, world, output, flags)
     chosen = runs.world_for(scenario, world or ("proc" if flags["on"] else ""), "--world")
     seed = scenario.seed if flags["seed"] is None else flags["seed"]
     if flags["on"] and chosen == "sim":
@@ -152,6 +151,15 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
         data = {"folder": str(place), "seed": seed, "world": chosen, **to_data(verdict)}
         print(out.to_json(data | ({"explanation": lines} if (lines := explanation_lines(run, verdict)) else {})))
     return INTERRUPTED if run.meta.interrupted else verdict.status
+
+
+def _campaign(scenario: Scenario, file: str, world: str, output: str, flags: dict[str, Any]) -> int:
+    from cluster._entrances.cli import campaign, hunt_real  # slow imports that one run does without
+
+    if world == "proc" or (not world and (states_fault_model(scenario) or any(w.client for w in scenario.workloads))):
+        scenario = with_pod_network(scenario, runs.pod_network_of_hunt(scenario, file, "proc"))
+        return hunt_real.run_seeds(scenario, flags, as_json=output == "json")
+    return campaign.command(scenario, file=file, world=world, output=output, **flags)
 
 
 def load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path, ...]]:

@@ -60,6 +60,10 @@ class Hunt(Campaign):
         """The runs that could not start or were lost."""
         self.scope = Scope()
         self.until_first = False
+        self.needs_every_theme = False
+        """Whether the hunt is no evidence unless some run of each theme that it has tried came to a verdict."""
+        self._undecided: dict[str, Result | None] = {}
+        """The first run of each theme, or None once any run of it has had a verdict."""
         self.on_finding: Callable[[Finding], None] = lambda finding: None
         self._seconds = seconds
         self._given = 0
@@ -81,6 +85,8 @@ class Hunt(Campaign):
             return f"seed {self.untested[0].seed}: {self.untested[0].reason}"
         idle = [(name, why) for name, why in self.scope.due.items() if name not in self.checks]
         idle += [(name, each.why_not) for name, each in self.checks.items() if not each.judged]
+        if not idle and (run := self._of_undecided_theme()):
+            return f"no run of the theme {run.theme} had a verdict; seed {run.seed}: {run.reason}"
         more = f" (nor did {len(idle) - 1} more)" if len(idle) > 1 else ""
         return f"{idle[0][0]} judged no run{more}: {idle[0][1]}" if idle else ""
 
@@ -91,7 +97,11 @@ class Hunt(Campaign):
             return self.untested[0].seed
         if self.scope.due.keys() - self.checks.keys():
             return None
-        return next((each.seed for each in self.checks.values() if not each.judged), None)
+        run = self._of_undecided_theme()
+        return next((each.seed for each in self.checks.values() if not each.judged), run.seed if run else None)
+
+    def _of_undecided_theme(self) -> Result | None:
+        return next(filter(None, self._undecided.values()), None) if self.needs_every_theme else None
 
     @property
     def is_hopeless(self) -> bool:
@@ -122,6 +132,9 @@ class Hunt(Campaign):
     def count(self, result: Result) -> None:
         """Adds a run to the themes, the judgements and the findings."""
         self.themes.update([result.theme] if result.theme else [])
+        self._undecided[result.theme] = (
+            self._undecided.get(result.theme, result) if result.outcome == "unknown" else None
+        )
         for name in dict.fromkeys((*result.judged, *result.unjudged)):
             counts = self.checks.setdefault(name, Judgements())
             counts.asked += 1

@@ -20,6 +20,7 @@ from cluster._experiments.campaign.reductions import reduced_plans, reduced_scen
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.history.run import Run
 from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.own_client import program_words
 from cluster._experiments.scenario.writer import dump
 
 SEEDS = 6
@@ -110,7 +111,8 @@ class Shrinker:
             self.interrupted = True
         complete = not self.interrupted and not self._exhausted
         best = self._best
-        scenario = replace(best.scenario, seed=best.seed, text="")
+        # The file goes to another folder, and has to find the programs of its own checks from there.
+        scenario = replace(best.scenario, seed=best.seed, text="", states_folder=bool(program_words(best.scenario)))
         text = dump(scenario)
         if best.schedule:
             text = f"# Run this with --schedule {best.schedule}, or it may not fail.\n{text}"

@@ -15,7 +15,8 @@ from cluster._experiments.hunt.catalogue import Catalogue, Entry, Scope, Stage, 
 from cluster._experiments.hunt.fault_model import all_groups, model_of
 from cluster._experiments.hunt.plan import Move
 from cluster._experiments.hunt.pod_faults import FAULTS, OVERLAPPING
-from cluster._experiments.scenario.own_client import USUAL_CHECKS
+from cluster._experiments.scenario.own_client import usual_checks
+from cluster._experiments.scenario.sections import WORKLOAD
 from cluster._kubernetes.api.meta import name_of
 
 _RECOVERY_LIMIT = 45
@@ -67,15 +68,14 @@ def _names_machines(stage: Stage) -> bool:
 
 
 def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
-    workloads = stage.get("workloads", ())
-    checks: list[str | Entry] = [
-        {check: {"workload": each.get("name") or each["type"]}} if len(workloads) > 1 else check
+    workloads = [each for each in stage.get("workloads", ()) if "client" in each]
+    names = {
+        name: None
         for each in workloads
-        if "client" in each
-        # A run counts under its first violated check, and a loss explains most of the anomalies that follow it.
-        for check in sorted(USUAL_CHECKS.get(each["type"], ()), key=lambda name: name != "lost-writes")
-    ]
-    return [*checks, "steady-state"]
+        for name in usual_checks(each["type"], each.get("clients", WORKLOAD["clients"].default))
+    }
+    # A run counts under its first violated check, and a loss explains most of the anomalies that follow it.
+    return [*sorted(names, key=lambda name: name != "lost-writes"), "steady-state"]
 
 
 def _course(stage: Stage, lanes: Sequence[Sequence[tuple[Move, Sequence[Entry]]]]) -> dict[str, Any]:
@@ -98,10 +98,12 @@ def _course(stage: Stage, lanes: Sequence[Sequence[tuple[Move, Sequence[Entry]]]
 
 def _steady_state(stage: Stage) -> list[str]:
     """Returns the file's conditions and the readiness of the pods, without which one that is down could go unseen."""
+    model = model_of(stage)
+    led = [f"pods {model.selector} {model.query} >= 1"] if model.query else []
     if own := stage.get("steadyState.conditions"):
-        return list(dict.fromkeys([*(each.readiness for each in model_of(stage).groups), *own]))
+        return list(dict.fromkeys([*(each.readiness for each in model.groups), *own, *led]))
     jobs = [f"job {edits.namespace(each)}/{name_of(each)} is complete" for each in edits.objects(stage, "Job")]
-    return [*(each.readiness for each in all_groups(stage)), *jobs]
+    return [*(each.readiness for each in all_groups(stage)), *jobs, *led]
 
 
 def _scope(stage: Stage) -> Scope:

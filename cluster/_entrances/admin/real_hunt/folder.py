@@ -103,7 +103,7 @@ class HuntFolder:
 
     def discard_record(self, name: str) -> None:
         if (cluster := self.record(name) / "cluster").exists():  # its worker was killed
-            down(cluster.absolute())
+            down(cluster.absolute(), wipe=True)
         remove_tree(self.record(name))
 
     def publish(self, name: str, text: str, file: Path, record: Path) -> None:

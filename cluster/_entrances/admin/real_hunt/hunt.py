@@ -12,7 +12,7 @@ from pathlib import Path
 from cluster._entrances.admin.real_hunt.folder import HuntFolder, Progress
 from cluster._entrances.admin.real_hunt.player import Order, Player, open_player
 from cluster._entrances.admin.requirements import check_requirements
-from cluster._experiments.campaign.artifacts import MINIMAL
+from cluster._experiments.campaign.artifacts import MINIMAL, MOST
 from cluster._experiments.campaign.driver import MOST_SHRUNK, folder_name
 from cluster._experiments.campaign.hunt import Hunt
 from cluster._experiments.campaign.real_shrink import OutOfTime, Rate, RealShrinker
@@ -71,12 +71,11 @@ class RealHunt:
         self.scenario, self.folder, self.options = replace(scenario, states_folder=True), folder, options
         self.model = model_of(Stage(scenario, "proc"))
         self.tally = Hunt(range(progress.first, progress.stop), 1)
-        self.tally.scope = scope_of(scenario)
+        self.tally.scope, self.tally.needs_every_theme = scope_of(scenario), True
         self.cases: dict[str, Case] = {}
         self.spoiled = self.left_out = 0
         self.on_tick: Callable[[int], None] = lambda running: None
         self.on_result: Callable[[Result], None] = lambda result: None
-        self.on_found: Callable[[Case], None] = lambda case: None
         self.on_searched: Callable[[], None] = lambda: None
         self.on_chosen: Callable[[Case], None] = lambda case: None
         self.on_shrunk: Callable[[Case], None] = lambda case: None
@@ -120,7 +119,7 @@ class RealHunt:
         for _, result in player.play(self._orders(done)):
             self.on_result(self._count(result))
             if self.options.until_first and len(self.cases) > known:
-                self._deadline = 0.0
+                self._deadline = 0.0  # so that it goes on with shrinking, if it is stopped there
                 return
             if self.tally.is_hopeless:
                 return
@@ -140,7 +139,7 @@ class RealHunt:
         self.left_out += result.left_out
         if result.findings and result.findings[0] not in self.cases:
             self._open_case(result.findings[0], result)
-        elif result.seed != self.tally.doubtful_seed:  # a long hunt would fill the disk
+        elif result.findings or self.tally.statistics.outcomes["unknown"] > MOST:  # a long hunt would fill the disk
             self.folder.discard_record(name_of(result.seed))
         return result
 
@@ -153,7 +152,6 @@ class RealHunt:
             text = for_seed(self.scenario, result.seed, "proc").text
             self.folder.publish(name_of(result.seed), text, place / FOUND, place / "found")
         self.cases[kind] = Case(kind, result, place)
-        self.on_found(self.cases[kind])
 
     def _save(self) -> None:
         left = None if self._deadline == math.inf else max(0.0, self._deadline - time.monotonic())
@@ -162,7 +160,7 @@ class RealHunt:
     # ── shrinking ────────────────────────────────────────────────────────────────────────────────────────────
 
     def _shrink(self, player: Player, case: Case) -> None:
-        deadline = time.monotonic() + self.options.shrink_seconds
+        deadline, unplayed = time.monotonic() + self.options.shrink_seconds, set[str]()
 
         def may_begin(order: Order) -> bool:
             return time.monotonic() < deadline or self.folder.result(order.name) is not None
@@ -170,6 +168,7 @@ class RealHunt:
         def play(attempts: Sequence[tuple[Plan, int]]) -> list[bool | None]:
             orders = [self._order(*each) for each in attempts]
             results = {order.name: result for order, result in player.play(filter(may_begin, dict.fromkeys(orders)))}
+            unplayed.update({each.name for each in orders} - results.keys())
             if orders and not results:
                 raise OutOfTime
             found = (results.get(each.name) for each in orders)
@@ -189,7 +188,7 @@ class RealHunt:
         try:
             shrinker.shrink()
         finally:
-            case.is_complete = shrinker.is_complete
+            case.is_complete = shrinker.is_complete and not unplayed
             self.on_shrunk(case)
 
     def size(self, plan: Plan) -> int:

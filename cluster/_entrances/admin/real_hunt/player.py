@@ -12,12 +12,12 @@ from cluster._base.program import command_line
 from cluster._entrances.admin.real_hunt.folder import HuntFolder
 from cluster._entrances.admin.real_hunt.job import JOB
 from cluster._entrances.admin.real_hunt.load import Room
+from cluster._entrances.admin.real_hunt.supplies import patience
 from cluster._experiments.campaign.job import Task, TaskResult
 from cluster._experiments.campaign.pool import Event, Executor, WorkerPool
 from cluster._experiments.campaign.result import Result, unknown
 from cluster._experiments.execution.run_directory import SCENARIO
 from cluster._experiments.scenario.model import Scenario
-from cluster._experiments.scenario.semantics import minimum_duration
 
 _STEP = 0.2
 _FOR_EACH_CORE, _MOST = 2, 16
@@ -36,12 +36,16 @@ class Order:
 
 
 class Player:
-    """Keeps up to `most` runs going. With `room`, another one begins only while the machine has some."""
+    """Keeps up to `most()` runs going. With `room`, another one begins only while the machine has some."""
 
-    def __init__(self, executor: Executor, folder: HuntFolder, most: int, room: Room | None = None) -> None:
+    def __init__(
+        self, executor: Executor, folder: HuntFolder, most: Callable[[], int], room: Room | None = None
+    ) -> None:
         self.on_tick: Callable[[], None] = lambda: None
-        self.spoiled = self.peak = 0
+        self.spoiled = self.peak = self._fewer = 0
         self._executor, self._folder, self._most, self._room = executor, folder, most, room
+        # In a container the load may be the whole host's, and say nothing about the cores that the runs have.
+        self._minds_overload = os.environ.get("CAPSTAN_OVERLOAD") != "ignore"
         self._running: dict[str, Order] = {}
 
     @property
@@ -75,7 +79,7 @@ class Player:
     def _has_room(self) -> bool:
         is_free = self._room is None or self._room.is_free()
         is_shared = not any(each.is_alone for each in self._running.values())
-        return not self._running or (is_free and is_shared and len(self._running) < self._most)
+        return not self._running or (is_free and is_shared and len(self._running) < self._most() - self._fewer)
 
     def _begin(self, order: Order) -> None:
         place = self._folder.record(order.name).absolute()
@@ -93,13 +97,13 @@ class Player:
         """Returns the order of a run that has ended, with its result, or with None if it has to be repeated."""
         order = self._running.pop((event.task.variant or {})["place"])
         result = event.result if isinstance(event, TaskResult) else unknown(order.seed, f"{event.worker} {event.why}")
-        if result.overload and (result.findings or result.could_not_start):
+        if result.overload and self._minds_overload and (result.findings or result.could_not_start):
             self.spoiled += 1
             self._folder.discard_record(order.name)
             if order.is_alone:
                 return order, unknown(order.seed, f"{result.overload}, also while this run was the only one")
             if self._room is not None and self._running:
-                self._most = max(1, self._most - 1)
+                self._fewer = min(self._fewer + 1, self._most() // 2)
             return order, None
         if result.outcome == "holds" or not isinstance(event, TaskResult):
             self._folder.discard_record(order.name)
@@ -116,9 +120,8 @@ def open_player(folder: HuntFolder, example: Scenario, jobs: int, on: str) -> It
         from cluster._entrances.admin.real_hunt.on_dask import DaskRuns
 
         with closing(DaskRuns(on, example)) as pool:
-            yield Player(pool, folder, min(pool.size, jobs or pool.size))
+            yield Player(pool, folder, lambda: min(pool.size, jobs or pool.size))
         return
     most = jobs or min(_MOST, _FOR_EACH_CORE * len(os.sched_getaffinity(0)))
-    patience = 600 + example.steady.within + example.steady.after + 20 * minimum_duration(example.timeline)
-    with WorkerPool(JOB, most, patience + example.seconds) as workers:
-        yield Player(workers, folder, most, None if jobs else Room())
+    with WorkerPool(JOB, most, patience(example)) as workers:
+        yield Player(workers, folder, lambda: most, None if jobs else Room())

@@ -1,0 +1,132 @@
+"""The course of a hunt on real containers, with workers that only pretend to run."""
+
+import json
+import math
+from collections import deque
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from cluster._base.errors import UsageError
+from cluster._entrances.admin.real_hunt.folder import HuntFolder
+from cluster._entrances.admin.real_hunt.hunt import RealHunt, RealOptions, begin
+from cluster._entrances.admin.real_hunt.load import Sample, overload
+from cluster._entrances.admin.real_hunt.player import Player
+from cluster._entrances.cli.main import main
+from cluster._experiments.campaign.job import TaskResult
+from cluster._experiments.campaign.result import Result
+from tests.cluster.experiments.hunt.test_real_applications import hunt
+
+HOLDS = Result(0, "holds", "", virtual=30, judged=("lost-writes",))
+LOST = replace(HOLDS, outcome="violated", reason="writes were lost", findings=("lost-writes",))
+
+
+class Workers:
+    """Judges each run by its text, and by whether another one was under way beside it."""
+
+    def __init__(self, judge, stop_after=math.inf):
+        self.judge, self.stop_after, self.open, self.done, self.crowded = judge, stop_after, deque(), [], []
+
+    def put(self, tasks):
+        self.open.extend(tasks)
+        self.crowded += self.open if len(self.open) > 1 else ()
+
+    def take(self, seconds):
+        if len(self.done) >= self.stop_after:
+            raise KeyboardInterrupt
+        if not self.open:
+            return []
+        task = self.open.popleft()
+        (place := Path(task.variant["place"])).mkdir()
+        (place / "scenario.yaml").write_text(task.variant["text"])
+        self.done.append(place.name)
+        is_crowded = any(each is task for each in self.crowded)
+        return [TaskResult(task, replace(self.judge(task.variant["text"], is_crowded), seed=task.seed))]
+
+
+def carry_out(path, workers, seeds=8, **options):
+    scenario, folder = hunt(folder=path), HuntFolder(path / "hunt")
+    progress = folder.load() if folder.path.exists() else begin(scenario, range(seeds), math.inf)
+    found = RealHunt(scenario, progress, folder, RealOptions(**options))
+    with folder.in_use():
+        found.run_with(Player(workers, folder, lambda: 3))
+    return found
+
+
+def forgets_syncs(text, is_crowded):
+    return LOST if "poweroff" in text else HOLDS
+
+
+def test_a_hunt_that_is_stopped_twice_keeps_its_finding_and_repeats_no_run(tmp_path):
+    parts = Workers(forgets_syncs, 6), Workers(forgets_syncs, 7), Workers(forgets_syncs)
+    assert carry_out(tmp_path, parts[0], shrink_seconds=math.inf).tally.statistics.interrupted
+    place = tmp_path / "hunt/1-lost-writes"
+    assert (place / "found.yaml").read_text() == (place / "found/scenario.yaml").read_text()
+    with pytest.raises(KeyboardInterrupt):
+        carry_out(tmp_path, parts[1], shrink_seconds=math.inf)
+    found = carry_out(tmp_path, parts[2], shrink_seconds=math.inf)
+    [case], runs = found.cases.values(), [name for each in parts for name in each.done]
+    assert len(set(runs)) == len(runs)
+    assert (found.tally.statistics.done, found.tally.outcome, case.is_complete) == (8, "violated", True)
+    assert (place / "minimal.yaml").read_text() == (place / "run/scenario.yaml").read_text()
+    assert (place / "minimal.yaml").read_text().count("poweroff") == found.size(case.minimal.plan) == 1
+
+
+def test_the_search_can_end_at_the_first_finding(tmp_path):
+    found = carry_out(tmp_path, Workers(forgets_syncs), seeds=1000, until_first=True)
+    assert found.tally.findings["lost-writes"].runs == 1
+
+
+def test_an_overloaded_machine_blames_no_application(tmp_path):
+    starved = replace(LOST, overload="the machine stood still")
+    found = carry_out(tmp_path / "a", Workers(lambda text, is_crowded: starved if is_crowded else HOLDS), seeds=6)
+    assert (found.tally.outcome, found.tally.statistics.done, found.spoiled) == ("holds", 6, 6)
+    found = carry_out(tmp_path / "b", Workers(lambda text, is_crowded: starved), seeds=1000)
+    assert (found.tally.outcome, found.cases) == ("unknown", {})
+    assert "the machine stood still" in found.tally.doubt
+    assert carry_out(tmp_path / "b", Workers(forgets_syncs), until_first=True).tally.untested == []
+
+
+def test_a_theme_without_any_verdict_leaves_the_hunt_unknown(tmp_path):
+    untracked = replace(HOLDS, outcome="unknown", reason="nothing could be lost")
+    tally = carry_out(tmp_path, Workers(lambda text, _: untracked if "poweroff" in text else HOLDS)).tally
+    assert tally.outcome == "unknown"
+    assert tally.doubt.endswith(f"had a verdict; seed {tally.doubtful_seed}: nothing could be lost")
+
+
+def test_a_short_burst_is_no_overload_but_a_long_one_or_a_stall_is():
+    def burst(seconds):
+        return [Sample(n / 4, 12 if 20 <= n / 4 < 20 + seconds else 1) for n in range(240)]
+
+    assert overload(burst(3)) == overload(burst(0)[:1]) == ""
+    assert "12 threads" in overload(burst(10))
+    assert "stood still for 5 s" in overload(burst(0)[:20] + burst(0)[40:])
+
+
+def test_a_folder_serves_one_hunt_and_one_format(tmp_path):
+    folder = carry_out(tmp_path, Workers(forgets_syncs), seeds=1).folder
+    with folder.in_use(), pytest.raises(UsageError, match="still running"), HuntFolder(folder.path).in_use():
+        pass
+    (folder.path / "hunt.json").write_text(json.dumps({"format": 2}))
+    with pytest.raises(UsageError, match="newer Capstan"):
+        folder.load()
+
+
+@pytest.mark.parametrize(
+    ("words", "text"),
+    [
+        ("hunt --resume .", "hunt.json: cannot be read"),
+        ("hunt --resume . --seed 0", "the folder has the scenario and the seeds"),
+        ("hunt store --client ./c", "--client: is for a hunt from manifests and a client"),
+        ("hunt -f . --down 1", "--down: is for a hunt from manifests and a client"),
+        ("hunt -f . --client ./c", "--workload: what does the client do?"),
+        ("hunt real/redis/weak --pod-network loopback --schedule pct:2", "--schedule: is for the simulator"),
+        ("run real/redis/weak --pod-network loopback --shrink", "shrunk only in the simulator"),
+    ],
+)
+def test_a_mistake_in_the_options_writes_nothing(tmp_path, monkeypatch, capsys, words, text):
+    monkeypatch.chdir(tmp_path)
+    assert main(words.split()) == 2
+    assert text in capsys.readouterr().err
+    assert list(tmp_path.iterdir()) == []

@@ -1,0 +1,176 @@
+"""The plans for an application on real containers stay within its fault model."""
+
+import json
+import re
+from dataclasses import replace
+
+import pytest
+
+from cluster._base.errors import UsageError
+from cluster._experiments.checkers.registry import CHECKS, evaluate
+from cluster._experiments.execution.runner import simulate
+from cluster._experiments.hunt.catalogue import action_of
+from cluster._experiments.hunt.drawing import catalogue_of, possible_faults
+from cluster._experiments.hunt.plan import LEADER, Move
+from cluster._experiments.hunt.pod_faults import FAULTS
+from cluster._experiments.hunt.real_applications import THEMES
+from cluster._experiments.hunt.realizing import faults_of, for_seed, plan_of, realize, scope_of, validate
+from cluster._experiments.scenario import reader, writer
+
+DOWNING = ("kill", "pause", "restart", "poweroff", "delete", "drain")
+ASKED = 'where "db role" prints master'
+
+
+def workload(name="db", replicas=5, kind="StatefulSet", volume=None, **more):
+    pod = {"containers": [{"name": name, "image": "nginx", "readinessProbe": {"tcpSocket": {"port": 80}}}]}
+    pod["volumes"] = [{"name": "data", **(volume or {"persistentVolumeClaim": {"claimName": "data"}})}]
+    template = {"metadata": {"labels": {"app": name}}, "spec": pod}
+    spec = {"replicas": replicas, "selector": {"matchLabels": {"app": name}}, "template": template, **more}
+    return {"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": name}, "spec": spec}
+
+
+def read(folder=None, **document):
+    return reader.read(json.dumps({"capstan": 1, **document}, indent=1), "hunt.yaml", folder, CHECKS)
+
+
+def hunt(*objects, client=None, folder=None, **nemesis):
+    clients = {"type": "register", "client": {"command": ["./client"], **(client or {})}}
+    return read(folder, cluster={"objects": objects or [workload()]}, workload=clients, nemesis=nemesis or "all")
+
+
+def drawn(scenario, seeds=60):
+    return [faults_of(scenario, plan_of(scenario, seed, "proc")) for seed in range(seeds)]
+
+
+def pods_of(entry):
+    return set(re.findall(r"pod:[\w-]+", str(entry[action_of(entry)])))
+
+
+def takes_down(entry):
+    return action_of(entry) in DOWNING or (action_of(entry) == "disk" and entry["way"] != "slow")
+
+
+def loses_disk(entry):
+    return entry.get("disk") == "wipe" or entry.get("way") in ("flip", "truncate", "tear")
+
+
+def possible(scenario):
+    return {name for names in possible_faults(scenario).values() for name in names}
+
+
+@pytest.mark.parametrize(("down", "most"), [("minority", 2), (1, 1), ("all", 5), (0, 0)])
+def test_as_many_pods_go_down_as_the_model_allows_and_no_more(down, most):
+    entries = [each for plan in drawn(hunt(down=down)) for each in plan]
+    assert max((len(pods_of(each)) for each in entries if takes_down(each)), default=0) == most
+    assert not any(loses_disk(each) or "scale" in each for each in entries)
+    of_nodes = [each for each in entries if action_of(each) in ("poweroff", "drain") and most < 5]
+    assert all(each["when"] == "pods default/app=db nodes >= 5" for each in of_nodes)
+
+
+def test_only_the_first_lane_takes_pods_down_and_it_waits_for_their_recovery():
+    scenario, overlaps = hunt(lanes=3, pods="app=db", themes=["everything"]), 0
+    for seed in range(10):
+        plan = plan_of(scenario, seed, "proc")
+        assert not any(map(takes_down, faults_of(scenario, replace(plan, lanes=plan.lanes[1:]))))
+        first, *others = realize(scenario, plan).timeline[-1].steps
+        assert {(each.when.text, each.blocking) for each in first.steps} == {("steady state holds", True)}
+        overlaps += len(others)
+    assert overlaps == 20
+
+
+def test_the_same_pods_lose_their_disks_throughout_a_run():
+    plans = drawn(hunt(lostDisks=2, down="all", themes=["disks"]), 20)
+    assert max(len({pod for each in plan if loses_disk(each) for pod in pods_of(each)}) for plan in plans) == 2
+
+
+def test_clocks_stay_within_their_error():
+    clocks = [each for plan in drawn(hunt(clockError="500ms", themes=["clocks"]), 20) for each in plan]
+    jumps = [float(each["by"][:-1]) for each in clocks if "by" in each]
+    drifts = [(each["rate"] - 1) * each["for"] for each in clocks if "rate" in each]
+    assert 0.4 < max(map(abs, drifts)) <= max(map(abs, jumps)) == 0.5
+    assert "clock-jump" not in possible(hunt(clockError=0))
+
+
+@pytest.mark.parametrize("kind", ["StatefulSet", "Deployment"])
+@pytest.mark.parametrize("aim", ["", LEADER])
+def test_every_fault_gives_a_valid_scenario(kind, aim):
+    obj = workload(kind=kind)
+    obj["metadata"]["namespace"] = "kube-public"
+    scenario = hunt(obj, leader=ASKED, scaling=True, lostDisks=int(kind == "StatefulSet"))
+    names = sorted(possible(scenario))
+    assert set(FAULTS) - set(names) == ({"disk-lost", "files-damaged"} if kind == "Deployment" else set())
+    moves = tuple(Move(name, key, 0, aim) for name in names for key in range(3))
+    fixed = realize(scenario, replace(plan_of(scenario, 0, "proc"), lanes=(moves,)))
+    assert [step.action for step in fixed.timeline] == ["sync", *["sequence"] * len(moves)]
+    assert fixed.steady.conditions[-1].text == f"pods kube-public/app=db {ASKED} >= 1"
+
+
+def test_a_move_can_aim_at_a_pod():
+    scenario = hunt(down=1)
+    moves = tuple(Move("killed", 7, 0, f"pod:db-{number}") for number in range(5))
+    faults = faults_of(scenario, replace(plan_of(scenario, 0), lanes=(moves,)))
+    assert [each["kill"] for each in faults] == [each.aim for each in moves]
+
+
+@pytest.mark.parametrize("first", [0, 777, 10**12])
+def test_a_few_seeds_have_every_theme(first):
+    scenario = hunt()
+    assert {plan_of(scenario, seed, "proc").theme for seed in range(first, first + 34)} == set(THEMES)
+
+
+def test_no_operation_takes_data_or_more_pods_than_it_may():
+    forgetful = hunt(workload(volume={"emptyDir": {}}))
+    assert possible(forgetful).isdisjoint({"pod-deleted", "rollout", "drained"})
+    assert "its data is on no claim" in scope_of(forgetful).notes[0]
+    at_once = workload(kind="Deployment", strategy={"type": "Recreate"})
+    assert possible(hunt(at_once, down="all")) - possible(hunt(at_once)) == {"rollout"}
+
+
+def test_pods_of_clients_and_bystanders_are_spared():
+    both = workload(), workload("other")
+    for scenario in (hunt(*both, client={"pod": "pods:app=other"}), hunt(*both, pods="app=db")):
+        assert "other" not in str(drawn(scenario, 20))
+    assert "pod:other-0" in str(drawn(hunt(*both), 20))
+
+
+@pytest.mark.parametrize("older", [{"themes": ["nodes"]}, {"without": ["kubelets-lag"]}])
+def test_a_file_that_names_the_faults_of_clusters_keeps_them(older):
+    assert catalogue_of(hunt(**older)).name == "cluster"
+    validate(hunt(**older), "proc")
+
+
+@pytest.mark.parametrize(
+    ("nemesis", "text"),
+    [
+        ({"pods": "app=bd"}, "has the labels app=bd; labels such as app=db"),
+        ({"pods": "((("}, "has the labels"),
+        ({"down": 6}, "at most 5"),
+        ({"down": -1}, "`minority` or `all`"),
+        ({"down": 0, "lostDisks": 1}, "no pod could lose a disk"),
+        ({"leader": "db role"}, "begin with `where`"),
+        ({"down": 1, "themes": ["nodes"]}, "a theme of a whole cluster"),
+        ({"down": 0, "themes": ["power"]}, "none of its faults is possible"),
+    ],
+)
+def test_a_mistake_is_refused_with_its_place(nemesis, text):
+    with pytest.raises(UsageError, match=rf"hunt.yaml:\d+: .*{re.escape(text)}"):
+        validate(hunt(**nemesis), "proc")
+
+
+def test_a_plan_runs_its_programs_in_the_folder_that_it_states(tmp_path):
+    plan = for_seed(replace(hunt(folder=tmp_path), states_folder=True), 0, "proc")
+    for text in (plan.text, writer.dump(plan)):
+        assert reader.read(text, "moved.yaml", "/elsewhere", CHECKS).workloads[0].client.folder == str(tmp_path)
+
+
+def test_an_entry_can_wait_for_the_whole_steady_state():
+    timeline = [{"kill": "store-1", "for": 3}, {"when": "steady state holds", "kill": "store-2", "for": 1}, "sync"]
+    steady = ["store has a leader", "store is whole"]
+    scenario = read(cluster={"only": "store"}, steadyState=steady, timeline=timeline, checks=["faults-hit"])
+    run = simulate(scenario, 0)
+    assert run.strikes[1].since >= run.strikes[0].until
+    assert evaluate(run, scenario.checks).outcome == "holds"
+    with pytest.raises(UsageError, match="cannot rest on itself"):
+        read(steadyState=["steady state holds"], checks=["faults-hit"])
+    with pytest.raises(UsageError, match="there is no steady state"):
+        read(timeline=timeline, checks=["faults-hit"])
