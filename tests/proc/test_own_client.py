@@ -94,7 +94,7 @@ def test_the_example_of_the_manual_loses_writes_and_is_judged_the_same_again(tmp
     save_examples(shell)
     scenario = (tmp_path / "restart.yaml").read_text()
     scenario = scenario.replace("rate: 10", "rate: 30\n  timeout: 100s").replace("env: {", "within: 100s, env: {")
-    shell.file("restart.yaml", scenario + "settle: 0s\n")
+    shell.file("restart.yaml", scenario + "duration: 1s\nsettle: 0s\n")
     printed = shell.run("run", "restart.yaml", "--out", "run", status=1)
     summary = re.search(r"lost-writes: [1-9]\d* of \d+ acknowledged writes were lost.*", printed)[0]
     assert "not real: a small built-in program, and not the real database, ran for the image redis:7" in printed

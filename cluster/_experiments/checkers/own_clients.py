@@ -11,7 +11,8 @@ from cluster._experiments.history.run import Run
 
 GENERATORS = "generators"
 """The entry of `Run.finals` that has, for each workload with a generator, its "problem" or the time when it "ended"."""
-_WITHOUT_READS = ("lock", "unique-ids", "custom")
+_GRANTS = {"lock": "acquire", "unique-ids": "generate"}
+"""The types of workload without reads, each with the operation that shows what the system has forgotten."""
 _OF_SUMS = ("counter", "bank")
 """The types of workload whose reads show the sum of the writes, and not their values."""
 
@@ -57,10 +58,16 @@ def never_done(run: Run, workload: str, *, each_kind: bool) -> str:
 def never_read_back(run: Run, workload: str) -> str:
     """Returns a sentence if no read of the workload, final or not, returned a value that another operation wrote.
 
-    A client that acknowledges everything and does nothing has such a history, and most models allow it."""
+    A client that acknowledges everything and does nothing has such a history, and most models allow it. Locks and
+    IDs have no reads, and need a grant after the start of the last fault instead."""
     answered = [o for o in run.operations if o.workload == workload and o.outcome == "ok"]
     type = run.meta.own_clients.get(workload)
-    if type in _WITHOUT_READS or (_saw_a_change(answered) if type in _OF_SUMS else _saw_a_write(run, answered)):
+    if type in _GRANTS:
+        last = max((fault.since for fault in run.strikes), default=0.0)
+        if any(o.kind == _GRANTS[type] and o.result is not False and o.start >= last for o in answered):
+            return ""
+        return f"no {_GRANTS[type]} of the workload {workload} succeeded after {last:.1f} s; try a longer `settle`"
+    if type == "custom" or (_saw_a_change(answered) if type in _OF_SUMS else _saw_a_write(run, answered)):
         return ""
     return (
         f"no read of the workload {workload} returned a value that was written; "

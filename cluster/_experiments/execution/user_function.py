@@ -31,7 +31,8 @@ def _call(file: str, name: str) -> None:
         raise SystemExit(f"{file} has no function {name}")
     result = function(given)
     for item in result if isinstance(result, Iterator | list) else [result]:
-        print(json.dumps(item), file=lines, flush=True)
+        lines.write(json.dumps(item) + "\n")
+        lines.flush()
 
 
 def main(file: str, name: str) -> None:

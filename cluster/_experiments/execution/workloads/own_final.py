@@ -38,6 +38,8 @@ class Ledger:
 
     def tried(self, request: Request) -> None:
         self.writes.update(key for key, _ in values_written(*request))
+        if request.kind == "generate":
+            self.writes[request.key] += 1
 
     def answered(self, request: Request, result: Any, *, final: bool) -> None:
         if request.kind in ("enqueue", "send"):
@@ -97,6 +99,11 @@ async def read_list(ask: Ask, key: str, most: int) -> Any:
 
 async def read_in_transaction(ask: Ask, key: str, most: int) -> Any:
     return await ask(Request("rw-txn", "", (("r", key, None),)))
+
+
+async def generate_again(ask: Ask, key: str, most: int) -> None:
+    """Asks for one more ID, since only a later ID shows what a source has forgotten."""
+    await ask(Request("generate", key))
 
 
 async def drain(ask: Ask, key: str, most: int) -> None:

@@ -81,7 +81,9 @@ OWN_TYPES: Mapping[str, OwnType] = {
         draw.use_locks,
         {"acquire": Form("acquire", values.CLAIM, values.TOKEN), "release": Form("release", values.NAME, FLAG)},
     ),
-    "unique-ids": OwnType(partial(draw.one_by_one, draw.of_ids), {"generate": Form("generate", result=values.NAME)}),
+    "unique-ids": OwnType(
+        partial(draw.one_by_one, draw.of_ids), {"generate": Form("generate", result=values.NAME)}, final.generate_again
+    ),
     "rw-register": OwnType(
         partial(draw.one_by_one, draw.of_registers),
         {"txn": Form("rw-txn", values.REGISTER_STEPS, partial(values.transaction, NUMBER_OR_NULL, "VALUE"))},

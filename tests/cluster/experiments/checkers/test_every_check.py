@@ -4,7 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._experiments.checkers import inspection
+from bench._harness.model_systems import SYSTEMS, history_of
+from cluster._experiments.checkers import inspection, own_check
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster._experiments.history.record import NEVER
 from cluster._experiments.history.run import Eviction, LinkCount, MemberRecord, TimelineEvent
@@ -63,7 +64,9 @@ def inspected(check):
     return run(finals={"inspection": {"broken": broken, "counts": {}, "finished": False}})
 
 
+OWN_ANSWER = {"answer": {"verdict": "violated", "reason": "a seat was lost"}, "lookedAt": 1}
 OPTIONS = {
+    "own": {"run": "mine.py:judge", "within": 1.0},
     **test_federation.OPTIONS,
     "staleness": {"atMost": "500ms"},
     "availability": {"atLeast": "90%", "during": "fault"},
@@ -73,9 +76,11 @@ OPTIONS = {
 }
 KILL = strike("kill", 6, None, "store-0", proof="confirmed")
 VIOLATIONS = {
+    "own": (run(finals={own_check.ANSWERS: {own_check.question(OPTIONS["own"]): OWN_ANSWER}}), "a seat was lost"),
     **test_checks.WRONG,
     **test_volumes.WRONG,
     **test_federation.WRONG,
+    **{name: (history(*history_of(name, 1, 200, each.bugs[0])), each.bugs[0]) for name, each in SYSTEMS.items()},
     **{name: (run(**parts), sentence) for name, _, parts, sentence in test_raft.CASES if sentence},
     **{name: (history(*operations), "c: after the") for name, _, operations, holds in SESSIONS if not holds},
     **{name: (inspected(name), "a rule: a sentence (found at 2.000 s)") for name in inspection.CHECKS},

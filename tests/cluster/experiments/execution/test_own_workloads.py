@@ -11,6 +11,7 @@ from types import SimpleNamespace
 import pytest
 
 from cluster._base.errors import StatusError, UsageError
+from cluster._experiments.checkers.own_clients import never_read_back
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster._experiments.execution.context import RunContext, RunEnvironment, cluster_spec
 from cluster._experiments.execution.observer import Observer
@@ -26,7 +27,7 @@ from cluster._experiments.scenario.own_client import TYPES, USUAL_CHECKS
 from cluster._experiments.scenario.reader import read
 from cluster._kubernetes.topology import ClusterPaths
 from cluster._world.sim import SimWorld
-from tests.cluster.experiments.checkers.runs import run
+from tests.cluster.experiments.checkers.runs import run, strike
 
 SECONDS, WITHIN = 4, 10
 HANG, DIE = object(), object()
@@ -189,7 +190,9 @@ def test_a_bad_client_is_unknown(type, bad, said, play):
     assert said in found.reason
 
 
-@pytest.mark.parametrize("type", [name for name, each in OWN_TYPES.items() if each.read_finally])
+@pytest.mark.parametrize(
+    "type", [name for name, each in OWN_TYPES.items() if each.read_finally and name != "unique-ids"]
+)
 @pytest.mark.parametrize("bad", ["nonsense", HANG, DIE], ids=["nonsense", "hangs", "dies"])
 def test_final_readers_that_fail_are_unknown(type, bad, play):
     done = play(type, lambda asked: bad if asked.final else asked.perform())
@@ -212,6 +215,13 @@ def test_a_queue_gets_a_moment_to_deliver_again(play):
 def test_the_drain_of_an_endless_queue_ends(play):
     done = play("queue", lambda it: next(iter(it.system.data[it.key]), None) if it.f == "dequeue" else it.perform())
     assert verdict(done).outcome == "unknown"
+
+
+@pytest.mark.parametrize("type", ["lock", "unique-ids"])
+def test_locks_and_ids_must_be_granted_after_the_last_fault(type, play):
+    done = play(type, lambda asked: HANG if asked.now > 3 else asked.perform())
+    assert not never_read_back(replace(done, strikes=(strike("kill", 1, 2),)), type)
+    assert "succeeded after 3.0 s" in never_read_back(replace(done, strikes=(strike("kill", 3, 4),)), type)
 
 
 def test_a_bank_that_cannot_be_opened_does_not_start(play):
