@@ -64,7 +64,7 @@ def judged(scenario):
     return evaluate(simulate(scenario, 1), scenario.checks)
 
 
-def test_checks_are_told_apart_and_a_folder_is_judged_without_them(scenario, tmp_path):
+def test_checks_have_names_and_a_folder_is_judged_without_them(scenario, tmp_path):
     checks = "own: {run: mine.py:kept}, own: {run: mine.py:never, name: strict, workload: b}"
     both = scenario(checks, "[{type: register, options: {swaps: 0}}, {type: append, name: b}]")
     run = simulate(both, 1)
