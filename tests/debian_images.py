@@ -333,7 +333,12 @@ def _erlang(layer, glibc, applications=("kernel", "stdlib", "compiler")):
 def _rabbitmq(layer, glibc):
     home = max(Path("/usr/lib/rabbitmq/lib").glob("rabbitmq_server-*"), default=None) or missing("rabbitmq-server")
     [path] = _erlang(layer, glibc, applications=("*",))["Env"]
-    layer.copy_all(home, "sbin/*", "plugins/**/*")
+    needed = ["rabbit", "syslog"]  # optional plugins are left out, since a node looks through all at each start
+    for name in needed:
+        for file in home.glob(f"plugins/{name}-*/ebin/{name}.app"):
+            lists = re.findall(r"applications,\s*\[(.*?)\]", file.read_text(), re.DOTALL)
+            needed += sorted(set(re.findall(r"\w+", " ".join(lists))) - set(needed))
+    layer.copy_all(home, "sbin/*", *(f"plugins/{name}-*/**/*" for name in needed))
     layer.folder("etc/rabbitmq").folder("var/lib/rabbitmq").folder("var/log/rabbitmq")
     return {"Cmd": ["rabbitmq-server"], "Env": [f"{path}:{home}/sbin", "HOME=/var/lib/rabbitmq", "LANG=C.UTF-8"]}
 

@@ -24,13 +24,14 @@ for line in sys.stdin:
         if request["f"] != "open" and queue not in declared:
             channel.queue_declare(queue, durable=True, arguments={"x-queue-type": kind})
             declared.add(queue)
-        answer["type"] = "unknown"
         if request["f"] == "enqueue":
+            answer["type"] = "unknown"
             persistent = pika.BasicProperties(delivery_mode=2)
             channel.basic_publish("", queue, str(request["value"]), persistent, mandatory=True)
         elif request["f"] == "dequeue":
             delivery, _, body = channel.basic_get(queue)
             if delivery:
+                answer["type"] = "unknown"  # until the ack, an error puts the message back
                 channel.basic_ack(delivery.delivery_tag)
             answer["value"] = int(body) if delivery else None
         answer["type"] = "ok"

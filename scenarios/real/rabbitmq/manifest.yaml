@@ -18,7 +18,7 @@ data:
     log.file = false
     load_definitions = /etc/rabbitmq/definitions.json
     # With the default of 60 s, the nodes would not notice a short partition.
-    net_ticktime = 5
+    net_ticktime = 4
     cluster_partition_handling = autoheal
     cluster_formation.peer_discovery_backend = classic_config
     cluster_formation.discovery_retry_limit = 2
@@ -59,7 +59,8 @@ spec:
         - {name: RABBITMQ_USE_LONGNAME, value: "true"}
         - {name: RABBITMQ_ERLANG_COOKIE, value: not-a-secret}
         # One scheduler that does not spin while it waits leaves the processors to the other nodes.
-        - {name: RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS, value: +S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none}
+        # net_setuptime limits how long a node stalls when it calls one that is cut off.
+        - {name: RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS, value: +S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none -kernel net_setuptime 2}
         startupProbe:
           # A node does not sync all that it writes at its start. This does, as soon as port 5672 (hexadecimal 1628) is open.
           exec: {command: [sh, -c, 'grep -q ":1628 " /proc/net/tcp* && find /var/lib/rabbitmq/mnesia -type f -exec sync {} +']}

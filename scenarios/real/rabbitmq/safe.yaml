@@ -9,5 +9,7 @@ workload:
   keys: 1
   rate: 10
   timeout: 5s
+  options: {enqueues: 80%}
   client: {command: [client.py], within: 90s, env: {QUEUE_TYPE: quorum}}
+settle: 8s    # the nodes are Ready before they have noticed that a partition is over
 nemesis: {pods: app=rabbitmq, down: minority}
