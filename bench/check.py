@@ -3,13 +3,16 @@ etcd where they are."""
 
 from __future__ import annotations
 
+import gc
 import os
 import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from random import Random
+from statistics import median
 from typing import Any
 
+from bench._harness.model_systems import SYSTEMS, history_of
 from bench.rows import Options, Row, missing, row
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers.linearizability.check import Budget, check_history
@@ -25,7 +28,7 @@ UNKNOWN = 0.01
 """Share of operations whose outcome is not known."""
 MANY, FEW, READ = 100_000, 5_000, 20_000
 """Operations of histories: most of them, one that is hard to check, one that is read from files."""
-_PARTS = ("recorded", "registers", "lists", "sessions", "files")
+_PARTS = ("recorded", "registers", "lists", "sessions", "datatypes", "files")
 
 
 def instants(rng: Random, count: int, clients: int) -> list[tuple[int, float, float]]:
@@ -131,6 +134,24 @@ def files(history: Sequence[Operation], rounds: int) -> list[Row]:
     return rows
 
 
+def _datatype(name: str, rounds: int) -> list[Row]:
+    """Times the check of a data type as `capstan check` runs it, which is without the garbage collector."""
+
+    def seconds(count: int, times: int) -> list[float]:
+        work = judged(history_of(name, 5, count), name)
+        return [took(work) for _ in range(times)]
+
+    gc.disable()
+    try:
+        few, many = seconds(MANY, max(rounds, 3)), seconds(10 * MANY, min(rounds, 2))
+    finally:
+        gc.enable()
+    return [
+        row("check", f"{name}, {MANY:,} operations", few, "s"),
+        row("check", f"{name}, ten times as many", [each / median(few) for each in many], "times as long"),
+    ]
+
+
 def run(options: Options) -> list[Row]:
     parts, rounds = options.only or _PARTS, options.times(5)
     if unknown := set(parts) - set(_PARTS):
@@ -150,6 +171,8 @@ def run(options: Options) -> list[Row]:
         jobs[f"lost writes, {MANY:,} operations"] = judged(many, "lost-writes")
     rows = recorded(rounds) if "recorded" in parts else []
     rows += [row("check", what, [took(work) for _ in range(rounds)], "s") for what, work in jobs.items()]
+    if "datatypes" in parts:
+        rows += [each for name in SYSTEMS for each in _datatype(name, rounds)]
     if "files" in parts:
         rows += files(registers(4, READ, 10, 1), rounds)  # the format log has one register
     return rows

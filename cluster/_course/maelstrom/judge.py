@@ -92,7 +92,7 @@ def _timeless(finding: Finding) -> Finding:
     if finding.outcome != "ok":
         return Finding(finding.check, "unknown", _LATE)
     if "stable-median" in finding.figures:
-        return replace(finding, summary=finding.summary.partition(";")[0], figures={})
+        return replace(finding, summary=f"holds for {finding.looked_at} elements", figures={})
     return finding
 
 

@@ -23,12 +23,15 @@ from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.registry import CHECKS, CheckRequest, ManualCheckRequest, evaluate, validate_request
 from cluster._experiments.checkers.transactions.anomalies import MODELS
 from cluster._experiments.history import formats
+from cluster._experiments.history.datatypes import KINDS_OF, datatypes_in
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Meta, Run
 from cluster._experiments.report.printable import printable
 from cluster._experiments.report.verdict import headline, limits, outcome_word, reason, runtime_text, tag, to_data
 
-ALL_MODELS = (*KINDS, *MODELS)
+DATATYPES = {**{name: name for name in KINDS_OF if name != "lock"}, "kafka": "log"}
+"""The models that are a data type, each with the name of that type and of its check."""
+ALL_MODELS = (*KINDS, "fenced-lock", *DATATYPES, *MODELS)
 PARTS = ("history.msgpack", "journal.msgpack", "events.msgpack", "run.json", "verdict.json")
 """Files that only together are a run."""
 WORDS = {"holds": "holds", "violated": "VIOLATED", "unknown": "unknown"}
@@ -40,19 +43,27 @@ MAX_LINES = 40
 
 def default_checks(history: Sequence[Operation], model: str) -> list[ManualCheckRequest]:
     """The checks that fit a history's operations, or those of a model."""
-    if model in MODELS:
-        return [ManualCheckRequest("list-append", {"model": model})]
-    if model:
-        return [ManualCheckRequest("linearizable", {"model": model})]
     kinds = {o.kind for o in history}
-    found = [ManualCheckRequest("list-append")] if "txn" in kinds else []
+    if model in MODELS:
+        names = [name for kind, name in (("txn", "list-append"), ("rw-txn", "rw-register")) if kind in kinds]
+        return [ManualCheckRequest(name, {"model": model}) for name in names or ["list-append"]]
+    if model in DATATYPES:
+        return [ManualCheckRequest(DATATYPES[model])]
+    if model == "fenced-lock":
+        return [ManualCheckRequest("lock-exclusive"), ManualCheckRequest("fencing-tokens")]
+    return [ManualCheckRequest("linearizable", {"model": model})] if model else _fitting_checks(history)
+
+
+def _fitting_checks(history: Sequence[Operation]) -> list[ManualCheckRequest]:
+    kinds, datatypes = {o.kind for o in history}, [name for name in datatypes_in(history) if name in DATATYPES]
+    found = [ManualCheckRequest(name) for name in ["list-append"] * ("txn" in kinds) + datatypes]
     if "acquire" in kinds:
         found += [ManualCheckRequest("linearizable", {"model": "lock"}), ManualCheckRequest("lock-exclusive")]
     if "grant" in kinds:
         found += [ManualCheckRequest("linearizable", {"model": "lease"}), ManualCheckRequest("lease-not-early")]
     if kinds & {"write", "cas", "delete", "append"} or not found:
         keys = sorted({o.key for o in history if o.kind in ("write", "cas", "delete", "append")})
-        names: dict[str, Any] = {"keys": keys} if "grant" in kinds else {}
+        names: dict[str, Any] = {"keys": keys} if "grant" in kinds or datatypes else {}
         found.append(
             ManualCheckRequest("linearizable", {"model": "keyspace" if has_revisions(history) else "register", **names})
         )
@@ -137,13 +148,13 @@ def _checks_of(run: Run, path: Path) -> Sequence[CheckRequest]:
     return parse(run.scenario, named or str(path / SCENARIO), Path(named).parent if named else path).checks
 
 
-def _read(path: Path, place: str, format: str, salvage: bool) -> formats.LoadedHistory:
+def _read(path: Path, place: str, format: str, salvage: bool, datatype: str) -> formats.LoadedHistory:
     try:
         with path.open("rb") as opened:
             file = opened if opened.seekable() else io.BytesIO(opened.read())
             size = file.seek(0, io.SEEK_END)
             with progress(lambda: f"reading {place}: {file.tell() / 1e6:.0f} of {size / 1e6:.0f} MB"):
-                return formats.read(file, place, format, salvage)
+                return formats.read(file, place, format, salvage, datatype)
     except FileNotFoundError:
         raise UsageError(
             "no such file or folder", place=str(path), remedy="name a history, or the folder of a run"
@@ -233,11 +244,17 @@ def _check(file: str, requests: Sequence[CheckRequest], chosen: dict[str, Any]) 
         whole = command_line("check", path.parent)
         remedy = f"{whole}, or with --to FORMAT for its operations in another format"
         raise UsageError("this is one part of a run's folder", place=file, remedy=remedy)
-    loaded = _read(path, file, chosen["format"] or "", chosen["salvage"])
+    loaded = _read(path, file, chosen["format"] or "", chosen["salvage"], _datatype(requests, chosen["model"]))
     if chosen["to"]:
         return _convert(loaded.history, chosen["to"], chosen["output"])
     checks = requests or default_checks(loaded.history, chosen["model"] or "")
     return _print_verdict(_evaluate(run_of(loaded.history, path), checks), chosen["output"], loaded.truncation)
+
+
+def _datatype(requests: Sequence[CheckRequest], model: str | None) -> str:
+    """Returns the data type that the options say the history is about, or ""."""
+    names = [request.check for request in requests] or [model or ""]
+    return next((DATATYPES[name] for name in names if name in DATATYPES), "")
 
 
 def _evaluate(run: Run, checks: Sequence[CheckRequest]) -> Verdict:

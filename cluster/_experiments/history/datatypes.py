@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.shapes import READS, WHOLE, Shape
@@ -66,6 +66,14 @@ def operations_on(datatype: str, history: Sequence[Operation]) -> list[Operation
     wanted = {datatype} if datatype in present or datatype == "bank" else {"set", "counter"}
     unwritten = datatype if present <= wanted else "other"
     return [o for o in history if o.kind in kinds and types.get(o.key, unwritten) in wanted]
+
+
+def balances_of(read: Operation) -> dict[Any, Any]:
+    """Returns a bank's balances by account. Own clients list them, and Jepsen's answer with a map."""
+    rows = read.result
+    if not rows or not isinstance(rows[0], tuple):
+        return dict(enumerate(rows))
+    return {int(name) if type(name) is str and name.isdecimal() else name: balance for name, balance in rows}
 
 
 def first_misfit(datatype: str, operations: Iterable[Operation]) -> Misfit | None:

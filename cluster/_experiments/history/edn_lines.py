@@ -54,7 +54,7 @@ class _Rewriter:
             if key in ("type", "f") and type(value) is Keyword:
                 self._words[f'"{key}"::{value},'] = f'"{key}":"{value}",'
         if event.get("f", "txn") == "txn":
-            self._words.update({"[:r ": '["r",', "[:append ": '["append",'})
+            self._words.update({"[:r ": '["r",', "[:append ": '["append",', "[:w ": '["w",'})
 
     def to_json(self, text: str, lines: list[str]) -> list[str]:
         if "\0" in text or not self._keys:

@@ -9,11 +9,14 @@ import io
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from functools import partial
 from typing import IO
 
 from cluster._base.documents import encoding
 from cluster._base.errors import UsageError
 from cluster._experiments.history import edn_lines, jepsen, msgpack_format, record
+from cluster._experiments.history.datatypes import Misfit, datatypes_in, first_misfit, operations_on
+from cluster._experiments.history.pairing import Inspector
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.text_blocks import json_values
 
@@ -63,37 +66,54 @@ def load(data: bytes, place: str, format: str = "", salvage: bool = False) -> Lo
     return read(io.BytesIO(data), place, format, salvage)
 
 
-def read(file: IO[bytes], place: str, format: str = "", salvage: bool = False) -> LoadedHistory:
-    """The same of a file in which one can seek."""
+def read(file: IO[bytes], place: str, format: str = "", salvage: bool = False, datatype: str = "") -> LoadedHistory:
+    """The same of a file in which one can seek. `datatype` is what it must be about, if that is known."""
     if file.seek(0, io.SEEK_END) > MAX_BYTES:
         raise UsageError(f"larger than {MAX_BYTES >> 30} GiB", place=place, remedy="split the history by its keys")
     file.seek(0)
     format = format or detect(file.read(_HEAD), place)
     if format not in FORMATS:
         raise UsageError(f"no format {format!r}", place="--format", remedy=f"one of {', '.join(FORMATS)}")
-    file.seek(0)
     try:
-        return _read_format(file, place, format, salvage)
+        loaded = _read_format(file, place, format, salvage, datatype)
+        for name in [datatype] if datatype else datatypes_in(loaded.history):
+            if misfit := first_misfit(name, operations_on(name, loaded.history)):
+                # Only the whole history shows a key's type, and to keep every place until then would cost much memory.
+                _read_format(file, place, format, salvage, datatype, partial(_refuse, misfit))
+        return loaded
     except RecursionError:
         raise UsageError("a value is nested too deeply", place=place, remedy="a few hundred levels at most") from None
 
 
-def _read_format(file: IO[bytes], place: str, format: str, salvage: bool) -> LoadedHistory:
+def _refuse(misfit: Misfit, operation: Operation, called_at: str, answered_at: str) -> None:
+    if operation == misfit.operation:
+        place = called_at if misfit.field == "value" else answered_at
+        raise UsageError(misfit.sentence(), place=place, remedy="correct it, or name the right --model")
+
+
+def _read_format(
+    file: IO[bytes], place: str, format: str, salvage: bool, datatype: str, inspect: Inspector | None = None
+) -> LoadedHistory:
     def blocks() -> Iterator[str]:
         file.seek(0)
         return encoding.blocks(file, place)
 
+    file.seek(0)
     if format == "msgpack":
-        return _load_own(format, msgpack_format.read_operations(file, place), salvage)
+        return _load_own(format, msgpack_format.read_operations(file, place), salvage, inspect)
     if format == "jsonl":
-        return _load_own(format, record.read_lines(blocks(), place), salvage)
+        return _load_own(format, record.read_lines(blocks(), place), salvage, inspect)
     if format == "edn":
-        return LoadedHistory(format, jepsen.from_elements(lambda: edn_lines.elements(blocks(), place), place))
+        return LoadedHistory(
+            format, jepsen.from_elements(lambda: edn_lines.elements(blocks(), place), place, datatype, inspect)
+        )
     if format == "json":
         first, _ = next(json_values(blocks(), place), (None, 0))
         if isinstance(first, dict) and "type" not in first and first.keys() & {"format", "kind"}:
-            return _load_own(format, _listed_operations(json_values(blocks(), place), place), salvage)
-        return LoadedHistory(format, jepsen.from_elements(lambda: json_values(blocks(), place), place))
+            return _load_own(format, _listed_operations(json_values(blocks(), place), place), salvage, inspect)
+        return LoadedHistory(
+            format, jepsen.from_elements(lambda: json_values(blocks(), place), place, datatype, inspect)
+        )
     history = jepsen.read_log(blocks(), jepsen.REGISTER, place)
     if not history:
         remedy = "a history with calls and answers of clients"
@@ -112,7 +132,9 @@ def _listed_operations(values: jepsen.Elements, place: str) -> Iterator[tuple[Op
             yield builder.from_dict(value, here), here
 
 
-def _load_own(format: str, found: Iterator[tuple[Operation, str]], salvage: bool) -> LoadedHistory:
+def _load_own(
+    format: str, found: Iterator[tuple[Operation, str]], salvage: bool, inspect: Inspector | None
+) -> LoadedHistory:
     damage: list[str] = []
 
     def until_damaged() -> Iterator[tuple[Operation, str]]:
@@ -121,11 +143,11 @@ def _load_own(format: str, found: Iterator[tuple[Operation, str]], salvage: bool
         except UsageError as error:
             damage.append(str(error))
 
-    history = tuple(_in_order(until_damaged() if salvage else found))
+    history = tuple(_in_order(until_damaged() if salvage else found, inspect))
     return LoadedHistory(format, history, "".join(damage))
 
 
-def _in_order(found: Iterable[tuple[Operation, str]]) -> Iterator[Operation]:
+def _in_order(found: Iterable[tuple[Operation, str]], inspect: Inspector | None) -> Iterator[Operation]:
     """UsageError if calls are not in the order of time, or a process has two operations at once."""
     open_: dict[int, Operation] = {}
     latest = float("-inf")
@@ -143,13 +165,12 @@ def _in_order(found: Iterable[tuple[Operation, str]]) -> Iterator[Operation]:
             remedy = "give concurrent operations different processes"
             raise UsageError(text, place=here, remedy=remedy)
         open_[operation.process] = operation
+        if inspect:
+            inspect(operation, here, here)
         yield operation
 
 
 def dump(history: Iterable[Operation], format: str) -> bytes:
-    history = tuple(history)
-    if other := next((o.kind for o in history if o.kind not in record.KINDS), None):
-        raise UsageError(f"a history's file cannot hold {other!r}", place="--to", remedy="see the run's messages.jsonl")
     if format == "msgpack":
         return msgpack_format.to_bytes(history)
     if format == "edn":

@@ -13,9 +13,20 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._experiments.history import edn
+from cluster._experiments.history.datatypes import balances_of, datatypes_in, operations_on
 from cluster._experiments.history.edn import Keyword
-from cluster._experiments.history.pairing import TYPES, EventType, HistoryEvent, TimeGoesBack, pair_events
-from cluster._experiments.history.record import NEVER, Operation, freeze
+from cluster._experiments.history.jepsen_values import write_log_fields, write_transfer
+from cluster._experiments.history.pairing import (
+    ANSWER_IN_VALUE,
+    FUNCTIONS,
+    TYPES,
+    EventType,
+    HistoryEvent,
+    Inspector,
+    TimeGoesBack,
+    pair_events,
+)
+from cluster._experiments.history.record import KINDS, NEVER, REWIND_MODE, Operation, freeze
 from cluster._experiments.history.text_blocks import whole_lines
 
 REGISTER = "register"
@@ -23,6 +34,12 @@ REGISTER = "register"
 _LINE = re.compile(r"jepsen\.util\s+-\s+(\d+)\s+:(invoke|ok|fail|info)\s+:(\S+)\s+(.+?)\s*$")
 _TYPE: Mapping[str, EventType] = {"ok": "ok", "fail": "fail", "unknown": "info"}
 _LISTS = (tuple, list)
+_TRANSACTIONS = {"append": "txn", "w": "rw-txn", "send": "log-txn", "poll": "log-txn"}
+"""Jepsen calls them all txn, and these micro-operations tell them apart."""
+_WITHOUT_KEY = frozenset({*_TRANSACTIONS.values(), "assign", "subscribe"})
+_ON_LOGS = ("send", "poll", "log-txn")
+_WITHOUT_DATA = ("crash", "debug-topic-partitions")
+"""With these, Jepsen's workload `kafka` replaces a client and logs the state of the brokers."""
 Elements = Iterator[tuple[Any, int]]
 """Those of a file, each with its line."""
 
@@ -51,6 +68,9 @@ def _logged(blocks: Iterable[str], key: str, place: str) -> Iterator[HistoryEven
             continue
         here = f"{place}:{number}"
         type: EventType = next(t for t in TYPES if t == match[2])
+        if FUNCTIONS.get(match[3]) not in KINDS:
+            remedy = "a log holds a register or a lock; for other data, name Jepsen's history.edn"
+            raise UsageError(f"unknown function {match[3]!r}", place=here, remedy=remedy)
         value = _value(match[4], here) if type in ("invoke", "ok") else None
         yield HistoryEvent(int(match[1]), type, match[3], key, value, float(number), here)
 
@@ -103,30 +123,50 @@ def _format_log_value(value: Any) -> str:
 
 @dataclass(slots=True)
 class _Layout:
-    """What all events so far agree with: values are [key value]; there are times. `gets`: a read is called get."""
+    """What all events so far agree with: values are [key value]; there are times. `gets`: a read is called get.
+    `txn` is the kind of its transactions, once that is known."""
 
     keyed: bool = True
     timed: bool = True
     gets: bool = False
+    txn: str = ""
 
 
 class _OtherLayout(Exception):
     """The events before this one were misread."""
 
 
-def from_elements(read: Callable[[], Elements], place: str) -> tuple[Operation, ...]:
+class _FirstTransaction(Exception):
+    """The kind of the file's transactions is needed."""
+
+
+def _kind_of_transactions(elements: Elements, datatype: str) -> str:
+    for m, _ in elements:
+        steps = m.get("value") if type(m) is dict and m.get("f", "txn") in ("txn", None) else ()
+        for step in steps if isinstance(steps, _LISTS) else ():
+            match step:
+                case [str(name), *_] if name in _TRANSACTIONS:
+                    return _TRANSACTIONS[name]
+    return "rw-txn" if datatype == "rw-register" else "txn"
+
+
+def from_elements(
+    read: Callable[[], Elements], place: str, datatype: str = "", inspect: Inspector | None = None
+) -> tuple[Operation, ...]:
     """Of events in EDN or JSON. They are too many to be kept, so `read` begins anew if one of them, mostly the first,
     shows that the file has no keys or no times."""
     layout = _Layout()
     while True:
         elements = read()
         try:
-            history = pair_events(_client_events(elements, layout, place))
+            history = pair_events(_client_events(elements, layout, place), inspect)
             break
         except TimeGoesBack:
             if all("time" in m for m, _ in elements if type(m) is dict and type(m.get("process")) is int):
                 raise
             layout.timed = False
+        except _FirstTransaction:
+            layout.txn = _kind_of_transactions(read(), datatype)
         except _OtherLayout:
             pass
     if not history:
@@ -166,9 +206,9 @@ def _client_events(elements: Elements, layout: _Layout, place: str) -> Iterator[
             raise UsageError(f"unknown type of event {phase!r}", place=here, remedy=f"one of {', '.join(TYPES)}")
         if type(function) is not str:
             function = str(function) if function is not None else _implied_function(phase, value, here)
-        key = ""
-        if function != "txn":
-            key, value = _key_and_value(m, function, layout)
+        if function in _WITHOUT_DATA:
+            continue
+        function, key, value = _function_key_and_value(m, function, layout)
         time = count
         if layout.timed:
             time = given / 1e9 if type(given := m.get("time")) is int else _seconds(m, layout, here)
@@ -184,6 +224,19 @@ def _implied_function(phase: str, value: Any, here: str) -> str:
     if phase == "invoke":
         raise UsageError("a call without :f", place=here, remedy="such as :f :read; only a transaction needs none")
     return ""
+
+
+def _function_key_and_value(m: dict[str, Any], function: str, layout: _Layout) -> tuple[str, str, Any]:
+    if function == "txn":
+        if not layout.txn:
+            raise _FirstTransaction
+        # A run with several workloads may have transactions of two kinds, so `to_edn` states the kind.
+        return str(m.get("txn-kind", layout.txn)), "", m.get("value")
+    if function in _ON_LOGS:
+        return function if "key" in m else "log-txn", str(m.get("key", "")), m.get("value")
+    if function in _WITHOUT_KEY:
+        return function, "", m.get("value")
+    return function, *_key_and_value(m, function, layout)
 
 
 def _key_and_value(m: dict[str, Any], function: str, layout: _Layout) -> tuple[str, Any]:
@@ -226,12 +279,19 @@ def to_edn(history: Iterable[Operation]) -> str:
     several keys. Fields that Jepsen does not have (client, mode, site, revision, the result of an answer) get their own
     keys, so that nothing is lost."""
     operations = list(history)
-    keyed = len({o.key for o in operations if o.kind != "txn"}) > 1
+    keyed = len({o.key for o in operations if o.kind not in _WITHOUT_KEY and o.kind not in _ON_LOGS}) > 1
+    mixed = len({o.kind for o in operations}.intersection(_TRANSACTIONS.values())) > 1
+    banks = {o.key for o in operations_on("bank", operations)} if "bank" in datatypes_in(operations) else ()
     rows = []
     for index, (time, number, type) in enumerate(_events(operations)):
         o = operations[number]
-        fields = _call(o, keyed) if type == "invoke" else _answer(o, keyed)
-        rows.append(edn.write({Keyword("index"): index, Keyword("time"): round(time * 1e9), **fields}))
+        function = "txn" if o.kind in _TRANSACTIONS.values() else o.kind
+        fields: dict[str, Any] = {"index": index, "time": round(time * 1e9), "process": o.process}
+        fields |= {"type": Keyword(type), "f": Keyword(function)}
+        fields |= _call(o, keyed) if type == "invoke" else _answer(o, keyed, o.key in banks)
+        if mixed and function == "txn":
+            fields["txn-kind"] = Keyword(o.kind)
+        rows.append(edn.write({Keyword(name): value for name, value in fields.items()}))
     return "\n".join(rows) + "\n"
 
 
@@ -265,35 +325,30 @@ def _ends(operations: Sequence[Operation]) -> list[float]:
 
 
 def _call(o: Operation, keyed: bool) -> dict[str, Any]:
-    fields = {
-        "process": o.process,
-        "type": Keyword("invoke"),
-        "f": Keyword(o.kind),
-        "value": _edn_value(o, o.value, keyed),
-    }
-    named = {"client": o.client, "mode": o.mode, "site": o.site}
-    if not keyed and o.kind != "txn":
-        named["key"] = o.key
-    return {Keyword(name): value for name, value in (fields | {n: v for n, v in named.items() if v}).items()}
+    fields = write_log_fields(o, answer=False) if o.kind in _ON_LOGS else _value_fields(o, o.value, keyed)
+    named = {"client": o.client, "mode": o.mode, "site": o.site, "seek-to-beginning?": o.mode == REWIND_MODE}
+    return {"value": fields["value"]} | {name: value for name, value in named.items() if value} | fields
 
 
-def _answer(o: Operation, keyed: bool) -> dict[str, Any]:
-    type = _TYPE[o.outcome]
-    value = o.result if o.outcome == "ok" and o.kind in ("read", "txn") else o.value
-    fields: dict[str, Any] = {"process": o.process, "type": Keyword(type), "f": Keyword(o.kind)}
-    fields["value"] = _edn_value(o, value, keyed)
-    if not keyed and o.kind != "txn":
-        fields["key"] = o.key
-    if o.outcome == "ok" and o.kind not in ("read", "txn"):
-        fields["result"] = o.result
-    if o.revision:
-        fields["revision"] = o.revision
-    if o.error:
-        fields["error"] = o.error
-    return {Keyword(name): value for name, value in fields.items()}
+def _answer(o: Operation, keyed: bool, of_bank: bool) -> dict[str, Any]:
+    if o.kind in _ON_LOGS:
+        fields = write_log_fields(o, answer=True)
+    elif o.outcome != "ok":
+        fields = _value_fields(o, o.result if o.kind == "drain" else o.value, keyed)
+    elif o.kind == "dequeue" and o.result is None:  # Jepsen would take an ok for the delivery of the element nil
+        fields = _value_fields(o, None, keyed) | {"type": Keyword("fail"), "error": Keyword("empty"), "result": None}
+    elif o.kind in ANSWER_IN_VALUE:
+        fields = _value_fields(o, balances_of(o) if of_bank and o.kind == "read" else o.result, keyed)
+    else:
+        fields = _value_fields(o, o.value, keyed) | {"result": o.result}
+    return fields | {name: value for name, value in (("revision", o.revision), ("error", o.error)) if value}
 
 
-def _edn_value(o: Operation, value: Any, keyed: bool) -> Any:
-    if o.kind == "txn":
-        return tuple((Keyword(step[0]), *step[1:]) for step in value)
-    return (o.key, value) if keyed else value
+def _value_fields(o: Operation, value: Any, keyed: bool) -> dict[str, Any]:
+    if o.kind in ("txn", "rw-txn"):
+        value = tuple((Keyword(step[0]), *step[1:]) for step in value)
+    elif o.kind == "transfer":
+        value = write_transfer(value)
+    if o.kind in _WITHOUT_KEY:
+        return {"value": value}
+    return {"value": (o.key, value)} if keyed else {"value": value, "key": o.key}

@@ -14,6 +14,7 @@ from typing import Any, Literal, NamedTuple, get_args
 from cluster._base.documents.encoding import lookalike, wrapping
 from cluster._base.errors import UsageError
 from cluster._base.spool import Spool, Spooling
+from cluster._experiments.history.shapes import RESULTS, VALUES, Pairs
 from cluster._experiments.history.text_blocks import json_parser, whole_lines
 
 Kind = Literal[
@@ -54,6 +55,7 @@ DatatypeKind = Literal[
 Outcome = Literal["ok", "fail", "unknown"]
 
 KINDS: tuple[Kind, ...] = get_args(Kind)
+ALL_KINDS: tuple[Kind | DatatypeKind, ...] = (*KINDS, *get_args(DatatypeKind))
 OUTCOMES: tuple[Outcome, ...] = ("ok", "fail", "unknown")
 FORMAT = 1
 NEVER = math.inf
@@ -252,12 +254,19 @@ def format_micro_operations(steps: Iterable[tuple[str, Any, Any]]) -> str:
 
 
 def freeze(value: Any) -> Any:
-    """The value in hashable form: lists become tuples, mappings sorted tuples of pairs."""
+    """The value in hashable form: lists become tuples, sets sorted tuples, mappings sorted tuples of pairs."""
     if isinstance(value, (list, tuple)):
         return tuple(map(freeze, value))
     if isinstance(value, dict):
-        return tuple(sorted((key, freeze(item)) for key, item in value.items()))
-    return value
+        return _sorted([(key, freeze(item)) for key, item in value.items()])
+    return _sorted(list(map(freeze, value))) if type(value) is frozenset else value
+
+
+def _sorted(items: list[Any]) -> tuple[Any, ...]:
+    try:
+        return tuple(sorted(items))
+    except TypeError:
+        return tuple(sorted(items, key=repr))
 
 
 @dataclass(slots=True)
@@ -456,7 +465,7 @@ _FIELDS = frozenset((*_NAMES, *OF_RUNS))
 _NEEDED = ("client", "process", "kind", "key", "start", "outcome")
 _DEFAULTS = {"value": None, "end": None, "result": None, "mode": "", "site": "", "error": "", "revision": 0}
 _in_order = itemgetter(*_NAMES)
-_KINDS = {kind: kind for kind in KINDS}
+_KINDS = {kind: kind for kind in ALL_KINDS}
 _OUTCOMES = {outcome: outcome for outcome in OUTCOMES}
 _STEPS = {"r": "r", "append": "append"}
 _PLAIN = frozenset({int, str, bool, type(None)})
@@ -480,7 +489,7 @@ class OperationBuilder:
     def from_dict(self, data: Mapping[str, Any], place: str) -> Operation:
         if "workload" in data or "service" in data or "turns" in data or "answered_by" in data or "failure" in data:
             plain = self.from_dict({name: value for name, value in data.items() if name not in OF_RUNS}, place)
-            texts: dict[str, Any] = {name: str(data.get(name) or "") for name in _TEXTS_OF_RUNS}
+            texts: dict[str, Any] = {name: _text(name, data.get(name), place) for name in _TEXTS_OF_RUNS}
             turns, failure = read_turns(data.get("turns"), place), read_failure(data.get("failure"), place)
             return replace(plain, **texts, turns=turns, failure=failure)
         whole = data if len(data) == len(_NAMES) else {**_DEFAULTS, **data}
@@ -504,14 +513,15 @@ class OperationBuilder:
             self._shared.clear()
         share = self._shared.setdefault
         try:
-            o.kind, o.outcome, o.process = _KINDS[o.kind], _OUTCOMES[o.outcome], share(o.process, o.process)
-            o.client, o.key = share(o.client, o.client), share(o.key, o.key)
-            if o.mode or o.site:
-                o.mode, o.site = share(o.mode, o.mode), share(o.site, o.site)
+            o.kind, o.outcome = _KINDS[o.kind], _OUTCOMES[o.outcome]
         except (KeyError, TypeError):
             raise _invalid_word(o, called_at) from None
-        if type(o.key) is not str:
-            o.key = str(o.key)
+        texts = type(o.client) is type(o.key) is type(o.mode) is type(o.site) is type(o.error) is str
+        if not texts or type(o.process) is not int:
+            _convert_names(o, called_at)
+        o.process, o.client, o.key = share(o.process, o.process), share(o.client, o.client), share(o.key, o.key)
+        if o.mode or o.site:
+            o.mode, o.site = share(o.mode, o.mode), share(o.site, o.site)
         if o.end is None:
             o.end = NEVER
         if (
@@ -525,12 +535,7 @@ class OperationBuilder:
             unchanged, o.value = o.result == o.value, self._steps(o.value, called_at)
             o.result = o.value if unchanged else self._steps(o.result, place) if o.outcome == "ok" else freeze(o.result)
         else:
-            if type(o.value) not in _PLAIN:
-                o.value = _comparable(o.value, called_at)
-            if type(o.result) not in _PLAIN:
-                o.result = _comparable(o.result, place)
-            if o.kind != "read":
-                check_value(o, called_at)
+            _freeze_values(o, called_at, place)
         o.__class__ = Operation
         operation: Operation = o
         return operation
@@ -581,12 +586,46 @@ def read_failure(given: Any, place: str) -> Failure | None:
     raise UsageError(f"invalid failure {given!r}", place=place, remedy=remedy)
 
 
+def _freeze_values(o: Any, called_at: str, place: str) -> None:
+    if type(o.value) not in _PLAIN:
+        o.value = _comparable(o.value, called_at)
+    if type(o.result) not in _PLAIN:
+        o.result = Pairs(freeze(o.result)) if type(o.result) is dict else _comparable(o.result, place)
+    if o.kind not in ("read", "write"):
+        check_value(o, called_at)
+        _check_result(o, place)
+
+
+def _check_result(o: Operation, place: str) -> None:
+    if (shape := RESULTS.get(o.kind)) and (o.outcome == "ok" or o.result is not None) and not shape.fits(o.result):
+        raise UsageError(f"invalid result of {o.kind}: {o.result!r:.200}", place=place, remedy=shape.words)
+    if o.kind == "rw-txn" and o.outcome == "ok" and _asked(o.result) != _asked(o.value):
+        text = f"the answer has other micro-operations than its call: {o.result!r:.200}"
+        raise UsageError(text, place=place, remedy="the same ones, with the values that were read")
+
+
+def _asked(steps: Iterable[tuple[Any, ...]]) -> list[tuple[Any, ...]]:
+    return [step[:2] if step[0] == "r" else step for step in steps]
+
+
+def _text(name: str, value: Any, place: str) -> str:
+    if not isinstance(value, str) and (value is not None or name == "client"):
+        raise UsageError(f"invalid {name} {value!r:.200}", place=place, remedy="a text")
+    return str(value or "")
+
+
+def _convert_names(o: Any, place: str) -> None:
+    for name, value in (("process", o.process), ("key", "" if o.key is None else o.key)):
+        if type(value) not in _NUMBERS and not isinstance(value, str):
+            raise UsageError(f"invalid {name} {value!r:.200}", place=place, remedy="a word or a number")
+    o.key = str(o.key)
+    for name in ("client", "mode", "site", "error"):
+        setattr(o, name, _text(name, getattr(o, name), place))
+
+
 def _invalid_word(o: Operation, place: str) -> UsageError:
-    for name, value, known in (("kind", o.kind, KINDS), ("outcome", o.outcome, OUTCOMES)):
-        if value not in known:
-            return UsageError(f"invalid {name} {value!r}", place=place, remedy=f"one of {', '.join(known)}")
-    name = next(name for name in ("process", "client", "key", "mode", "site") if type(getattr(o, name)) not in _PLAIN)
-    return UsageError(f"invalid {name} {getattr(o, name)!r}", place=place, remedy="a word or a number")
+    name, known = ("outcome", OUTCOMES) if o.kind in ALL_KINDS else ("kind", ALL_KINDS)
+    return UsageError(f"invalid {name} {getattr(o, name)!r}", place=place, remedy=f"one of {', '.join(known)}")
 
 
 def _invalid_time(o: Operation, place: str) -> UsageError:
@@ -610,13 +649,15 @@ def _comparable(value: Any, place: str) -> Any:
 
 
 def _no_steps(steps: Any, place: str) -> UsageError:
-    remedy = 'a list of ["r", key, null or a list] and ["append", key, element]; those on registers are not checked'
+    remedy = 'a list of ["r", key, null or a list] and ["append", key, element]; on registers the kind is rw-txn'
     return UsageError(f"not the micro-operations of a transaction: {freeze(steps)!r}", place=place, remedy=remedy)
 
 
 def check_value(operation: Operation, place: str) -> None:
     """UsageError if the value does not fit the kind of operation."""
     value = operation.value
+    if (shape := VALUES.get(operation.kind)) and not shape.fits(value):
+        raise UsageError(f"invalid value of {operation.kind}: {value!r:.200}", place=place, remedy=shape.words)
     if operation.kind == "cas" and not (isinstance(value, tuple) and len(value) == 2):
         raise UsageError(
             f"the value of a cas must be [expected, new], not {value!r}", place=place, remedy="for example [1, 2]"
@@ -629,9 +670,12 @@ def check_value(operation: Operation, place: str) -> None:
     if operation.kind == "watch" and not _is_watch(operation):
         remedy = "[first, last] as the value, and a list of [revision, key, type, value] as the result"
         raise UsageError("not the revisions and events of a watch", place=place, remedy=remedy)
-    if operation.kind != "txn":
-        return
-    for steps in (value, operation.result) if operation.outcome == "ok" else (value,):
+    if operation.kind == "txn":
+        _check_steps(operation, place)
+
+
+def _check_steps(operation: Operation, place: str) -> None:
+    for steps in (operation.value, operation.result) if operation.outcome == "ok" else (operation.value,):
         if not (isinstance(steps, tuple) and all(map(is_micro_operation, steps))):
             raise _no_steps(steps, place)
 

@@ -16,7 +16,7 @@ class Shape(NamedTuple):
 
 
 class Pairs(tuple[Any, ...]):
-    """The frozen form of a map that a read in a file has returned. A bank may answer with one, and a set may not."""
+    """The frozen form of a map that is a result in a file. A bank may answer with one, and a set may not."""
 
     __slots__ = ()
 

@@ -7,6 +7,7 @@ from typing import Any
 
 from cluster._experiments.checkers.datatypes.final_reads import MAY_BE_STALE, final_reads, is_foreign
 from cluster._experiments.checkers.datatypes.tally import Tally, by_key
+from cluster._experiments.history.datatypes import balances_of
 from cluster._experiments.history.record import Operation
 
 _READ = "the read by {0.client} at {0.end} "
@@ -51,8 +52,7 @@ class _Bank:
 
     def judge(self, read: Operation, *, may_be_stale: bool) -> None:
         """Counts the first anomaly of a read only, as Jepsen does."""
-        tally, rows = self._tally, read.result
-        balances = dict(rows if rows and isinstance(rows[0], tuple) else enumerate(rows))
+        tally, balances = self._tally, balances_of(read)
         absent = [account for account in self._initial or balances if balances.get(account) is None]
         if self._opened and absent and (read.start <= self._opened.end or (may_be_stale and self._unused(balances))):
             tally.left_out["reads of the state before the accounts were opened"] += 1

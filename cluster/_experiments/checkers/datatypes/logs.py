@@ -16,8 +16,11 @@ In Jepsen's histories each process is a consumer that keeps its own positions:
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from operator import attrgetter
 from typing import Any
 
 from cluster._experiments.checkers.checker import Finding
@@ -59,7 +62,7 @@ def judge_logs(history: Sequence[Operation], losses: Losses | None = None) -> Ta
     tally, logs = Tally("messages"), logs_of(history)
     tally.start_counts("attempted", "acknowledged", "recovered", "lost-write", "unseen", "unexpected", "duplicate")
     tally.start_counts("inconsistent-offsets", "G1a", "poll-skip", "nonmonotonic-poll", "nonmonotonic-send")
-    for judge in (_count, _contradictions, _never_sent, _send_order):
+    for judge in (_count, _contradictions, _never_sent, partial(_send_order, _assignments(history))):
         for key, log in logs.items():
             judge(key, log, tally)
     for o in tally.answered(history, "poll"):
@@ -99,12 +102,28 @@ def _never_sent(key: str, log: Log, tally: Tally) -> None:
             tally.found("G1a", _ABORTED, e.source, send, key=key, message=message)
 
 
-def _send_order(key: str, log: Log, tally: Tally) -> None:
+def _assignments(history: Sequence[Operation]) -> dict[int, list[Operation]]:
+    found: dict[int, list[Operation]] = defaultdict(list)
+    for o in history:
+        if o.kind in ("assign", "subscribe") and o.outcome != "fail":
+            found[o.process].append(o)
+    return found
+
+
+def _must_follow(before: Entry, later: Entry, assignments: Sequence[Operation]) -> bool:
+    """An unanswered send may arrive at any time, and Jepsen asks for no order once a process has given up the key."""
+    if before.source is later.source:
+        return True
+    first, last = (bisect_left(assignments, e.source.start, key=attrgetter("start")) for e in (before, later))
+    kept = all(later.key in map(str, o.value) for o in assignments[first:last])
+    return kept and before.source.outcome == later.source.outcome == "ok"
+
+
+def _send_order(assignments: Mapping[int, Sequence[Operation]], key: str, log: Log, tally: Tally) -> None:
     latest: dict[int, Entry] = {}
     for e in log.sent:
         before, o = latest.get(e.source.process, e), e.source
-        # An unanswered send may arrive at any time, so it is in order only within its transaction.
-        if e.offset < before.offset and (before.source is o or before.source.outcome == o.outcome == "ok"):
+        if e.offset < before.offset and _must_follow(before, e, assignments.get(o.process, ())):
             kind = "int-nonmonotonic-send" if before.source is o else "nonmonotonic-send"
             tally.found(kind, _SENT_BACK, o, key=key, offset=e.offset, before=before.offset)
         latest[o.process] = e

@@ -48,7 +48,7 @@ def judge_queues(history: Sequence[Operation], *, duplicates: bool = True) -> Ta
             tally.judged += max(each.acknowledged, each.taken)
             if each.last_acknowledged and each.taken < each.acknowledged:
                 missing += [each.last_acknowledged] * (each.acknowledged - each.taken)
-        tally.left_out["dequeues without an answer"] += sum(o.outcome != "ok" for o in takes)
+        tally.left_out["dequeues that failed or got no answer"] += sum(o.outcome != "ok" for o in takes)
         _judge_missing(missing, takes, _found_empty(takes, foreign), tally)
     return tally
 

@@ -56,7 +56,9 @@ class Tally:
         """Returns the answered operations of a kind, and counts its others as left out."""
         every = [o for o in operations if o.kind == kind]
         answered = [o for o in every if o.outcome == "ok"]
-        self.left_out[f"{kind}s without an answer"] += len(every) - len(answered)
+        self.left_out[f"{'request' if kind == 'generate' else kind}s that failed or got no answer"] += len(every) - len(
+            answered
+        )
         return answered
 
 
@@ -127,7 +129,8 @@ def full_finding(name: str, tally: Tally, history: Sequence[Operation]) -> Findi
     wrong = ", ".join(f"{tally.counts[kind]} {kind}" for kind in tally.anomalies)
     shown = {id(o) for o in remarks[0].operations}
     evidence = {"operations": [n for n, o in enumerate(history) if id(o) in shown], "kind": remarks[0].kind}
-    summary = f"{wrong} among {tally.judged} {tally.unit}; {finding.summary}"
+    among = f" among {tally.judged} {tally.unit}" if tally.judged > 1 else ""
+    summary = f"{wrong}{among}; {finding.summary}"
     return replace(finding, summary=summary, because=(*finding.because, *notes), evidence=evidence)
 
 

@@ -103,10 +103,10 @@ def _pop(stack: list[int], on_stack: set[int], node: int, found: list[list[int]]
         found.append(sorted(component))
 
 
-def find_cycles(graph: Graph, allowed: int = WW | WR | RW | PROCESS | REALTIME) -> list[Cycle]:
+def find_cycles(graph: Graph, allowed: int = WW | WR | RW | PROCESS | REALTIME, most: int = 0) -> list[Cycle]:
     """For each component at least one cycle, and at most one of each kind, the shortest found; most serious kinds
     first. A kind that a component has from data dependencies alone is not searched for with process order or real
-    time."""
+    time. `most` takes the place of `MAX_STATES`."""
     found: list[Cycle] = []
     for component in components(graph, allowed):
         new: dict[str, Cycle] = {}
@@ -115,7 +115,7 @@ def find_cycles(graph: Graph, allowed: int = WW | WR | RW | PROCESS | REALTIME) 
                 continue
             for kind in _KINDS:
                 known = any(kind.name + before in new for before, _ in _VARIANTS)
-                cycle = None if known else _shortest(graph, component, kind, suffix, extra & allowed)
+                cycle = None if known else _shortest(graph, component, kind, suffix, extra & allowed, most)
                 if cycle is not None:
                     new[cycle.kind] = cycle
         found += new.values() if new else [_any_cycle(graph, component, allowed)]
@@ -123,9 +123,9 @@ def find_cycles(graph: Graph, allowed: int = WW | WR | RW | PROCESS | REALTIME) 
     return sorted(found, key=lambda c: (order.index(c.kind), len(c.edges)))
 
 
-def _shortest(graph: Graph, component: Sequence[int], kind: _Kind, suffix: str, extra: int) -> Cycle | None:
+def _shortest(graph: Graph, component: Sequence[int], kind: _Kind, suffix: str, extra: int, most: int) -> Cycle | None:
     best: list[tuple[int, int, int]] = []
-    work = [MAX_STATES]
+    work = [most or MAX_STATES]
     for part in components(graph, kind.allowed | kind.start | extra, component):
         members = set(part)
         wanted = extra if kind.name == "G0" and suffix else kind.start

@@ -248,7 +248,7 @@ def dependency_graph(analysis: ListAppendAnalysis) -> list[dict[int, int]]:
 
 
 def dependency_cycles(
-    analysis: ListAppendAnalysis, allowed: int, more: Sequence[tuple[int, int, int]] = ()
+    analysis: ListAppendAnalysis, allowed: int, more: Sequence[tuple[int, int, int]] = (), most: int = 0
 ) -> list[Cycle]:
     """`find_cycles` in the dependency graph, which is built only of the transactions that can lie on one.
 
@@ -257,7 +257,7 @@ def dependency_cycles(
     edges = chain(_data_edges(analysis, analysis.orders), more, _process_edges(analysis) if allowed & PROCESS else ())
     starts = [o.start for o in history] if allowed & REALTIME else [-NEVER] * len(history)
     nodes = find_suspects(edges, starts, [o.end if o.outcome == "ok" else NEVER for o in history])
-    found = find_cycles(_subgraph(analysis, nodes, more), allowed) if nodes else []
+    found = find_cycles(_subgraph(analysis, nodes, more), allowed, most) if nodes else []
     return [Cycle(cycle.kind, tuple((nodes[u], nodes[v], bit) for u, v, bit in cycle.edges)) for cycle in found]
 
 

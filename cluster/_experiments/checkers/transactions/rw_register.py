@@ -37,6 +37,8 @@ NAME = "rw-register"
 MAX_LATER = 100
 """The later versions that one version is compared with, earliest first. Without a limit, a register whose reads are
 all very stale takes quadratic time."""
+FEW_STATES = 2000
+"""The limit on the search for each kind of cycle when the verdict does not depend on which kinds are found."""
 
 _Reason = tuple[Any, ...]
 """Why one version is before another: the suffix of the anomalies that rest on it, a template, and its arguments."""
@@ -71,7 +73,9 @@ def _check(run: Run, options: Options) -> Finding:
         summary = f"the final read of {silent[0].client} was not answered ({silent[0].error})"
         finding = replace(finding, outcome="unknown", summary=summary, missing="data")
     left_out = {
-        "the reads of transactions without an answer": sum(run.operations[n].outcome != "ok" for n in numbers),
+        "the reads of transactions that failed or got no answer": sum(
+            run.operations[n].outcome != "ok" for n in numbers
+        ),
         "final reads that were repeated": len(every) - len(numbers),
         "operations on other data": len(run.operations) - len(every),
     }
@@ -88,7 +92,8 @@ def _finding(history: Sequence[Operation], numbers: Sequence[int], model: str, e
         key, value = found.written_twice
         text = f'{value!r:.200} is written to "{key}" twice, so its versions cannot be distinguished'
         return Finding(NAME, "unknown", text, answered)
-    cycles = found.cycles(edges if "G-single" in forbidden else edges & ~(RW | WW))
+    any_will_do = "G2-item" in forbidden or any(a.kind in forbidden for a in found.analysis.anomalies)
+    cycles = found.cycles(edges if "G-single" in forbidden else edges & ~(RW | WW), FEW_STATES if any_will_do else 0)
     figures = dict(Counter([*(a.kind for a in found.analysis.anomalies), *(c.kind for c in cycles)]))
     bad = [kind for kind in figures if kind in forbidden]
     if not bad:
@@ -167,19 +172,25 @@ class _Dependencies:
             return True
         return False
 
-    def cycles(self, allowed: int) -> list[Cycle]:
+    def cycles(self, allowed: int, most: int) -> list[Cycle]:
         """Returns the cycles of the dependencies whose bits are `allowed`."""
         for key, register in self._registers.items() if allowed & RW else ():
-            written = [value for value, writer in register.writers.items() if self.analysis.took_effect(writer)]
-            if readers := len(register.readers[None]):
-                for value in written if readers <= MAX_LATER else written[:MAX_LATER]:
-                    register.order[None, value] = _BEGINS_EMPTY
+            self._order_after_nil(register, allowed)
             if allowed & PROCESS:
                 _order_by_process(register)
             if allowed & REALTIME:
                 _order_by_time(register, self._history)
             self._add_order(key, register, allowed)
-        return [self._named(cycle) for cycle in dependency_cycles(self.analysis, allowed, list(self._edges))]
+        return [self._named(cycle) for cycle in dependency_cycles(self.analysis, allowed, list(self._edges), most)]
+
+    def _order_after_nil(self, register: _Register, allowed: int) -> None:
+        if not (readers := len(register.readers[None])):
+            return
+        written = (value for value, writer in register.writers.items() if self.analysis.took_effect(writer))
+        for value in islice(written, None if readers <= MAX_LATER else MAX_LATER):
+            register.order[None, value] = _BEGINS_EMPTY
+            if allowed & REALTIME and _is_read_late(register, self._history, None, value):
+                break
 
     def _add_order(self, key: Any, register: _Register, allowed: int) -> None:
         for earlier, later in register.order:
@@ -207,6 +218,12 @@ class _Dependencies:
         did = f'wrote {read} to "{key}"' if bit == WW else f'read "{key}" as {earlier}'
         why = template.format(*facts, earlier=earlier, later=written)
         return f"{a} {did}, and {b} wrote the later {written} ({why})"
+
+
+def _is_read_late(register: _Register, history: Sequence[Operation], earlier: Any, later: Any) -> bool:
+    """Returns whether the earlier version was read after the later one's write had ended. That is a cycle already."""
+    readers = register.readers.get(earlier, ())
+    return bool(readers) and history[register.writers[later]].end < history[readers[-1]].start
 
 
 def _order_by_process(register: _Register) -> None:
@@ -240,6 +257,8 @@ def _order_by_time(register: _Register, history: Sequence[Operation]) -> None:
             if other != one:
                 why = ("-realtime", "it held {earlier} by {:.3f} s, and {later} after {:.3f} s", end, last_start[other])
                 register.order.setdefault((one, other), why)
+                if _is_read_late(register, history, one, other):
+                    break
 
 
 CHECKS: Mapping[str, Check] = {

@@ -112,7 +112,7 @@ BAD_EDN: list[tuple[str, str]] = [
     ("}", "h:1: unmatched '}'"),
     ("{:a}", "h:1: a map has a key without a value"),
     ("; nothing", "h: the file has no operations"),
-    ("{:type :invoke, :f :txn, :value [[:w 1 2]], :process 0}", "h:1: not the micro-operations of a transaction"),
+    ("{:type :invoke, :f :txn, :value [[:inc 1 2]], :process 0}", "h:1: not the micro-operations of a transaction"),
     ("{:type :invoke, :f :cas, :value 3, :process 0}", "h:1: the value of a cas must be [expected, new], not 3"),
 ]
 
