@@ -50,6 +50,13 @@ class Band:
     passed: int
 
     @property
+    def sides(self) -> list[list[str]]:
+        """Its targets in groups. A pod that is cut off from all pods of its kind stands only on its own side."""
+        groups = self.strike.groups or (self.strike.targets,)
+        alone = {group[0] for group in groups if len(group) == 1}
+        return [[name for name in group if name not in alone] or list(group) for group in groups]
+
+    @property
     def sentence(self) -> str:
         """Whether the fault took effect, with the counts."""
         strike = self.strike

@@ -84,17 +84,18 @@ def operation_lanes(
     them in time; about `most` in total."""
     focus = [run.operations[n] for n in numbers]
     shown = dict.fromkeys([*numbers[:most], *witnesses[:most], *order[-(most * 2 // 3) :]])
-    keys = {o.key for o in focus} or {run.operations[n].key for n in order}
+    keys = set(map(_topic, focus)) or {_topic(run.operations[n]) for n in order}
     around = focus[0].start if focus else run.operations[order[-1]].start
     placed = set(order)
     near = sorted(
-        (n for n, o in enumerate(run.operations) if o.key in keys and n not in placed and n not in shown),
+        (n for n, o in enumerate(run.operations) if _topic(o) in keys and n not in placed and n not in shown),
         key=lambda n: _distance(run.operations[n], around),
     )
     spare = max(0, most - len(shown))
+    # Operations that contradict each other may be milliseconds apart, so they alone set the scale.
+    since, until = _window([run.operations[n] for n in (*shown, *(near[:spare] if order or len(shown) < 2 else ()))])
+    near = [n for n in near if run.operations[n].start <= until and since <= run.operations[n].end]
     shown.update(dict.fromkeys(near[:spare]))
-    picked = [run.operations[n] for n in shown]
-    since, until = _window(picked)
     span = _Span(since, until)
     points = _points([run.operations[n] for n in order])
     places = {n: place for place, n in enumerate(order, start=1)}
@@ -117,11 +118,15 @@ def operation_lanes(
     return Lanes(since, until, [_labelled(lanes[name]) for name in names], path, _caption(order, witnesses), skipped)
 
 
+def _topic(o: Operation) -> tuple[str, str]:
+    """Returns what the operations of one diagram share: a key, or the workload if they have none."""
+    return o.key, "" if o.key else o.workload
+
+
 def _caption(order: Sequence[int], witnesses: Sequence[int]) -> str:
     if order:
         return f"The longest legal order has {counted(len(order), 'operation')}"
-    marked = "What is red contradicts what is blue" if witnesses else "The red operations show the violation"
-    return f"{marked}, and grey operations are others of that time"
+    return "What is red contradicts what is blue" if witnesses else "The red operations show the violation"
 
 
 def _labelled(lane: Lane) -> Lane:

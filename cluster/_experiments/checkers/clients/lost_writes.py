@@ -322,6 +322,13 @@ def _judge_lists(run: Run, readers: FinalReaders, losses: _Losses) -> None:
             elif o.workload not in own and (key not in reads or o.start > history[reads[key][0].number].start):
                 reads[key] = [FinalRead(o.client, value or (), number)]
     losses.unread += dict.fromkeys(key for key, _, n in appends if key not in reads and history[n].workload in own)
+    _judge_appends(run, appends, reads, losses)
+
+
+def _judge_appends(
+    run: Run, appends: Sequence[tuple[Any, Any, int]], reads: Mapping[str, Sequence[FinalRead]], losses: _Losses
+) -> None:
+    history, own = run.operations, run.meta.own_clients
     sets = {key: [read._replace(value=frozenset(read.value)) for read in each] for key, each in reads.items()}
     for key, element, number in appends:
         later = [read for read in sets.get(key, ()) if history[number].end < history[read.number].start]

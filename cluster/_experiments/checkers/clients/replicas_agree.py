@@ -60,15 +60,15 @@ def _describe(found: _Disagreement) -> str:
     sides = [(some_names([read.reader for read in group]), group[0].value) for group in found.groups]
     start = f'the final reads of "{found.key}" differ'
     if not found.has_elements:
-        values = (f"{who} found {'nothing' if value is None else repr(value)}" for who, value in sides)
+        values = (f"{names} found {'nothing' if value is None else repr(value)}" for names, value in sides)
         return f"{start}: {'; '.join(values)}"
     everything = dict.fromkeys(element for _, value in sides for element in value or ())
     lacks = []
-    for who, value in sides:
+    for names, value in sides:
         held = set(value or ())
         if missing := [repr(element) for element in everything if element not in held]:
             lacks.append(
-                f"{who} did not find {counted(len(missing), 'element')} that others did ({some_names(missing)})"
+                f"{names} did not find {counted(len(missing), 'element')} that others did ({some_names(missing)})"
             )
     how = "in another order" if len(sides[0][1] or ()) == len(sides[1][1] or ()) else "not equally often"
     return f"{start}: " + ("; ".join(lacks) or f"{sides[1][0]} found the same elements as {sides[0][0]}, but {how}")

@@ -17,7 +17,7 @@ from cluster._experiments.checkers.linearizability.models import CasRegister, Mo
 from cluster._experiments.checkers.linearizability.revisions import find_conflicts, has_revisions
 from cluster._experiments.checkers.linearizability.search import Budget, Search, SearchOutcome
 from cluster._experiments.checkers.linearizability.text_model import TextRegister
-from cluster._experiments.checkers.linearizability.wording import describe_anomaly
+from cluster._experiments.checkers.linearizability.wording import describe_anomaly, describe_best_order
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run
@@ -109,19 +109,7 @@ def _check_key(
         why = describe_anomaly(anomaly, history)
         stuck = stuck if anomaly.number in best.best else anomaly.number
     else:
-        states = " or ".join(sorted({model.describe(state) for state in best.best_states})[:4])
-        what = (
-            "the lock"
-            if isinstance(model, LockModel)
-            else "the lease"
-            if isinstance(model, LeaseModel)
-            else "the value"
-        )
-        found = " found" if longest.budget_exceeded else ""
-        why = (
-            f"no order of the operations explains all answers; the best one{found} "
-            f"explains {placed} of {total} and leaves {what} {states}, and then comes the {history[stuck].sentence()}"
-        )
+        why = describe_best_order(best, model, history[stuck], is_complete=not longest.budget_exceeded)
     message = f'"{key}" is not linearizable: {why}'
     return KeyResult(key, outcome, order, history[stuck], message, steps, tuple(best.best), stuck, anomaly)
 

@@ -1,4 +1,4 @@
-"""Says in one sentence what is wrong with the operations of an anomaly."""
+"""Says in one sentence why the operations on a key are not linearizable."""
 
 from __future__ import annotations
 
@@ -6,7 +6,9 @@ from collections.abc import Sequence
 from typing import Any
 
 from cluster._experiments.checkers.linearizability.anomalies import Anomaly, value_left
-from cluster._experiments.checkers.linearizability.lock_models import parse_acquire
+from cluster._experiments.checkers.linearizability.lock_models import LeaseModel, LockModel, parse_acquire
+from cluster._experiments.checkers.linearizability.models import Model
+from cluster._experiments.checkers.linearizability.search import Search
 from cluster._experiments.checkers.numbers import apart
 from cluster._experiments.history.record import Operation
 
@@ -14,7 +16,7 @@ from cluster._experiments.history.record import Operation
 def describe_anomaly(anomaly: Anomaly, history: Sequence[Operation]) -> str:
     o = history[anomaly.number]
     if anomaly.witness is None:
-        why = "nobody wrote that value" if anomaly.kind == "never-written" else "nothing had changed the key yet"
+        why = "no operation wrote that value" if anomaly.kind == "never-written" else "nothing had changed the key yet"
         return f"{_answer(o, _at(o.start))}, but {why}"
     other = history[anomaly.witness]
     answer, then = _answer(o, _at(o.start, other.end)), _at(other.end, o.start)
@@ -35,12 +37,23 @@ def describe_anomaly(anomaly: Anomaly, history: Sequence[Operation]) -> str:
                 f"{_at(other.end, o.end)}, and it had neither been released nor expired"
             )
         case "went-back":
-            return f"{answer}, but {_shown(other, then)}, and nobody wrote {_value(_found(o))} in between"
+            return f"{answer}, but {_shown(other, then)}, and no operation wrote {_value(_found(o))} in between"
         case "vanished":
-            return f"{answer}, but {_shown(other, then)}, and nobody deleted the key in between"
+            return f"{answer}, but {_shown(other, then)}, and no operation deleted the key in between"
         case "wrongly-refused":
-            return f"{answer}, but {_shown(other, then)}, and nobody changed the key in between"
+            return f"{answer}, but {_shown(other, then)}, and no operation changed the key in between"
     return f"{answer}, but {_shown(other, then)}"
+
+
+def describe_best_order(search: Search, model: Model, stuck: Operation, *, is_complete: bool) -> str:
+    """Returns the sentence for a history without an anomaly. Only a search that `is_complete` knows the best order."""
+    states = " or ".join(sorted({model.describe(state) for state in search.best_states})[:4])
+    what = "lock" if isinstance(model, LockModel) else "lease" if isinstance(model, LeaseModel) else "value"
+    return (
+        f"no order of the operations explains all answers; the best one{'' if is_complete else ' found'} explains "
+        f"{search.best_count} of {len(search.required)} and leaves the {what} {states}, "
+        f"and then comes the {stuck.sentence()}"
+    )
 
 
 def _at(time: float, *others: float) -> str:

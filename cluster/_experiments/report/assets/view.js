@@ -321,7 +321,8 @@ function laneName(context, panel, text, y, look = "text") {
   const room = panel.left - 6;
   let shown = text;
   // Shortened in the middle, because the number at the end differs between hosts.
-  for (let keep = text.length - 5; keep > 1 && context.measureText(shown).width > room; keep--) shown = `${text.slice(0, keep)}..${text.slice(-3)}`;
+  const end = text.match(/-\d+-final$/)?.[0] ?? text.slice(-3);
+  for (let keep = text.length - end.length - 2; keep > 1 && context.measureText(shown).width > room; keep--) shown = `${text.slice(0, keep)}..${end}`;
   context.fillText(shown, 2, y);
 }
 

@@ -25,7 +25,7 @@ from cluster._experiments.report.explanation.outages import outages
 from cluster._experiments.report.explanation.own_clients import client_problems, violations
 from cluster._experiments.report.explanation.pod_network import loopback_hints
 from cluster._experiments.report.explanation.scenes import last_scene, scenes
-from cluster._experiments.report.explanation.section import Section, as_lines
+from cluster._experiments.report.explanation.section import Section, as_lines, each_log_once
 from cluster._experiments.report.federation import clusters_of
 
 __all__ = ["Section", "explain", "explanation_lines", "violation_times"]
@@ -43,10 +43,10 @@ def explain(run: Run, verdict: Verdict) -> list[Section]:
         ]
 
     if holds:
-        return [*violations(run, verdict), *each(outages)]
+        return each_log_once([*violations(run, verdict), *each(outages)])
     first = min(violation_times(run, verdict), default=None)
     seen = [*each(scenes), *each(outages)] or each(lambda part: last_scene(part, verdict, first))
-    return [*each(loopback_hints), *each(client_problems), *violations(run, verdict), *seen]
+    return each_log_once([*each(loopback_hints), *each(client_problems), *violations(run, verdict), *seen])
 
 
 def violation_times(run: Run, verdict: Verdict) -> list[float]:

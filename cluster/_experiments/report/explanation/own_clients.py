@@ -35,12 +35,8 @@ def client_problems(run: Run) -> Iterator[Section]:
     """Yields a section for each workload whose clients could not do their work."""
     for workload in run.meta.own_clients:
         report = own_clients.report_of(run, workload)
-        last = {o.client: o for o in run.operations if o.workload == workload and o.mode == FINAL_MODE}
-        failed = [o for o in last.values() if o.outcome != "ok"]
         why = report and (report["problem"] or own_clients.never_done(run, workload, each_kind=True))
-        if not why and failed:
-            whose = f" of {some_of([o.client for o in failed])}" if len(failed) < len(last) else ""
-            why = f"the final reads{whose} failed ({failed[-1].error or 'no answer'})"
+        why = why or _failed_final_reads(run, workload)
         if not why:
             continue
         sentences = [f"{why if report.get('problem') else why[0].upper() + why[1:]}."]
@@ -51,6 +47,13 @@ def client_problems(run: Run) -> Iterator[Section]:
             sentences[:0] = faults.listed(run, faults.in_force(run, scope, 0.0, run.meta.seconds))
         end = run.meta.seconds
         yield section(f"The clients of the workload {workload}", end, end, sentences, error_logs(run, workload))
+
+
+def _failed_final_reads(run: Run, workload: str) -> str:
+    last = {o.client: o for o in run.operations if o.workload == workload and o.mode == FINAL_MODE}
+    failed = [o for o in last.values() if o.outcome != "ok"]
+    whose = f" of {some_of([o.client for o in failed])}" if len(failed) < len(last) else ""
+    return f"the final reads{whose} failed ({failed[-1].error or 'no answer'})" if failed else ""
 
 
 def _ways_to_the_system(run: Run) -> list[str]:
@@ -90,10 +93,15 @@ def _of_own_clients(run: Run, numbers: object) -> tuple[int, ...]:
     )
 
 
-def _violation(run: Run, finding: Finding, evidence: Sequence[Operation]) -> Section:
-    # A final read shows the damage long after it was done, so the time is taken from what it contradicts.
+def _dating(run: Run, finding: Finding, evidence: Sequence[Operation]) -> list[Operation]:
+    """Returns the operations that tell when a violation happened. A final read shows the damage long after it was
+    done, so what it contradicts stands for it."""
     witnesses = [run.operations[n] for n in _of_own_clients(run, finding.evidence.get("witnesses"))]
-    found = [o for o in evidence if o.mode != FINAL_MODE] or [o for o in witnesses[-1:] if o.mode != FINAL_MODE]
+    return [o for o in evidence if o.mode != FINAL_MODE] or [o for o in witnesses[-1:] if o.mode != FINAL_MODE]
+
+
+def _violation(run: Run, finding: Finding, evidence: Sequence[Operation]) -> Section:
+    found = _dating(run, finding, evidence)
     if not found:
         return _violation_at_the_end(run, finding, evidence)
     since = finding.figures.get("lostFrom", min(o.start for o in found))
@@ -106,6 +114,9 @@ def _violation(run: Run, finding: Finding, evidence: Sequence[Operation]) -> Sec
     sentences = faults.listed(run, near) or [f"No fault was in force then, or in the {AROUND:g} s before."]
     if is_loss and not near:
         sentences += faults.listed(run, faults.in_force(run, scope, last, run.meta.seconds))
+    if is_loss and "lostUntil" not in finding.figures:
+        shown_at = min(o.start for o in evidence if o.mode == FINAL_MODE)
+        sentences.append(f"A final read shows it only at {shown_at:.1f} s, so the cause may lie anywhere in between.")
     sentences += _stale_reads(run, found)
     if sites := sorted({o.site for o in found} - {""}):
         sentences.append(f"The operations that show it came from clients on {some_of(sites)}.")

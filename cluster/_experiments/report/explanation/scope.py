@@ -60,9 +60,16 @@ def scope_of(run: Run, histories: Sequence[ServiceHistory], requests: Iterable[O
     if application is None or application.unseen or not application.reached:
         return _by_namespaces(asked, others)
     namespaces = {key.partition("/")[0] for key in application.pods | application.services}
-    return Scope(
-        asked, [*asked, *(each for each in others if each.key in application.services)], namespaces, application
-    )
+    return Scope(asked, _services_of(application, asked, others), namespaces, application)
+
+
+def _services_of(
+    application: Application, asked: Sequence[ServiceHistory], others: Sequence[ServiceHistory]
+) -> list[ServiceHistory]:
+    used = [each for each in others if each.key in application.services]
+    # No connection passes through a headless Service, yet its endpoints tell when the members of a database were ready.
+    direct = application.pods - {pod for each in (*asked, *used) for span in each.spans for pod in span.pods}
+    return [*asked, *(each for each in others if any(span.pods & direct for span in each.spans)), *used]
 
 
 def _by_namespaces(asked: Sequence[ServiceHistory], others: Sequence[ServiceHistory]) -> Scope:

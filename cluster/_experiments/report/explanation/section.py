@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from cluster._experiments.report.printable import printable
 from cluster._experiments.report.templates import shorten
@@ -39,6 +39,15 @@ def section(title: str, since: float, until: float, sentences: Iterable[str], lo
     return Section(_line(title), since, until, tuple(dict.fromkeys(map(_line, sentences))), excerpts)
 
 
+def each_log_once(sections: Iterable[Section]) -> list[Section]:
+    """Leaves out the excerpts with which an earlier section begins, since one fault often violates several checks."""
+    found, shown = [], set[Excerpt]()
+    for part in sections:
+        found.append(replace(part, logs=tuple(log for log in part.logs if log not in shown)))
+        shown.update(found[-1].logs[:LOGS])
+    return found
+
+
 def _line(text: str) -> str:
     return printable(shorten(text.rstrip(), MAX_SENTENCE)).replace("\n", " ")
 
@@ -53,11 +62,9 @@ def _foremost(sentences: Sequence[str]) -> list[str]:
 
 def as_lines(sections: Sequence[Section]) -> list[str]:
     lines, left_out = [], len(sections) > SECTIONS
-    shown: set[Excerpt] = set()
     for part in sections[:SECTIONS]:
         lines += [f"{part.title}:", *(f"  {sentence}" for sentence in _foremost(part.sentences))]
-        for log in (log for log in part.logs[:LOGS] if log not in shown):
-            shown.add(log)
+        for log in part.logs[:LOGS]:
             lines += [f"  {log.title}:", *(f"    | {line}".rstrip() for line in log.lines[-LINES:])]
         left_out |= len(part.sentences) > SENTENCES or len(part.logs) > LOGS
     return [*lines, "The report has more of this explanation."] if left_out else lines

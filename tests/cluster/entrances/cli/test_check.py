@@ -33,7 +33,7 @@ def test_a_history_is_judged_in_every_format(tmp_path: Path, format: str, capsys
         "holds: linearizable",
     ]
     assert main(["check", saved(tmp_path, BAD, format)]) == 1
-    assert 'read of "x" by c (2.000 to 3.000 s) that returned 7' in capsys.readouterr().out
+    assert "the read by c at 2.0 s returned 7, but no operation wrote that value" in capsys.readouterr().out
 
 
 def test_a_history_without_answers_is_unknown(tmp_path: Path) -> None:

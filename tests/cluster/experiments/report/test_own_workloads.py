@@ -3,7 +3,8 @@
 from cluster._experiments.history.run import ContainerLog
 from cluster._experiments.report.availability import availability_rows
 from cluster._experiments.report.explanation.outages import outages
-from cluster._experiments.report.explanation.section import as_lines
+from cluster._experiments.report.explanation.section import as_lines, each_log_once
+from cluster._experiments.report.fault_bands import fault_bands
 from tests.cluster.experiments.checkers.clients.test_final_readers import WRITES, by, finals
 from tests.cluster.experiments.checkers.clients.test_own_clients import OWN, appended, explained, own
 from tests.cluster.experiments.checkers.runs import cut, obj, op, read, seen, strike
@@ -16,7 +17,11 @@ def test_a_violation_that_only_final_reads_show_is_explained_with_the_faults_bef
         "  The final reads show it, but not when it began.",
         "  The fault `kill it` struck at 5.0 s.",
     ]
-    assert explained(case, "linearizable").endswith("from 3.0 s to 4.0 s:\n  The fault `kill it` struck at 5.0 s.")
+    assert explained(case, "linearizable").splitlines() == [
+        "Violation of linearizable from 3.0 s to 4.0 s:",
+        "  The fault `kill it` struck at 5.0 s.",
+        "  A final read shows it only at 19.0 s, so the cause may lie anywhere in between.",
+    ]
 
 
 def test_a_reader_that_failed_is_named_although_others_answered_later():
@@ -49,8 +54,8 @@ def test_an_outage_shows_neither_probes_nor_a_dns_that_works():
     assert [log.lines for log in outage(dns_is_ready=False)[0].logs] == [("loading",), ("listens",)]
 
 
-def test_the_terminal_shows_a_log_once():
-    assert as_lines(2 * outage(dns_is_ready=True)).count("    | loading") == 1
+def test_a_log_is_shown_once():
+    assert as_lines(each_log_once(2 * outage(dns_is_ready=True))).count("    | loading") == 1
 
 
 def test_the_ledger_has_the_users_names_and_claims_no_majority_or_freshness():
@@ -58,3 +63,8 @@ def test_the_ledger_has_the_users_names_and_claims_no_majority_or_freshness():
     rows = availability_rows(own("set", *history, strikes=[cut(1, 5)]))
     assert [(r.side, r.what, r.may_be_stale) for r in rows] == [("c", "spread", False), ("master-0", "read", False)]
     assert [r.what for r in availability_rows(own("register", *WRITES)) if r.may_be_stale] == ["read"]
+
+
+def test_a_pod_stands_on_one_side_of_a_cut():
+    fault = strike("partition", 1, 5, groups=(("zk-1",), ("zk-0", "zk-1", "zk-2")))
+    assert fault_bands(own("set", strikes=[fault]))[0].sides == [["zk-1"], ["zk-0", "zk-2"]]

@@ -68,7 +68,7 @@ def test_a_reader_without_an_answer_hides_no_violation(check):
     assert run_check(check, own("register", *WRITES, *finals(2, 1), silent)).outcome == "violated"
 
 
-def test_one_reader_has_nobody_to_agree_with():
+def test_a_single_reader_shows_no_agreement():
     finding = run_check("replicas-agree", own("register", *WRITES, *finals(2)))
     assert finding.outcome == "unknown"
     assert finding.summary.startswith("a was the only final reader")

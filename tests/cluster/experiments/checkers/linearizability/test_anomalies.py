@@ -33,14 +33,14 @@ SENTENCES = [
     (
         "went-back",
         [write(3, 1, 2), write(4, 3, 0, outcome="unknown"), read(4, 4, 5, client="d"), read(3, 6, 7)],
-        "returned 3, but a read by d had already returned 4 at 5.0 s, and nobody wrote 3 in between",
+        "returned 3, but a read by d had already returned 4 at 5.0 s, and no operation wrote 3 in between",
     ),
     (
         "vanished",
         [write(3, 1, 2), read(None, 3, 4)],
-        "nothing, but the write of 3 by c was acknowledged at 2.0 s, and nobody deleted the key in between",
+        "nothing, but the write of 3 by c was acknowledged at 2.0 s, and no operation deleted the key in between",
     ),
-    ("never-written", [read(9, 1, 2)], "returned 9, but nobody wrote that value"),
+    ("never-written", [read(9, 1, 2)], "returned 9, but no operation wrote that value"),
     ("failed-write", [write(9, 0, 1, outcome="fail", error="OOM"), read(9, 2, 3)], "9 by c at 0.0 s failed (OOM)"),
     ("future-write", [read(9, 1, 2), write(9, 3, 4)], "returned 9, but the write of 9 by c began only at 3.0 s"),
     (
@@ -51,7 +51,7 @@ SENTENCES = [
     (
         "wrongly-refused",
         [write(1, 0, 1), cas(1, 2, 2, 3, False)],
-        "another value, but the write of 1 by c was acknowledged at 1.0 s, and nobody changed the key in between",
+        "another value, but the write of 1 by c was acknowledged at 1.0 s, and no operation changed the key in between",
     ),
     (
         "two-holders",
