@@ -95,9 +95,9 @@ class WorkloadClient:
     """Makes the keys of an own client unique to the run."""
 
     def random_key(self) -> str:
-        return self.key(self.rng.randrange(max(1, self.workload.keys)))
+        return self.key_ending_in(self.rng.randrange(max(1, self.workload.keys)))
 
-    def key(self, ending: int | str) -> str:
+    def key_ending_in(self, ending: int | str) -> str:
         """Returns one of the workload's keys, which are those of another workload if it has the option `keysOf`."""
         name = self.workload.options.get("keysOf") or self.workload.name or self.workload.type
         prefix = f"{object_name(name)}-{self.key_tag}" if self.key_tag else name

@@ -34,7 +34,7 @@ class Generator:
         self.final: list[Request] = []
         self._first, self._context, self._workload, self._abort = first, first.context, first.workload, abort
         self._within = (self._workload.client or OwnClient()).within
-        self._reader = LineReader(self._workload, first.key)
+        self._reader = LineReader(self._workload, first.key_ending_in)
         self._program: UserProgram | None = None
         self._ahead: list[Request] = []
         self._report: dict[str, Any] = {}
@@ -61,7 +61,7 @@ class Generator:
             "clients": workload.clients,
             "keys": workload.keys,
             "options": {name: option_of(workload, name) for name in WORKLOADS[workload.type].options},
-            "prefix": self._first.key(""),
+            "prefix": self._first.key_ending_in(""),
         }
         return UserProgram(program, self._context.scenario.folder, given)
 

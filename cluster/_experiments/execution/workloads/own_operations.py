@@ -66,7 +66,7 @@ def of_queue(client: WorkloadClient) -> Request:
 
 def opening_of_banks(client: WorkloadClient) -> Iterator[Request]:
     balances = (option_of(client.workload, "balance"),) * option_of(client.workload, "accounts")
-    return (Request("init", client.key(number), balances) for number in range(client.workload.keys))
+    return (Request("init", client.key_ending_in(number), balances) for number in range(client.workload.keys))
 
 
 def of_bank(client: WorkloadClient) -> Request:

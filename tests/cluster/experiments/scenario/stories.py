@@ -201,8 +201,10 @@ def workloads(draw: st.DrawFn) -> Workload:
 def scenarios(draw: st.DrawFn) -> Scenario:
     options = draw(st.dictionaries(st.sampled_from(STORE_OPTIONS), st.integers(1, 1000), max_size=2))
     objects = ({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "x"}},) if draw(st.booleans()) else ()
-    steady = [text for text in CONDITIONS if not text.startswith("operations")]
-    conditions = tuple(condition(text) for text in draw(st.lists(st.sampled_from(steady), max_size=3)))
+    steady = [text for text in CONDITIONS if not text.startswith(("operations", "steady"))]
+    timeline = tuple(draw(st.lists(steps(), max_size=6).filter(_within_totals)))
+    least = int("subject='steady'" in repr(timeline))  # such a condition needs a steady state
+    conditions = tuple(map(condition, draw(st.lists(st.sampled_from(steady), min_size=least, max_size=3))))
     check = CheckSpec(
         "", "one-leader-per-term", {"some": 1, "list": ["a"]} if draw(st.booleans()) else {},
         draw(st.sampled_from(["ok", "violated", "unknown"])), draw(st.sampled_from(["", "because", "yes"])),
@@ -217,7 +219,7 @@ def scenarios(draw: st.DrawFn) -> Scenario:
         ClusterShape(masters=MASTERS, workers=WORKERS, zones=ZONES, objects=objects, options=options, addons=ADDONS),
         tuple(draw(st.lists(workloads(), max_size=2))),
         SteadyState(conditions, draw(SECONDS), draw(SECONDS)) if conditions else SteadyState(),
-        tuple(draw(st.lists(steps(), max_size=6).filter(_within_totals))),
+        timeline,
         720 * 3600.0,
         draw(SECONDS),
         (check,),
