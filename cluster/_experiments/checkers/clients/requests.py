@@ -121,15 +121,18 @@ class Silence:
         return f"{self.seconds:.2f} s ({self.group + ', ' if self.group else ''}from {self.since:.1f} s)"
 
 
+def _waited_until(operation: Operation) -> float:
+    if operation.end != NEVER:
+        return operation.end
+    return operation.failure.time if operation.failure else 0.0
+
+
 def longest_silence(run: Run, requests: Iterable[Request], windows: Sequence[Window] = ALWAYS) -> Silence:
     """Returns the longest time, within the windows, from a request until the next answer to its workload and site.
 
     A site that gets answers does not hide one that gets none. A machine that is switched off stops waiting."""
     groups = by_group(requests)
-    end = max(
-        (max(r.due, 0 if r.operation.end == NEVER else r.operation.end) for g in groups.values() for r in g),
-        default=0.0,
-    )
+    end = max((max(r.due, _waited_until(r.operation)) for g in groups.values() for r in g), default=0.0)
     longest = Silence()
     for group, found in groups.items():
         site = found[0].operation.site

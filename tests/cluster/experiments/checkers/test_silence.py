@@ -1,0 +1,12 @@
+"""The longest time for which clients have got no answer."""
+
+from cluster._experiments.checkers.clients.requests import longest_silence, requests_of
+from cluster._experiments.history.record import NEVER, Failure, Operation
+from cluster._experiments.history.run import Meta, Run
+
+
+def test_an_outage_at_the_end_lasts_until_the_client_has_stopped_waiting():
+    answered = Operation("c", 0, "read", "k", None, 1.0, 1.1, "ok")
+    unanswered = Operation("c", 0, "read", "k", None, 2.0, NEVER, "unknown", failure=Failure(5.0, "timeout"))
+    run = Run(Meta("s", "", "proc", 0, "raft", 6.0, "", ""), "")
+    assert longest_silence(run, requests_of([answered, unanswered])).seconds == 3.0
