@@ -99,11 +99,13 @@ def _course(stage: Stage, lanes: Sequence[Sequence[tuple[Move, Sequence[Entry]]]
 def _steady_state(stage: Stage) -> list[str]:
     """Returns the file's conditions and the readiness of the pods, without which one that is down could go unseen."""
     model = model_of(stage)
-    led = [f"pods {model.selector} {model.query} >= 1"] if model.query else []
+    # A workload's status still counts a pod that is being deleted.
+    always = [f"pods {model.selector} ready >= {model.size}"]
+    always += [f"pods {model.selector} {model.query} >= 1"] * bool(model.query)
     if own := stage.get("steadyState.conditions"):
-        return list(dict.fromkeys([*(each.readiness for each in model.groups), *own, *led]))
+        return list(dict.fromkeys([*(each.readiness for each in model.groups), *own, *always]))
     jobs = [f"job {edits.namespace(each)}/{name_of(each)} is complete" for each in edits.objects(stage, "Job")]
-    return [*(each.readiness for each in all_groups(stage)), *jobs, *led]
+    return [*(each.readiness for each in all_groups(stage)), *jobs, *always]
 
 
 def _scope(stage: Stage) -> Scope:

@@ -102,7 +102,8 @@ def test_every_fault_gives_a_valid_scenario(kind, aim):
     moves = tuple(Move(name, key, 0, aim) for name in names for key in range(3))
     fixed = realize(scenario, replace(plan_of(scenario, 0, "proc"), lanes=(moves,)))
     assert [step.action for step in fixed.timeline] == ["sync", *["sequence"] * len(moves)]
-    assert fixed.steady.conditions[-1].text == f"pods kube-public/app=db {ASKED} >= 1"
+    ready, led = (each.text for each in fixed.steady.conditions[-2:])
+    assert (ready, led) == ("pods kube-public/app=db ready >= 5", f"pods kube-public/app=db {ASKED} >= 1")
 
 
 def test_a_move_can_aim_at_a_pod():
