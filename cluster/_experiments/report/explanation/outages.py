@@ -21,11 +21,11 @@ from cluster._experiments.checkers.observation import Observation, observation_o
 from cluster._experiments.history.record import FailureKind, Operation
 from cluster._experiments.history.run import InjectedFault, Run
 from cluster._experiments.report.explanation import faults, own_clients, pods, services
-from cluster._experiments.report.explanation.scope import SYSTEM, Scope, is_of_application, scope_of
+from cluster._experiments.report.explanation.scope import Scope, is_of_application, scope_of
 from cluster._experiments.report.explanation.section import Excerpt, Section, section
 from cluster._experiments.report.explanation.services import ServiceHistory
 from cluster._experiments.report.templates import some_of
-from cluster._kubernetes.api import meta, views
+from cluster._kubernetes.api import meta
 
 CALM = 2.0
 """Seconds with answers and without a failure that end an outage."""
@@ -128,9 +128,11 @@ def _explain(run: Run, outage: Outage, seen: Observation, histories: Sequence[Se
     ]
     # Probes often fail while an application starts. That explains nothing about one that has answered since.
     began = -math.inf if never else run.meta.phases.get("timeline", (-math.inf,))[0]
-    unwell = [group for group in pods.unwell(objects, run, scope) if not _is_working_dns(group.pod)]
+    unwell = pods.unwell(objects, run, scope)
     sentences += pods.describe(unwell, objects)
     sentences += pods.warnings(run, max(began, since - AFTERMATH), until, unwell, scope)
+    if near and not outage.failed[0].asks_service:  # in the access log of a web server, the numbers are the news
+        run = replace(run, logs=own_clients.without_routine(run.logs, min(since, near[0].since)))
     logs = _logs(run, outage, unwell, _tiers(scope, near), objects)
     return section(f"Outage of {outage.target} from {since:.1f} s to {until:.1f} s", since, until, sentences, logs)
 
@@ -270,8 +272,6 @@ def _departures(outage: Outage, scope: Scope) -> Iterator[str]:
 def _logs(
     run: Run, outage: Outage, unwell: Sequence[pods.Replicas], tiers: Sequence[ServiceHistory], objects: ObjectCache
 ) -> list[Excerpt]:
-    if not outage.failed[0].asks_service:  # in the access log of a web server, the numbers are the news
-        run = replace(run, logs=own_clients.without_routine(run.logs, outage.since))
     # The terminal has room for few logs, and a pod on a lost node has the least to say.
     broken = [group.pod for group in unwell if not pods.is_on_lost_node(group.pod, objects)]
     servers = _servers(run, outage, tiers, objects)
@@ -299,10 +299,4 @@ def _servers(run: Run, outage: Outage, tiers: Sequence[ServiceHistory], objects:
         spans = [span for span in history.spans if span.since <= outage.until and outage.since < span.until]
         keys = sorted({key for span in spans for key in span.pods if key in known and written[key]})
         chosen += [max(keys, key=written.__getitem__)] if keys else []
-    return [known[key] for key in chosen if not _is_working_dns(known[key])]
-
-
-def _is_working_dns(pod: Object) -> bool:
-    """Every application asks the cluster's DNS, whose log and earlier restarts explain nothing while it is ready."""
-    is_dns = meta.namespace_of(pod) == SYSTEM and meta.labels_of(pod).get("k8s-app") == "kube-dns"
-    return is_dns and views.pod_ready(pod)
+    return [known[key] for key in chosen if not pods.is_working_dns(known[key])]

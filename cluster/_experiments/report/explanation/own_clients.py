@@ -26,6 +26,8 @@ AROUND = 5.0
 """Seconds before a violation, and after the last write that was lost, in which faults are shown."""
 ROUTINE = 3
 """A line of a log is routine if it came so many times before any fault that is shown."""
+STEADY = 10
+"""It is also routine if it came once before, and so many times in all. A fault may come soon after the first probe."""
 MAX_MISTAKES = 4
 _NUMBER = re.compile(r"\b(?:0x)?[0-9a-f]{4,}\b|\d+")
 """A number, or the hexadecimal ID of a session or a connection."""
@@ -94,10 +96,10 @@ def _of_own_clients(run: Run, numbers: object) -> tuple[int, ...]:
 
 
 def _dating(run: Run, finding: Finding, evidence: Sequence[Operation]) -> list[Operation]:
-    """Returns the operations that tell when a violation happened. A final read shows the damage long after it was
-    done, so what it contradicts stands for it."""
+    """Returns the operations that tell when a violation happened. A read may show the damage long after it was done,
+    so what it contradicts counts too, and a final read does not count."""
     witnesses = [run.operations[n] for n in _of_own_clients(run, finding.evidence.get("witnesses"))]
-    return [o for o in evidence if o.mode != FINAL_MODE] or [o for o in witnesses[-1:] if o.mode != FINAL_MODE]
+    return [o for o in (*evidence, *witnesses[-1:]) if o.mode != FINAL_MODE]
 
 
 def _violation(run: Run, finding: Finding, evidence: Sequence[Operation]) -> Section:
@@ -150,13 +152,16 @@ def _unusual_logs(run: Run, scope: Scope, since: float, until: float) -> list[Ex
 
 
 def without_routine(logs: Sequence[ContainerLog], since: float) -> tuple[ContainerLog, ...]:
-    """Leaves out the lines that a container had written several times before `since`, apart from their numbers.
+    """Leaves out the lines that a container was in the habit of writing before `since`, apart from their numbers.
 
     What is routine for one counts for all of its name, since a container that was restarted has a new log."""
     routine = set()
     for log in (log for log in logs if log.pod):
         before = Counter(_NUMBER.sub("", text) for time, text in log.lines if time < since)
-        routine |= {(log.container, text) for text, count in before.items() if count >= ROUTINE}
+        in_all = Counter(_NUMBER.sub("", text) for _, text in log.lines)
+        routine |= {
+            (log.container, text) for text, count in before.items() if count >= ROUTINE or in_all[text] >= STEADY
+        }
     return tuple(
         replace(
             log, lines=tuple(line for line in log.lines if (log.container, _NUMBER.sub("", line[1])) not in routine)

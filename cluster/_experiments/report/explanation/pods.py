@@ -11,7 +11,7 @@ from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import Object, ObjectCache
 from cluster._experiments.checkers.stand_ins import EVENTS
 from cluster._experiments.history.run import ObjectEvent, Run
-from cluster._experiments.report.explanation.scope import Scope
+from cluster._experiments.report.explanation.scope import SYSTEM, Scope
 from cluster._experiments.report.explanation.section import Excerpt
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.pod_health import container_statuses, is_well, restarts
@@ -51,8 +51,14 @@ def unwell(objects: ObjectCache, run: Run, scope: Scope) -> list[Replicas]:
     for event in run.events:
         if event.kind == "Pod" and meta.uid_of(event.object) not in before:
             before[meta.uid_of(event.object)] = restarts(event.object)
-    known = (pod for key, pod in objects.by_kind("Pod").items() if scope.has("Pod", key))
+    known = (pod for key, pod in objects.by_kind("Pod").items() if scope.has("Pod", key) and not is_working_dns(pod))
     return replicas(pod for pod in known if not is_well(pod, before.get(meta.uid_of(pod), 0)))
+
+
+def is_working_dns(pod: Object) -> bool:
+    """Every application asks the cluster's DNS, whose log and earlier restarts explain nothing while it is ready."""
+    is_dns = meta.namespace_of(pod) == SYSTEM and meta.labels_of(pod).get("k8s-app") == "kube-dns"
+    return is_dns and views.pod_ready(pod)
 
 
 def describe(groups: Sequence[Replicas], objects: ObjectCache) -> Iterator[str]:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.grounds import OF_PODS
 from cluster._experiments.checkers.object_checks import Object, ObjectCache, observer_events
 from cluster._experiments.history.run import Run, TimelineEvent
-from cluster._experiments.report.explanation import faults, pods, services
+from cluster._experiments.report.explanation import faults, own_clients, pods, services
 from cluster._experiments.report.explanation.scope import Scope, around, scope_of
 from cluster._experiments.report.explanation.section import Section, section
 from cluster._kubernetes.api import meta
@@ -55,6 +56,8 @@ def _scene(run: Run, title: str, time: float, failed: Sequence[TimelineEvent], s
         *(pods.warnings(run, time - RECENT, time, groups, scope) if failed or groups else ()),
     ]
     near = faults.listed(run, faults.in_force(run, scope, time - RECENT, time)) if seen else []
+    if near and run.meta.own_clients:
+        run = replace(run, logs=own_clients.without_routine(run.logs, min(fault.since for fault in run.strikes)))
     # A container that keeps crashing has replaced its log of that time by the end of the run.
     logs = [
         log for group in groups for log in pods.excerpts(run, [group], -math.inf, time) or pods.excerpts(run, [group])

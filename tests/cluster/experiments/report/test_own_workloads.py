@@ -3,6 +3,7 @@
 from cluster._experiments.history.run import ContainerLog
 from cluster._experiments.report.availability import availability_rows
 from cluster._experiments.report.explanation.outages import outages
+from cluster._experiments.report.explanation.own_clients import without_routine
 from cluster._experiments.report.explanation.section import as_lines, each_log_once
 from cluster._experiments.report.fault_bands import fault_bands
 from tests.cluster.experiments.checkers.clients.test_final_readers import WRITES, by, finals
@@ -46,7 +47,9 @@ def outage(*, dns_is_ready):
         ContainerLog("kube-system/dns", "c", False, ((5, "listens"),)),
     ]
     dns = restarted("dns", dns_is_ready, namespace="kube-system", labels={"k8s-app": "kube-dns"})
-    return outages(own("append", *history, logs=logs, events=[*restarted("db-0", True), *dns]))
+    return outages(
+        own("append", *history, logs=logs, strikes=[strike("kill", 4, 4)], events=[*restarted("db-0", True), *dns])
+    )
 
 
 def test_an_outage_shows_neither_probes_nor_a_dns_that_works():
@@ -68,3 +71,14 @@ def test_the_ledger_has_the_users_names_and_claims_no_majority_or_freshness():
 def test_a_pod_stands_on_one_side_of_a_cut():
     fault = strike("partition", 1, 5, groups=(("zk-1",), ("zk-0", "zk-1", "zk-2")))
     assert fault_bands(own("set", strikes=[fault]))[0].sides == [["zk-1"], ["zk-0", "zk-2"]]
+
+
+def test_a_late_stale_read_is_explained_with_the_faults_since_the_write_that_it_missed():
+    case = own("register", *WRITES, read(1, 15, 16, **OWN), strikes=[strike("kill", 5, 5)])
+    assert "from 3.0 s to 16.0 s:\n  The fault `kill it` struck at 5.0 s." in explained(case, "linearizable")
+
+
+def test_a_probe_is_routine_even_if_the_fault_comes_early_but_a_repeated_error_is_not():
+    probes, errors = [(n, f"probe {n}") for n in range(12)], [(n, "no leader") for n in range(1, 13)]
+    (log,) = without_routine([ContainerLog("default/db-0", "c", False, tuple(sorted(probes + errors)))], 0.5)
+    assert list(log.lines) == errors
