@@ -16,6 +16,7 @@ MOVED: dict[str, tuple[str, str]] = {
     "cluster.campaign.statistics": ("", "CampaignStatistics.status=@exit_statuses"),
     "cluster.checkers.clients.availability": ("", "count_operations=@unused_checks cut_off=@unused_checks"),
     "cluster.checkers.clients.latency": ("", "Window=@unused_checks over_time=@unused_checks"),
+    "cluster.checkers.datatypes.final_reads": ("", "final_reads=@old_final_reads missing_final_reads=@old_final_reads unless_unread=@old_final_reads"),
     "cluster.checkers.kubernetes.jobs": ("", "find_miscounted_pods=@unused_checks"),
     "cluster.checkers.linearizability.models": ("", "RevisionedKey=@unused_checks"),
     "cluster.cli.faults": ("", "UNDONE=@fault_commands"),

@@ -141,13 +141,17 @@ class _FirstTransaction(Exception):
 
 
 def _kind_of_transactions(elements: Elements, datatype: str) -> str:
+    """The first write decides. Without any, a read of a number is one of a register."""
+    kind = "rw-txn" if datatype == "rw-register" else "txn"
     for m, _ in elements:
         steps = m.get("value") if type(m) is dict and m.get("f", "txn") in ("txn", None) else ()
         for step in steps if isinstance(steps, _LISTS) else ():
             match step:
                 case [str(name), *_] if name in _TRANSACTIONS:
                     return _TRANSACTIONS[name]
-    return "rw-txn" if datatype == "rw-register" else "txn"
+                case ["r", _, int()]:
+                    kind = "rw-txn"
+    return kind
 
 
 def from_elements(

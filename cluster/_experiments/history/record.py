@@ -69,6 +69,8 @@ REWIND_MODE = "rewind"
 WITH_OLD_READ = "old-read"
 """The mode of a write whose transaction also reads an old revision."""
 MOST_TURNS = 10**7
+MAX_SHOWN = 20
+"""The elements of a set that the sentence of a read lists."""
 
 
 class Turns(NamedTuple):
@@ -203,7 +205,7 @@ class Operation:
             answer = self.answer if self.outcome == "ok" else self.error or "no answer"
             return f"request {self.value or 'GET'} at {self.key.partition('/')[2]} {by}: {answer}"
         if self.kind == "read":
-            result = f" that returned {self.result!r}" if self.outcome == "ok" else ""
+            result = f" that returned {_shortened(self.result)}" if self.outcome == "ok" else ""
             return f'read of "{self.key}" {by}{result}'
         if self.kind == "cas":
             expected, new = self.value
@@ -215,6 +217,12 @@ class Operation:
 
 _FAILURES = {"delete": " that found no key", "keepalive": " that found it expired", "revoke": " that found it expired"}
 """How `sentence` ends for an answered operation with the result False."""
+
+
+def _shortened(result: Any) -> str:
+    if isinstance(result, tuple) and len(result) > MAX_SHOWN:
+        return f"({', '.join(map(repr, result[:MAX_SHOWN]))} and {len(result) - MAX_SHOWN} more)"
+    return repr(result)
 
 
 def _datatype_call(o: Operation) -> str:

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from cluster._experiments.checkers.checker import Finding, summarize_located
+from cluster._experiments.checkers.datatypes.final_reads import answered_final_reads, last_final_reads
 from cluster._experiments.checkers.datatypes.tally import Tally, by_key, course_finding
 from cluster._experiments.history.record import Operation
 
@@ -33,6 +34,8 @@ def judge_ids(history: Sequence[Operation]) -> Tally:
     answered = tally.answered(history, "generate")
     tally.judged = len(answered)
     tally.counts.update(attempted=len(history), acknowledged=len(answered), duplicated=0)
+    if last_final_reads(history):  # a generator that has forgotten its state shows that only after the faults
+        answered_final_reads(history, tally)
     for operations in by_key(answered):
         given: dict[Any, Operation | None] = {}
         for o in operations:

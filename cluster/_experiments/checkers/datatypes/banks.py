@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from cluster._experiments.checkers.datatypes.final_reads import MAY_BE_STALE, final_reads, is_foreign
+from cluster._experiments.checkers.datatypes.final_reads import MAY_BE_STALE, answered_final_reads, is_foreign
 from cluster._experiments.checkers.datatypes.tally import Tally, by_key
 from cluster._experiments.history.datatypes import balances_of
 from cluster._experiments.history.record import Operation
@@ -32,7 +32,7 @@ def judge_banks(history: Sequence[Operation], *, total: int | None = None, overd
             tally.gap("the accounts were never opened ({0.error})", inits[-1])
             continue
         bank = _Bank(tally, opened, total)
-        finals = set() if foreign else set(map(id, final_reads(operations, tally)))
+        finals = set() if foreign else set(map(id, answered_final_reads(operations, tally)))
         for read in tally.answered(operations, "read"):
             bank.judge(read, may_be_stale=read.mode in MAY_BE_STALE and id(read) not in finals)
         moved |= bank.moved

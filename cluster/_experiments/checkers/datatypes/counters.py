@@ -9,7 +9,7 @@ from itertools import accumulate
 from operator import attrgetter
 
 from cluster._experiments.checkers.checker import Finding
-from cluster._experiments.checkers.datatypes.final_reads import MAY_BE_STALE, final_reads, is_foreign
+from cluster._experiments.checkers.datatypes.final_reads import MAY_BE_STALE, answered_final_reads, is_foreign
 from cluster._experiments.checkers.datatypes.tally import Tally, by_key, course_finding
 from cluster._experiments.history.record import NEVER, Operation
 
@@ -40,7 +40,7 @@ def judge_counters(history: Sequence[Operation], *, linearizable: bool = True, s
         if reads and (foreign or not (adds or settled)):
             finals = [] if linearizable else reads[-1:]
         else:
-            finals = final_reads(operations, tally)
+            finals = answered_final_reads(operations, tally)
         others = [o for o in reads if o.mode not in MAY_BE_STALE] if linearizable else []
         for read in finals:
             counter.judge_final(read)

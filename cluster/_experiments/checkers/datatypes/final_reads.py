@@ -25,7 +25,7 @@ def last_final_reads(history: Iterable[Operation]) -> list[Operation]:
     return list({(o.client, o.site): o for o in history if o.mode == FINAL}.values())
 
 
-def final_reads(history: Iterable[Operation], tally: Tally) -> list[Operation]:
+def answered_final_reads(history: Iterable[Operation], tally: Tally) -> list[Operation]:
     """Returns the last final reads that were answered, and notes a gap for each other one."""
     last = last_final_reads(history)
     if not last:

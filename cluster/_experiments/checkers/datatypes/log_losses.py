@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from operator import attrgetter
 from typing import Any
 
-from cluster._experiments.checkers.datatypes.final_reads import FINAL, UNANSWERED, final_reads
+from cluster._experiments.checkers.datatypes.final_reads import FINAL, UNANSWERED, answered_final_reads
 from cluster._experiments.checkers.datatypes.log_entries import Log, batches_of
 from cluster._experiments.checkers.datatypes.tally import Tally
 from cluster._experiments.history.record import REWIND_MODE, Operation
@@ -26,7 +26,7 @@ _UNSEEN_SO_FAR = _UNSEEN + "but no consumer has read that key from its beginning
 
 def judge_delivery(history: Sequence[Operation], logs: Mapping[str, Log], tally: Tally) -> None:
     """Requires some poll to show each message, which is all that the course asks."""
-    if final_reads(history, tally) and not tally.gaps:
+    if answered_final_reads(history, tally) and not tally.gaps:
         for log in logs.values():
             for e in log.sent:
                 if e.message not in log.polled:
@@ -58,23 +58,24 @@ def _final_passes(history: Sequence[Operation]) -> dict[str, dict[str, _Pass]]:
 def judge_final_polls(history: Sequence[Operation], logs: Mapping[str, Log], tally: Tally) -> None:
     """Requires the final polls to show each message, also one that an earlier poll has shown."""
     passes = _final_passes(history)
+    clients = len({client for own in passes.values() for client in own})
     for key, log in logs.items():
         readers = list(passes[key].values())
         for e in log.sent:
             lacking = [each for each in readers if e.message not in each.messages]
-            if readers and not lacking:
+            if len(readers) == clients > 0 and not lacking:
                 continue
             shown = log.entries[e.offset, e.message].source
             if silent := [each.last for each in lacking if each.last.outcome != "ok"]:
                 tally.gap(UNANSWERED, silent[0])
-            elif not readers or not all(p.at_end and p.first <= e.offset for p in lacking):
+            elif len(readers) < max(clients, 1) or not all(p.at_end and p.first <= e.offset for p in lacking):
                 tally.gap(_UNREAD, key=key)
             elif any(each.last.start <= shown.end for each in lacking):
                 tally.left_out["messages that arrived during the final polls"] += 1
             elif len(lacking) == len(readers):
                 tally.found("lost-write", _GONE, shown, lacking[0].last, **e._asdict())
-            else:  # a replica that lacks only the tail may be behind, and a hole before that is a skip
-                tally.gap(_BEHIND, shown, lacking[0].last, **e._asdict())
+            else:  # the runner has waited for this replica to catch up
+                tally.found("unseen", _BEHIND, shown, lacking[0].last, **e._asdict())
 
 
 def judge_consumed(history: Sequence[Operation], logs: Mapping[str, Log], tally: Tally) -> None:

@@ -37,7 +37,7 @@ _TWO_OFFSETS = (
     'duplicate: {message!r:.200} was sent to "{key}" once, '
     "and has the offsets {first} ({0.brief}) and {offset} ({1.brief})"
 )
-_RESENT = '{message!r:.200} was sent to "{key}" again ({0.brief}), so its copies cannot be told apart'
+_RESENT = '{message!r:.200} was sent to "{key}" again ({0.brief}), so its copies cannot be distinguished'
 _UNSENT = '{message!r:.200} is in "{key}" ({0.brief}), and had not been sent'
 _ABORTED = 'aborted read: {message!r:.200} is in "{key}" ({0.brief}), and was refused ({1.brief})'
 _SENT_BACK = 'nonmonotonic send: offset {offset} of "{key}" ({0.brief}) after offset {before}'

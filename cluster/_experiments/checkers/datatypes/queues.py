@@ -38,6 +38,7 @@ def judge_queues(history: Sequence[Operation], *, duplicates: bool = True) -> Ta
     """Judges each key. With `duplicates`, an element may be delivered again."""
     tally, foreign = Tally("elements", frozenset(["duplicated"] * duplicates)), is_foreign(history)
     tally.start_counts("attempted", "acknowledged", "ok", "lost", "recovered", "unexpected", "duplicated", "in-doubt")
+    readers = len(last_final_reads(history))
     for operations in by_key(history):
         elements, takes = _enqueued(operations, tally), [o for o in operations if o.kind != "enqueue"]
         for o in sorted((o for o in takes if o.result is not None and o.outcome != "fail"), key=attrgetter("end")):
@@ -49,7 +50,7 @@ def judge_queues(history: Sequence[Operation], *, duplicates: bool = True) -> Ta
             if each.last_acknowledged and each.taken < each.acknowledged:
                 missing += [each.last_acknowledged] * (each.acknowledged - each.taken)
         tally.left_out["dequeues that failed or got no answer"] += sum(o.outcome != "ok" for o in takes)
-        _judge_missing(missing, takes, _found_empty(takes, foreign), tally)
+        _judge_missing(missing, takes, _found_empty(takes, foreign, readers), tally)
     return tally
 
 
@@ -83,14 +84,14 @@ def _take(o: Operation, value: Any, element: _Element | None, tally: Tally) -> N
         tally.counts["recovered"] += element.taken > element.acknowledged
 
 
-def _found_empty(takes: Sequence[Operation], foreign: bool) -> Operation | None:
+def _found_empty(takes: Sequence[Operation], foreign: bool, readers: int) -> Operation | None:
     """Returns the answer that shows the queue to be empty in the end. One node's is not enough if others were asked."""
     if foreign:
         answered = [o for o in takes if o.outcome == "ok"]
         last = ([o for o in answered if o.kind == "drain"] or answered)[-1:]
     else:
         last = last_final_reads(takes)
-    if all(o.outcome == "ok" and (o.kind == "drain" or o.result is None) for o in last):
+    if len(last) >= readers and all(o.outcome == "ok" and (o.kind == "drain" or o.result is None) for o in last):
         return max(last, key=attrgetter("start"), default=None)
     return None
 

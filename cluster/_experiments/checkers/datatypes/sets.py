@@ -10,7 +10,7 @@ from typing import Any
 
 from cluster._base.quantiles import quantile
 from cluster._experiments.checkers.checker import Finding
-from cluster._experiments.checkers.datatypes.final_reads import MAY_BE_STALE, final_reads, is_foreign
+from cluster._experiments.checkers.datatypes.final_reads import MAY_BE_STALE, answered_final_reads, is_foreign
 from cluster._experiments.checkers.datatypes.tally import Tally, by_key, course_finding
 from cluster._experiments.history.record import Operation
 
@@ -46,7 +46,7 @@ def judge_sets(
     for operations in by_key(history):
         one = _Set(operations, tally)
         if one.attempts:
-            finals = one.reads[-1:] if foreign and one.reads else final_reads(operations, tally)
+            finals = one.reads[-1:] if foreign and one.reads else answered_final_reads(operations, tally)
             delays += one.judge_delays(one.judge_end(finals, settled))
     if delays:
         delays.sort()

@@ -10,6 +10,8 @@ from typing import Any, NamedTuple
 from cluster._experiments.checkers.checker import MAX_SENTENCES, Finding, nothing_to_check
 from cluster._experiments.history.record import Operation
 
+LOSSES = ("lost", "lost-write")
+"""The anomalies whose first operation is a write that was lost."""
 MAX_PER_KIND = 5
 """The anomalies of each kind that `full_finding` explains. All are counted."""
 
@@ -45,6 +47,10 @@ class Tally:
 
     def found(self, kind: str, template: str, *operations: Operation, **facts: Any) -> None:
         self.counts[kind] += 1
+        if kind in LOSSES:  # a report lists the faults of this time
+            end, measures = operations[0].end if operations[0].outcome == "ok" else operations[0].start, self.measures
+            measures["lostFrom"] = min(end, measures.get("lostFrom", end))
+            measures["lostUntil"] = max(end, measures.get("lostUntil", end))
         if kind not in self.allowed and len(kept := self.anomalies.setdefault(kind, [])) < MAX_SENTENCES:
             kept.append(Remark(kind, template, operations, facts))
 
@@ -54,11 +60,13 @@ class Tally:
 
     def answered(self, operations: Iterable[Operation], kind: str) -> list[Operation]:
         """Returns the answered operations of a kind, and counts its others as left out."""
-        every = [o for o in operations if o.kind == kind]
-        answered = [o for o in every if o.outcome == "ok"]
-        self.left_out[f"{'request' if kind == 'generate' else kind}s that failed or got no answer"] += len(every) - len(
-            answered
-        )
+        answered, others = [], 0
+        for o in operations:
+            if o.kind == kind and o.outcome == "ok":
+                answered.append(o)
+            elif o.kind == kind:
+                others += 1
+        self.left_out[f"{'request' if kind == 'generate' else kind}s that failed or got no answer"] += others
         return answered
 
 
@@ -71,7 +79,7 @@ def by_key(history: Iterable[Operation]) -> Iterable[list[Operation]]:
 
 @dataclass(frozen=True, slots=True)
 class _Shown:
-    """An operation in a template. `server` is who answered it."""
+    """An operation in a template. `server` names what answered it."""
 
     server: str
     client: str
@@ -122,18 +130,25 @@ def full_finding(name: str, tally: Tally, history: Sequence[Operation]) -> Findi
     remarks = [remark for kept in tally.anomalies.values() for remark in kept[:MAX_PER_KIND]]
     finding = _finding(name, tally, remarks, word)
     counts = ", ".join(f"{count} {kind}" for kind, count in tally.counts.items() if count)
-    notes = list(filter(None, (counts and f"in all: {counts}", left_out_text(tally.left_out))))
-    finding = replace(finding, figures={**tally.counts, **tally.measures, "left-out": tally.left_out.total()})
+    notes = [f"in all: {counts}"] if counts else []
+    finding = replace(finding, figures={**tally.counts, **tally.measures})
     if not remarks:
-        return replace(finding, summary="; ".join([finding.summary, *notes]))
+        return noting_left_out(replace(finding, summary="; ".join([finding.summary, *notes])), tally.left_out)
     wrong = ", ".join(f"{tally.counts[kind]} {kind}" for kind in tally.anomalies)
     shown = {id(o) for o in remarks[0].operations}
     evidence = {"operations": [n for n, o in enumerate(history) if id(o) in shown], "kind": remarks[0].kind}
     among = f" among {tally.judged} {tally.unit}" if tally.judged > 1 else ""
     summary = f"{wrong}{among}; {finding.summary}"
-    return replace(finding, summary=summary, because=(*finding.because, *notes), evidence=evidence)
+    finding = replace(finding, summary=summary, because=(*finding.because, *notes), evidence=evidence)
+    return noting_left_out(finding, tally.left_out)
 
 
-def left_out_text(left_out: Mapping[str, int]) -> str:
-    parts = ", ".join(f"{what} ({count})" for what, count in left_out.items() if count)
-    return parts and f"left out: {parts}"
+def noting_left_out(finding: Finding, left_out: Mapping[str, int]) -> Finding:
+    """Returns the finding with what it has not judged: at the end of a violation's proof, or else in its summary."""
+    if not (total := sum(left_out.values())):
+        return finding
+    clause = "left out: " + ", ".join(f"{what} ({count})" for what, count in left_out.items() if count)
+    finding = replace(finding, figures={**finding.figures, "leftOut": total})
+    if finding.outcome == "violated":
+        return replace(finding, because=(*finding.because, clause))
+    return replace(finding, summary=f"{finding.summary}; {clause}")

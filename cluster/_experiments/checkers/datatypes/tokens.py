@@ -18,10 +18,14 @@ def judge_tokens(history: Sequence[Operation]) -> Tally:
     tally = Tally("fencing tokens")
     tally.start_counts("duplicated", "nonmonotonic")
     for operations in by_key(history):
-        granted = [o for o in tally.answered(operations, "acquire") if o.result is not False]
-        fenced = [o for o in granted if type(o.result) is int]
+        fenced, plain = [], 0
+        for o in tally.answered(operations, "acquire"):
+            if type(o.result) is int:
+                fenced.append(o)
+            elif o.result is not False:
+                plain += 1
         tally.judged += len(fenced)
-        tally.left_out["acquires without a token"] += len(granted) - len(fenced)
+        tally.left_out["acquires without a token"] += plain
         _judge_lock(fenced, tally)
     return tally
 

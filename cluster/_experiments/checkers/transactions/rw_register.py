@@ -16,7 +16,7 @@ from operator import itemgetter
 from typing import Any
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
-from cluster._experiments.checkers.datatypes.tally import left_out_text
+from cluster._experiments.checkers.datatypes.tally import noting_left_out
 from cluster._experiments.checkers.options import Options
 from cluster._experiments.checkers.transactions.anomalies import describe_anomaly
 from cluster._experiments.checkers.transactions.check import (
@@ -79,8 +79,7 @@ def _check(run: Run, options: Options) -> Finding:
         "final reads that were repeated": len(every) - len(numbers),
         "operations on other data": len(run.operations) - len(every),
     }
-    summary = "; ".join(filter(None, (finding.summary, left_out_text(left_out))))
-    return replace(finding, summary=summary, figures={**finding.figures, "left-out": sum(left_out.values())})
+    return noting_left_out(finding, left_out)
 
 
 def _finding(history: Sequence[Operation], numbers: Sequence[int], model: str, edges: int) -> Finding:
@@ -144,9 +143,10 @@ class _Dependencies:
                 register.readers[value].append(number)
                 register.seen.append((o, value))
                 if key in written:
-                    register.order[value, written[key]] = _HAD_READ
                     if (first := register.updaters.setdefault(value, number)) != number:
                         self._anomaly("lost-update", f'both read "{key}" as {value}, and both wrote it', first, number)
+                    else:  # every model that asks for this order forbids the lost update, so one is enough
+                        register.order[value, written[key]] = _HAD_READ
             current[key] = value
         for key, value in written.items():
             self._registers[key].seen.append((o, value))
@@ -236,8 +236,8 @@ def _order_by_process(register: _Register) -> None:
 
 
 def _order_by_time(register: _Register, history: Sequence[Operation]) -> None:
-    """Puts a version before those that were seen after it. If the later one's writer began after all who saw the
-    earlier one had ended, real time orders those transactions already, and the pair is left out."""
+    """Puts a version before those that were seen after it. If the later one's writer began after every transaction
+    with the earlier one had ended, real time orders them already, and the pair is left out."""
     first_end: dict[Any, float] = {}
     last_end: dict[Any, float] = {}
     last_start: dict[Any, float] = {}

@@ -23,7 +23,7 @@ def judge(name, history, **options):
 def test_a_healthy_system_holds(name):
     for seed in range(10):
         finding = judge(name, history_of(name, seed, 300), **STRICT.get(name, {}))
-        assert (finding.outcome, "left out: " in finding.summary) == ("ok", finding.figures["left-out"] > 0), seed
+        assert (finding.outcome, "left out: " in finding.summary) == ("ok", "leftOut" in finding.figures), seed
 
 
 @pytest.mark.parametrize(("name", "bug"), [(name, bug) for name, system in SYSTEMS.items() for bug in system.bugs])
@@ -50,6 +50,11 @@ def test_a_client_without_its_final_read_is_a_gap(name):
     finding = judge(name, history)
     assert finding.outcome == "unknown"
     assert "c2" in finding.summary
+
+
+def test_a_loss_has_the_times_of_its_acknowledgements():
+    figures = judge("set", in_turn([op("add", 1), op("add", 2), op("add", 3), final([1])])).figures
+    assert (figures["lost"], figures["lostFrom"], figures["lostUntil"]) == (2, 1.5, 2.5)
 
 
 def test_tokens_count_as_a_held_lock():
@@ -105,11 +110,13 @@ POLLED = [poll(0, (0, "a")), poll(1)]
         ("queue", [PUT, EMPTY, replace(EMPTY, client="c2", outcome="fail")], "unknown", "not every client"),
         ("queue", [PUT, op("dequeue", None, 1), op("dequeue", None, 1)], "ok", "1 duplicated"),
         ("queue", [op("enqueue", 1, outcome="fail"), op("dequeue", None, 1)], "violated", "whose enqueue failed"),
+        ("queue", [PUT, EMPTY, replace(EMPTY, client="c2", key="j", outcome="fail")], "unknown", "not every client"),
+        ("unique-ids", [op("generate", None, 1), op("generate", mode="final", outcome="fail")], "unknown", "no final"),
         ("fencing-tokens", [op("acquire", "a", True)], "unknown", "acquires without a token (1)"),
         ("fencing-tokens", [op("acquire", "a", 0), op("acquire", "a", 0)], "ok", ""),
         ("rw-register", transactions("wx1, wx1!, rx1"), "unknown", "twice"),
         ("log", [SEND, replace(POLLED[0], mode=""), poll(0)], "violated", "reached the end at 2.500 s without 'a'"),
-        ("log", [SEND, *POLLED, poll(0, client="c2")], "unknown", "which another client got"),
+        ("log", [SEND, *POLLED, poll(0, client="c2")], "violated", "which another client got"),
         ("log", [SEND, poll(0), *POLLED], "ok", ""),
         ("log", [SEND, op("send", "b", 1), POLLED[0]], "unknown", "not read all"),
     ],
