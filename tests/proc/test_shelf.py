@@ -1,0 +1,39 @@
+"""The hunts of the shelf find each system's published weakness, and nothing under its safe setting."""
+
+import pytest
+
+from tests.proc import harness
+from tests.proc.real_software import load_images, run_real
+
+pytestmark = [pytest.mark.proc, pytest.mark.usefixtures("own_network")]
+WEAKNESSES = {
+    "redis/weak": "lost-writes",
+    "redis/sentinel": "lost-writes",
+    "postgres/weak": "lost-writes",
+    "etcd/weak": "linearizable",
+    "zookeeper/weak": "linearizable",
+    "mongodb/weak": "set",
+    "nats/weak": "set",
+    "rabbitmq/weak": "queue",
+}
+
+
+@pytest.fixture(autouse=True)
+def patience(monkeypatch):
+    """Lets a command take nearly all of a test's ten minutes. The harness would end a hunt after four."""
+    monkeypatch.setattr(harness, "PATIENCE", 280)
+
+
+@pytest.mark.parametrize(("name", "check"), WEAKNESSES.items())
+def test_a_weak_setting_shows_its_published_weakness(tmp_path, name, check):
+    load_images(tmp_path, f"real/{name}")
+    options = ("--first", "--shrink-for", "0", "--for", "6m", "--seed", "8")
+    found = harness.Shell(tmp_path).data("hunt", f"real/{name}", *options, status=1)
+    assert found["findings"][0]["kind"] == check
+
+
+@pytest.mark.parametrize("plan", [4, 8])
+@pytest.mark.parametrize("system", [name.removesuffix("/weak") for name in WEAKNESSES if name.endswith("/weak")])
+def test_a_safe_setting_holds(tmp_path, system, plan):
+    verdict = run_real(tmp_path, f"real/{system}/safe", "--seed", plan, "--pod-network", "private")
+    assert verdict["outcome"] == "holds"
