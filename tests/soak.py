@@ -38,6 +38,10 @@ proc/test_upstream.py members_of_etcd_are_hosts
 # Power cuts on real databases. A short sweep over the program that renames a file stays.
 proc/volumes/test_real_programs.py only_the_unsafe_setting
 
+# Hunts on real containers. One run of a hunt in Redis stays.
+proc/test_shelf.py a_weak_setting
+proc/test_shelf.py a_safe_setting
+
 # Each flawed application with its twin under all faults. One fault for each flaw stays, in the simulator, and the
 # call without a timeout on real containers.
 cluster/experiments/survival/test_flaws.py all_faults_show
