@@ -423,6 +423,7 @@ REAL_BY_NATURE = (
     "cluster/_containers/images/layer.py",
     "cluster/_containers/images/layer_build.py",
     "cluster/_containers/images/layer_store.py",
+    "cluster/_containers/images/tree_copy.py",
     "cluster/_containers/images/leftovers.py",
     "cluster/_containers/images/load.py",
     "cluster/_containers/images/prune.py",

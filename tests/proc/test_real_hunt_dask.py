@@ -21,6 +21,7 @@ from cluster._entrances.admin.real_hunt.workspace import WorkerLost, Workspace
 from cluster._entrances.admin.runs import load_run
 from cluster._entrances.cli.image import local_registry
 from cluster._experiments.campaign.job import Task
+from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import OwnClient
 from cluster._world.proc.process_table import root_processes
 from tests.cluster.containers.images.test_load import tree
@@ -195,19 +196,23 @@ def test_the_run_of_a_killed_worker_ends_and_moves_to_one_that_joins(tmp_path, m
             until(lambda: pool.take(1))
 
 
-def test_a_whole_hunt_leaves_no_cluster_at_ctrl_c_and_goes_on_to_its_finding(tmp_path):
+def test_a_whole_hunt_leaves_no_cluster_at_ctrl_c_and_goes_on_to_its_finding(tmp_path, monkeypatch):
+    monkeypatch.setenv("CAPSTAN_OVERLOAD", "ignore")
     shell = Shell(Path.cwd())
-    load_images(shell.folder, "real/redis/weak")
+    shutil.copytree(files.find("real/redis/weak").parent, "redis")
+    manifest = Path("redis/manifest.yaml")  # without its files, Redis loses writes also where there is no /dev/fuse
+    manifest.write_text(manifest.read_text().replace('--appendonly, "yes"', '--save, ""'))
+    load_images(shell.folder, "redis/weak.yaml")
     with dask(tmp_path / "workers", 2) as cluster:
         options = ("--on", cluster.where, "--first", "--shrink-for", "0")
-        with shell.start("hunt", "real/redis/weak", "--for", "10m", "--seed", "1", "--out", "out", *options) as hunt:
+        with shell.start("hunt", "redis/weak.yaml", "--for", "7m", "--seed", "1", "--out", "out", *options) as hunt:
             running = until(lambda: len(found := clusters(tmp_path)) == 2 and found)
             hunt.send_signal(signal.SIGINT)
             hunt.end(130)
         assert (workspaces(tmp_path), list(map(root_processes, running))) == ([], [[], []])
         with shell.start("hunt", "--resume", "out", *options) as hunt:
             printed = hunt.stdout.read()  # its own limit ends it
-            assert hunt.wait().status == 1, printed
+            assert (done := hunt.wait()).status == 1, printed + done.error
         assert workspaces(tmp_path) == []
     (found,) = Path("out").glob("1-*/found")
     _, verdict, missing = load_run(found)

@@ -21,7 +21,7 @@ from cluster._entrances.admin.real_hunt import job
 from cluster._entrances.admin.requirements import check_requirements
 from cluster._experiments.campaign.job import SeedFunction
 from cluster._experiments.campaign.result import Result
-from cluster._experiments.execution.cluster_setup import check_supported
+from cluster._experiments.execution.own_checks import refuse_impossible
 from cluster._experiments.execution.user_program import with_interpreter
 from cluster._experiments.scenario import writer
 from cluster._experiments.scenario.model import OwnClient, Scenario
@@ -47,7 +47,7 @@ def prepare(arguments: Mapping[str, Any]) -> SeedFunction:
             (),
         )
     os.chdir(workspace)  # the requirements are compared with the images of the current folder
-    check_supported(scenario, "proc")
+    refuse_impossible(scenario)
     check_requirements(scenario)
     if arguments["tracks_volumes"] and (why := servers.unavailable()):
         remedy = "run `capstan doctor` there, or give the scenario `cluster: {trackVolumes: false}`"
