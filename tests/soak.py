@@ -41,6 +41,9 @@ proc/volumes/test_real_programs.py only_the_unsafe_setting
 # Hunts on real containers. One run of a hunt in Redis stays.
 proc/test_shelf.py a_weak_setting
 proc/test_shelf.py a_safe_setting
+proc/test_real_hunt_dask.py a_whole_hunt
+proc/test_real_hunt_dask.py the_run_of_a_killed_worker
+proc/test_real_hunt_dask.py runs_go_side_by_side
 
 # Each flawed application with its twin under all faults. One fault for each flaw stays, in the simulator, and the
 # call without a timeout on real containers.

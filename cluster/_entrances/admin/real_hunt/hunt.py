@@ -18,6 +18,7 @@ from cluster._experiments.campaign.hunt import Hunt
 from cluster._experiments.campaign.real_shrink import OutOfTime, Rate, RealShrinker
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.execution.cluster_setup import check_supported
+from cluster._experiments.execution.own_checks import refuse_impossible
 from cluster._experiments.hunt.catalogue import Stage
 from cluster._experiments.hunt.fault_model import model_of
 from cluster._experiments.hunt.plan import LEADER, Plan
@@ -57,6 +58,7 @@ def check_possible(scenario: Scenario, seed: int) -> None:
     example = for_seed(scenario, seed, "proc")
     check_supported(example, "proc")
     check_requirements(example)
+    refuse_impossible(example)
 
 
 def begin(scenario: Scenario, seeds: range, seconds: float) -> Progress:
