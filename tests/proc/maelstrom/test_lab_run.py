@@ -122,8 +122,8 @@ def test_a_run_has_a_page():
     folder = ".capstan/runs/kafka-seed0"
     expect(invoke([folder], report_command), 0)
     assert "inconsistent offsets" in Path(folder, "report.html").read_text()
-    with pytest.raises(UsageError, match="cannot hold"):
-        invoke([folder, "--to", "edn", "-o", "out.edn"], check_command)
+    expect(invoke([folder, "--to", "edn", "-o", "out.edn"], check_command), 0)
+    expect(invoke(["out.edn", "--model", "kafka"], check_command), 1)
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from operator import attrgetter
@@ -75,17 +74,16 @@ class _Set:
         self._judge_reads()
 
     def _judge_reads(self) -> None:
-        seen, twice = set[Any](), set[Any]()
+        last_in: dict[Any, Operation] = {}  # one table for all reads, since a large one for each costs fresh memory
+        twice = set[Any]()
         for read in sorted(self.reads, key=attrgetter("end")):
-            elements = dict.fromkeys(read.result or ())
-            for element in [each for each in elements if each not in seen]:
-                seen.add(element)
-                self._first_seen(element, read)
-            if len(elements) < len(read.result or ()):
-                for element, times in Counter(read.result).items():
-                    if times > 1 and element not in twice:
-                        twice.add(element)
-                        self._tally.found("duplicated", _TWICE, read, element=element)
+            for element in read.result or ():
+                before, last_in[element] = last_in.get(element), read
+                if before is None:
+                    self._first_seen(element, read)
+                elif before is read and element not in twice:
+                    twice.add(element)
+                    self._tally.found("duplicated", _TWICE, read, element=element)
 
     def _first_seen(self, element: Any, read: Operation) -> None:
         add = self.attempts.get(element)

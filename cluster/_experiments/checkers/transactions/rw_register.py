@@ -222,7 +222,7 @@ class _Dependencies:
 
 def _is_read_late(register: _Register, history: Sequence[Operation], earlier: Any, later: Any) -> bool:
     """Returns whether the earlier version was read after the later one's write had ended. That is a cycle already."""
-    readers = register.readers.get(earlier, ())
+    readers = register.readers.get(earlier, [])
     return bool(readers) and history[register.writers[later]].end < history[readers[-1]].start
 
 
