@@ -24,6 +24,7 @@ from cluster._entrances.cli.run import load
 from cluster._experiments.campaign import seeds
 from cluster._experiments.campaign.driver import CampaignOptions, HuntOptions
 from cluster._experiments.hunt.drawing import catalogue_of, is_of_real_application, possible_faults
+from cluster._experiments.hunt.realizing import validate
 from cluster._experiments.scenario.model import Scenario
 from cluster._world.sim.schedule import parse_schedule
 
@@ -183,6 +184,9 @@ def _folder_name(scenario: Scenario) -> str:
 def _list(scenario: Scenario, output: str) -> int:
     catalogue = catalogue_of(scenario)
     themes = possible_faults(scenario)
+    if scenario.nemesis is not None and is_of_real_application(scenario):
+        validate(scenario, "proc")
+        themes = {name: themes[name] for name in scenario.nemesis.fields.get("themes", themes)}
     docs = {name: each.doc for name, each in catalogue.faults.items()} | dict(catalogue.opening_faults)
     faults = {name: doc for name, doc in docs.items() if any(name in names for names in themes.values())}
     if output == "json":

@@ -52,11 +52,14 @@ def scenario_of_options(flags: dict[str, Any]) -> Scenario:
     """Returns the scenario that -f, --client, --workload and --down stand for."""
     kinds = [name for name, checks in USUAL_CHECKS.items() if checks]
     if flags["workload"] not in kinds:
-        raise UsageError("what does the client do?", place="--workload", remedy=f"one of {', '.join(kinds)}")
+        text = f"there is no workload {flags['workload']!r}" if flags["workload"] else "what does the client do?"
+        raise UsageError(text, place="--workload", remedy=f"one of {', '.join(kinds)}")
     try:
         client = {"command": shlex.split(flags["client"])}
     except ValueError:
         raise UsageError("a quote is not closed", place="--client", remedy="such as 'python3 client.py'") from None
+    if flags["down"] not in ("", "all", "minority") and not flags["down"].isdecimal():
+        raise UsageError(f"{flags['down']!r} is no number of pods", place="--down", remedy="a number, minority or all")
     document = {
         "capstan": 1,
         "name": flags["workload"],
@@ -67,7 +70,9 @@ def scenario_of_options(flags: dict[str, Any]) -> Scenario:
         "nemesis": {"down": flags["down"] or "minority"},
     }
     scenario = reader.read(json.dumps(document), "the options of hunt", Path.cwd(), CHECKS)
-    return with_pod_network(scenario, flags["pod_network"])
+    assert scenario.nemesis is not None
+    nemesis = replace(scenario.nemesis, places={"": "-f", "down": "--down"})
+    return replace(with_pod_network(scenario, flags["pod_network"]), place="-f", nemesis=nemesis)
 
 
 def start(scenario: Scenario, seeds: range, seconds: float, flags: dict[str, Any], *, as_json: bool) -> int:
@@ -188,12 +193,12 @@ def _opening(hunt: RealHunt) -> str:
 def _summary(hunt: RealHunt) -> list[str]:
     tally, statistics = hunt.tally, hunt.tally.statistics
     lines = [*judged_lines(tally), hits_line(statistics.strikes)] if statistics.done > len(tally.untested) else []
+    found = counted(len(hunt.cases), "finding") if hunt.cases else "nothing found" if lines else "nothing tested"
     if hunt.left_out:
         why = "the steady state did not return in time, or two pods shared a node"
         lines.append(f"left out, because {why}: {counted(hunt.left_out, 'fault')}")
     if hunt.spoiled:
         lines.append(f"not counted, because the machine was overloaded: {counted(hunt.spoiled, 'run')}")
-    found = counted(len(hunt.cases), "finding") if hunt.cases else "nothing found"
     how = f"{elapsed_text(statistics.seconds)}, up to {statistics.workers} at a time"
     lines.append(f"{counted(statistics.done, 'run')}{f' ({how})' if statistics.workers else ''}: {found}")
     for case in hunt.cases.values():

@@ -88,6 +88,13 @@ def test_an_overloaded_machine_blames_no_application(tmp_path):
     assert carry_out(tmp_path / "b", Workers(forgets_syncs), until_first=True).tally.untested == []
 
 
+def test_errors_of_capstan_are_no_findings_and_end_the_search(tmp_path):
+    results, bug = iter([HOLDS]), Result(0, "unknown", "a bug", findings=("a bug",), raised=True)
+    found = carry_out(tmp_path, Workers(lambda text, _: next(results, bug)), seeds=1000)
+    assert (found.tally.outcome, found.cases, found.tally.statistics.done) == ("unknown", {}, 6)
+    assert "Capstan itself has failed" in found.tally.doubt
+
+
 def test_a_theme_without_any_verdict_leaves_the_hunt_unknown(tmp_path):
     untracked = replace(HOLDS, outcome="unknown", reason="nothing could be lost")
     tally = carry_out(tmp_path, Workers(lambda text, _: untracked if "poweroff" in text else HOLDS)).tally
@@ -120,6 +127,8 @@ def test_a_folder_serves_one_hunt_and_one_format(tmp_path):
         ("hunt --resume . --seed 0", "the folder has the scenario and the seeds"),
         ("hunt store --client ./c", "--client: is for a hunt from manifests and a client"),
         ("hunt -f . --down 1", "--down: is for a hunt from manifests and a client"),
+        ("hunt -f . --client ./c --workload sets", "no workload 'sets'"),
+        ("hunt -f . --client ./c --workload set --down half", "--down: 'half' is no number"),
         ("hunt -f . --client ./c", "--workload: what does the client do?"),
         ("hunt real/redis/weak --pod-network loopback --schedule pct:2", "--schedule: is for the simulator"),
         ("run real/redis/weak --pod-network loopback --shrink", "shrunk only in the simulator"),

@@ -27,6 +27,8 @@ from cluster._experiments.scenario import writer
 from cluster._experiments.scenario.model import Scenario
 
 FOUND = "found.yaml"
+_MOST_IN_VAIN = 5
+"""The search ends after so many runs in a row have tested nothing, as when the disk has filled."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,10 +57,10 @@ class Case:
 def check_possible(scenario: Scenario, seed: int) -> None:
     """Raises UsageError if this machine could not run the scenario's plans."""
     validate(scenario, "proc")
-    example = for_seed(scenario, seed, "proc")
+    example = replace(for_seed(scenario, seed, "proc"), place=scenario.place)
     check_supported(example, "proc")
     check_requirements(example)
-    refuse_impossible(example)
+    refuse_impossible(scenario)
 
 
 def begin(scenario: Scenario, seeds: range, seconds: float) -> Progress:
@@ -117,13 +119,14 @@ class RealHunt:
             if (result := self.folder.result(name_of(seed))) is not None:
                 done.add(seed)
                 self._count(result)
-        known = len(self.cases)
+        known, in_vain = len(self.cases), 0
         for _, result in player.play(self._orders(done)):
             self.on_result(self._count(result))
             if self.options.until_first and len(self.cases) > known:
                 self._deadline = 0.0  # so that it goes on with shrinking, if it is stopped there
                 return
-            if self.tally.is_hopeless:
+            in_vain = 0 if result.has_tested else in_vain + 1
+            if self.tally.is_hopeless or in_vain >= _MOST_IN_VAIN:
                 return
 
     def _orders(self, done: set[int]) -> Iterator[Order]:

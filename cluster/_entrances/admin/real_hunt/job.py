@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import time
 from collections.abc import Mapping
 from dataclasses import replace
@@ -20,12 +21,14 @@ from cluster._experiments.execution.context import RunEnvironment
 from cluster._experiments.execution.run_log import ignore_progress
 from cluster._experiments.scenario import reader
 from cluster._experiments.scenario.model import Scenario
+from cluster._world.proc.supervisor.os_process import die_with
 
 JOB = Job(f"{__name__}:prepare")
 """Each of its tasks is a variant with the scenario's `text`, the `place` for its record, and the command `replay`."""
 
 
 def prepare(order: Mapping[str, Any]) -> SeedFunction:
+    die_with(os.getppid())  # and the cluster ends with this process
     return lambda seed, records: (play(read(order["text"]), Path(order["place"]), order["replay"]), ())
 
 
@@ -44,8 +47,10 @@ def play(scenario: Scenario, place: Path, replay: str, images: Path | None = Non
         run_directory.write(run, verdict, place)
         run_directory.write_reports(run, verdict, place)
     result = replace(summarize_run(run, verdict), parts=(), states=())
-    if verdict.outcome != "violated" and not run.meta.raised:  # a client that fails is no finding about the system
-        result = replace(result, findings=(), could_not_start=result.could_not_start or not run.meta.complete)
+    # Neither a client that fails nor one of Capstan's own hosts that ends is a finding about the user's system.
+    host_ended = verdict.failed_event is not None and bool(verdict.failed_event.host)
+    if host_ended or (verdict.outcome != "violated" and not run.meta.complete):
+        result = replace(result, outcome="unknown", findings=(), could_not_start=True)
     left_out = sum(each.role == "trigger" for each in run.moments)
     waits = sum(
         end - begin for name, (begin, end) in run.meta.phases.items() if name in ("steady", "timeline", "healing")

@@ -97,6 +97,8 @@ class Player:
         """Returns the order of a run that has ended, with its result, or with None if it has to be repeated."""
         order = self._running.pop((event.task.variant or {})["place"])
         result = event.result if isinstance(event, TaskResult) else unknown(order.seed, f"{event.worker} {event.why}")
+        if result.raised:
+            result = unknown(order.seed, f"Capstan itself has failed: {result.reason}")
         if result.overload and self._minds_overload and (result.findings or result.could_not_start):
             self.spoiled += 1
             self._folder.discard_record(order.name)

@@ -17,6 +17,7 @@ _NEGATIVE = _READ + "shows the account {account} overdrawn, with {balance}"
 _TOTAL = _READ + "sums to {found} ({balances!s:.200}), but "
 _NOT_AS_OPENED = _TOTAL + "the bank holds {total}"
 _NOT_AS_FIRST = _TOTAL + "the first read, at {1.end}, sums to {total}"
+_ONE_READ = "the only read has no total to be compared with; state it, as with --check bank:total=100"
 _UNMOVED = "no read shows that money has moved; check that the client performs the transfers"
 
 
@@ -31,11 +32,13 @@ def judge_banks(history: Sequence[Operation], *, total: int | None = None, overd
         if inits and opened is None:
             tally.gap("the accounts were never opened ({0.error})", inits[-1])
             continue
-        bank = _Bank(tally, opened, total)
+        bank, judged = _Bank(tally, opened, total), tally.judged
         finals = set() if foreign else set(map(id, answered_final_reads(operations, tally)))
         for read in tally.answered(operations, "read"):
             bank.judge(read, may_be_stale=read.mode in MAY_BE_STALE and id(read) not in finals)
         moved |= bank.moved
+        if total is None and not opened and tally.judged == judged + 1:
+            tally.gap(_ONE_READ)
     if tally.judged and not moved and not foreign:
         tally.gap(_UNMOVED)
     return tally

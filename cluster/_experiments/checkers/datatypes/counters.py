@@ -38,10 +38,11 @@ def judge_counters(history: Sequence[Operation], *, linearizable: bool = True, s
         adds, reads = [o for o in operations if o.kind == "add"], tally.answered(operations, "read")
         counter = _Counter(adds, tally)
         if reads and (foreign or not (adds or settled)):
-            finals = [] if linearizable else reads[-1:]
+            finals = [o for o in reads[-1:] if not (linearizable and o.mode in MAY_BE_STALE)]
         else:
             finals = answered_final_reads(operations, tally)
-        others = [o for o in reads if o.mode not in MAY_BE_STALE] if linearizable else []
+        last = set(map(id, finals))
+        others = [o for o in reads if o.mode not in MAY_BE_STALE and id(o) not in last] if linearizable else []
         for read in finals:
             counter.judge_final(read)
         for read in others:

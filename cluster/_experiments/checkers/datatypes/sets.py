@@ -9,7 +9,12 @@ from typing import Any
 
 from cluster._base.quantiles import quantile
 from cluster._experiments.checkers.checker import Finding
-from cluster._experiments.checkers.datatypes.final_reads import MAY_BE_STALE, answered_final_reads, is_foreign
+from cluster._experiments.checkers.datatypes.final_reads import (
+    MAY_BE_STALE,
+    UNANSWERED,
+    answered_final_reads,
+    is_foreign,
+)
 from cluster._experiments.checkers.datatypes.tally import Tally, by_key, course_finding
 from cluster._experiments.history.record import Operation
 
@@ -45,12 +50,21 @@ def judge_sets(
     for operations in by_key(history):
         one = _Set(operations, tally)
         if one.attempts:
-            finals = one.reads[-1:] if foreign and one.reads else answered_final_reads(operations, tally)
+            finals = _last_read(operations, tally) if foreign and one.reads else answered_final_reads(operations, tally)
             delays += one.judge_delays(one.judge_end(finals, settled))
     if delays:
         delays.sort()
         tally.measures.update({"stable-median": quantile(delays, 0.5), "stable-max": delays[-1]})
     return tally
+
+
+def _last_read(operations: Sequence[Operation], tally: Tally) -> list[Operation]:
+    """Returns the last answered read. It is a gap if only an unanswered one came after an acknowledged add."""
+    reads = sorted((o for o in operations if o.kind == "read"), key=attrgetter("start"))
+    last = next(o for o in reversed(reads) if o.outcome == "ok")
+    if any(o.kind == "add" and o.outcome == "ok" and last.start <= o.end < reads[-1].start for o in operations):
+        tally.gap(UNANSWERED, reads[-1])
+    return [last]
 
 
 class _Set:

@@ -197,3 +197,17 @@ def test_another_type_anywhere_is_refused_with_a_line_or_judged(check, name, for
     assert len(refused) >= MUTATIONS // 4
     # A call and its answer, or two times, may contradict each other only in another line.
     assert format == "edn" or {field for field, line, named in refused if named != line} <= {"start", "end", "process"}
+
+
+@pytest.mark.parametrize(
+    ("model", "operations", "status"),
+    [
+        ("set", ["0 add 1 > ok 1", "1 read nil > ok #{1}", "0 add 2 > ok 2", "1 read nil > fail nil"], 2),
+        ("set", ["0 add 1 > ok 1", "1 read nil > ok #{1}", "1 read nil > fail nil"], 0),
+        ("bank", ["0 read nil > ok {0 10 1 10}"], 2),
+        ("counter", ["0 add 3 > ok 3", "1 add 5 > info 5", "2 read nil > ok 5"], 1),
+        ("counter", ["0 add 3 > ok 3", "1 add 5 > info 5", "2 read nil > ok 8"], 0),
+    ],
+)
+def test_the_end_of_a_file_holds_only_if_its_last_read_shows_that(check, model, operations, status):
+    assert check(events(*operations), "--model", model)[0] == status
