@@ -174,7 +174,7 @@ class _Registers(System):
 
 
 class _Log(System):
-    """Its offsets are the even numbers."""
+    """A log whose offsets are the even numbers."""
 
     bugs = ("lost-write", "duplicate", "inconsistent-offsets", "poll-skip", "nonmonotonic-poll", "unexpected")
     _BATCH = 100

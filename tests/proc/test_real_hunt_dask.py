@@ -31,7 +31,7 @@ from tests.proc.harness import Shell, until
 from tests.proc.real_software import load_images
 from tests.proc.test_campaign_dask import dask
 
-pytestmark = test_campaign_dask.pytestmark
+pytestmark = [pytest.mark.proc, *test_campaign_dask.pytestmark]
 JUDGE = """
 import json, os, pathlib, sys, time
 import words

@@ -262,6 +262,10 @@ def test_the_folder_of_a_hunt(later_releases):
     recorded = json.loads((finding / "run" / "verdict.json").read_text())
     again = today.data("check", str(finding / "run"), status=1)
     assert [(each["check"], each["said"]) for each in again["checks"]] == [("linearizable", "violated")]
-    assert again["reason"] == recorded["reason"]
+    # Today's explanation has other words, for the same facts.
+    [now], [then] = again["checks"], recorded["checks"]
+    assert again["reason"].split(": ")[:2] == recorded["reason"].split(": ")[:2]
+    assert now["looked_at"] == then["looked_at"]
+    assert {name: now["evidence"][name] for name in then["evidence"]} == then["evidence"] != {}
     today.run("report", str(finding / "run"))
     assert "violated" in today.run("run", str(finding / "minimal.yaml"), "--world", "sim", status=1)

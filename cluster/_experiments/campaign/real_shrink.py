@@ -33,7 +33,7 @@ class OutOfTime(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Rate:
-    """Of so many `runs` of a plan, the `failed` attempts have shown the finding."""
+    """Says how often a plan has shown the finding: in the `failed` attempts, out of so many `runs`."""
 
     plan: Plan
     failed: tuple[int, ...] = ()

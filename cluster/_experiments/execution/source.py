@@ -5,6 +5,8 @@ from __future__ import annotations
 import hashlib
 from pathlib import Path
 
+_ONLY_IN_A_WHEEL = ("cluster/labs/course", "cluster/scenarios")
+
 
 def source() -> str:
     """Returns a digest of every source file that can change a run, which a checkout and its wheel have in common."""
@@ -12,7 +14,7 @@ def source() -> str:
     digest = hashlib.blake2b(digest_size=8)
     for package in ("cluster", "nodes", "store"):
         for path in sorted((root / package).rglob("*.py")):
-            if not path.is_relative_to(root / "cluster/labs/course"):  # only a wheel has the labs there
+            if not any(path.is_relative_to(root / each) for each in _ONLY_IN_A_WHEEL):
                 digest.update(str(path.relative_to(root)).encode())
                 digest.update(path.read_bytes().replace(b"\r\n", b"\n"))  # Git for Windows changes line ends
     return digest.hexdigest()

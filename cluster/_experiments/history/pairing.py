@@ -41,7 +41,7 @@ _NO_RESULT = frozenset({"write", "delete", "append", "add", "init", "enqueue", "
 _EMPTY = ("empty", "exhausted")
 """Jepsen's clients let the dequeue of an empty queue fail with one of these as its error or value."""
 Inspector = Callable[[Operation, str, str], None]
-"""It is shown each operation of a file, with the places of its call and of its answer."""
+"""A function that is shown each operation of a file, with the places of its call and of its answer."""
 
 
 @dataclass(slots=True)

@@ -51,7 +51,7 @@ class Band:
 
     @property
     def sides(self) -> list[list[str]]:
-        """Its targets in groups. A pod that is cut off from all pods of its kind stands only on its own side."""
+        """The targets in groups. A pod that is cut off from all pods of its kind stands only on its own side."""
         groups = self.strike.groups or (self.strike.targets,)
         alone = {group[0] for group in groups if len(group) == 1}
         return [[name for name in group if name not in alone] or list(group) for group in groups]

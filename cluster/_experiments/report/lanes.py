@@ -53,7 +53,7 @@ class Lane:
 
     @property
     def label(self) -> str:
-        """Its name, which is cut in the middle because the names of clients differ at their ends."""
+        """The name, which is cut in the middle because the names of clients differ at their ends."""
         return self.name if len(self.name) <= MAX_NAME else f"{self.name[:8]}...{self.name[11 - MAX_NAME :]}"
 
 

@@ -33,7 +33,7 @@ _MOST_IN_VAIN = 5
 
 @dataclass(frozen=True, slots=True)
 class RealOptions:
-    """`jobs` is 0 if the machine's load decides. `shrink_seconds` limits the further runs of each finding."""
+    """The limits of a hunt. With 0 `jobs` the machine's load decides. `shrink_seconds` are for each finding."""
 
     jobs: int = 0
     on: str = ""

@@ -29,7 +29,9 @@ _READING_IMAGES = 900.0
 
 
 class RemoteWorker:
-    """Its methods block. They raise UsageError if the worker cannot make the runs, and WorkerLost if it is gone or
+    """The hunt's handle on one worker, whose methods block.
+
+    They raise UsageError if the worker cannot make the runs, and WorkerLost if it is gone or
     `stopping` is set."""
 
     def __init__(self, client: Any, address: str, stopping: threading.Event) -> None:

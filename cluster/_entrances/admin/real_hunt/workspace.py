@@ -53,7 +53,9 @@ async def serve(token: str, method: Callable[..., Any], arguments: Sequence[Any]
 
 
 class Workspace:
-    """It is set up by `reserve`, `receive`, `install` and `start`. A run is `begin`, `wait` and `read_record`."""
+    """The files and the process of one hunt on this worker.
+
+    It is set up by `reserve`, `receive`, `install` and `start`. A run is `begin`, `wait` and `read_record`."""
 
     _needs: Needs
     _staged: Path
