@@ -29,7 +29,7 @@ Look = Callable[[SimWorld, Runner], None]
 
 
 def test_each_action_of_the_table_has_a_function() -> None:
-    control = {"wait", "await", "heal", "parallel", "sequence", "say"}
+    control = {"wait", "await", "heal", "parallel", "sequence", "say", "sync"}
     assert set(ACTION_FUNCTIONS) | control == set(ACTIONS)
 
 

@@ -59,7 +59,7 @@ def test_it_holds_only_if_every_check_has_judged_some_run():
 
     hunt = hunted(result_of)
     assert (hunt.outcome, hunt.checks["a"].judged, hunt.checks["b"].judged) == ("holds", 20, 1)
-    said = [line.strip() for line in hunt_progress._judged_lines(hunt)[1:]]
+    said = [line.strip() for line in hunt_progress.judged_lines(hunt)[1:]]
     assert said == ["20 of 20: a", "1 of 20: b", "b once said: no data"]
     hunt = hunted(result_of, range(5))
     assert (hunt.outcome, hunt.doubt) == ("unknown", "b judged no run: no data")
