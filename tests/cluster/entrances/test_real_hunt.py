@@ -108,6 +108,7 @@ def test_a_short_burst_is_no_overload_but_a_long_one_or_a_stall_is():
 
     assert overload(burst(3)) == overload(burst(0)[:1]) == ""
     assert "12 threads" in overload(burst(10))
+    assert overload(burst(10), after=30) == overload(burst(10), after=1000) == ""
     assert "stood still for 5 s" in overload(burst(0)[:20] + burst(0)[40:])
 
 

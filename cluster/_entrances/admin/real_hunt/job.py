@@ -55,4 +55,6 @@ def play(scenario: Scenario, place: Path, replay: str, images: Path | None = Non
     waits = sum(
         end - begin for name, (begin, end) in run.meta.phases.items() if name in ("steady", "timeline", "healing")
     )
-    return replace(result, virtual=waits, overload=load.overload(samples), left_out=left_out)
+    # Programs that start together may fill the machine by themselves. Once they are steady, that has done no harm.
+    start = 0.0 if result.could_not_start else run.meta.phases.get("timeline", (0.0, 0.0))[0]
+    return replace(result, virtual=waits, overload=load.overload(samples, start), left_out=left_out)

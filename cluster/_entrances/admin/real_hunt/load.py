@@ -33,8 +33,9 @@ class Sample(NamedTuple):
     """The threads for each core that run or want to."""
 
 
-def overload(samples: Sequence[Sample]) -> str:
-    """Returns how the machine was overloaded while these samples were taken, or ""."""
+def overload(samples: Sequence[Sample], after: float = 0.0) -> str:
+    """Returns how the machine was overloaded from `after` seconds past the first sample on, or ""."""
+    samples = samples[max(0, sum(each.time < samples[0].time + after for each in samples) - 1) :]
     stall = max((later.time - earlier.time for earlier, later in pairwise(samples)), default=0.0)
     if stall > _LONGEST_STALL:
         return f"the machine stood still for {stall:.0f} s"
