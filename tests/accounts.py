@@ -104,10 +104,12 @@ def _as_owner():
 def _after_change_of_user():
     from cluster._world.proc.network import seccomp
     from cluster._world.proc.sandbox import support
+    from cluster._world.proc.volumes import servers
 
     # The kernel has given /proc/self to root, and a fork of this process could not write its own uid_map.
     ctypes.CDLL(None).prctl(_PR_SET_DUMPABLE, ctypes.c_ulong(1))
-    for trial in (support.unavailable, seccomp.unavailable):  # a machine may allow root more than others
+    # A machine may allow root more than others.
+    for trial in (support.unavailable, seccomp.unavailable, servers.unavailable):
         trial.cache_clear()
 
 
