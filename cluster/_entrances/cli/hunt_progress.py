@@ -180,8 +180,8 @@ def hits_line(strikes: Mapping[str, Counter[str]]) -> str:
     if not total:
         return "no run had a fault; a rollout or another change of an object does not count as one"
     hit = sum(proofs["confirmed"] for proofs in strikes.values())
-    idle = ", ".join(f"{proofs.total()} {name}" for name, proofs in sorted(strikes.items()) if not proofs["confirmed"])
-    return f"{hit} of {counted(total, 'fault')} hit something" + (f"; without any hit: {idle}" if idle else "")
+    idle = ", ".join(f"`{name}`" for name, proofs in sorted(strikes.items()) if not proofs["confirmed"])
+    return f"{hit} of {counted(total, 'fault')} hit something" + (f"; {idle} never did" if idle else "")
 
 
 def judged_lines(hunt: Hunt) -> list[str]:

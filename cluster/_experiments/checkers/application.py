@@ -23,6 +23,7 @@ from cluster._experiments.history.members import cluster_of_client
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Contact, InjectedFault, Run, TimelineEvent
 from cluster._kubernetes.api import meta
+from cluster._kubernetes.api.pod_selectors import parse_pods
 from cluster._world.container_rules import container_label
 from cluster._world.faults import POD
 from cluster._world.ruleset import is_traffic
@@ -130,6 +131,8 @@ def connected(
     onward: dict[str, list[Contact]] = {}
     for contact in run.contacts:
         onward.setdefault(contact.source, []).append(contact)
+    for contact in _from_followers(run, inventory):
+        onward.setdefault(contact.pod, []).append(replace(contact, service="", pod=contact.source))
     groups: dict[object, list[SeenPod]] = {}
     by_name: dict[str, list[SeenPod]] = {}
     for pod in inventory.pods:
@@ -147,6 +150,16 @@ def connected(
         if split(service)[1] not in last:
             waiting += [(each.service, each.pod) for pod in new for each in onward.get(pod.name, ())]
     return found, known - {""}
+
+
+def _from_followers(run: Run, inventory: Inventory) -> list[Contact]:
+    """Returns the connections by which the pods that the scenario names under `application` join what they dial."""
+    if not run.meta.application:
+        return []
+    selector = parse_pods(run.meta.application)
+    named = {pod.name for pod in inventory.pods if selector.matches(pod.object)}
+    shared = {pod.name for pod in inventory.pods if pod.is_addon}  # everybody asks kube-dns
+    return [each for each in run.contacts if each.source in named and each.pod not in shared]
 
 
 def _name(inventory: Inventory, asked: Collection[str], direct: Sequence[Contact]) -> str:

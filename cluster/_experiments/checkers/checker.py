@@ -60,6 +60,8 @@ class Finding:
     stand_in: str = ""
     hosts: Sequence[str] = field(default=(), compare=False)
     explained: Sequence[tuple[str, str]] = field(default=(), compare=False)
+    variant: str = field(default="", compare=False)
+    """The name of an own check, by which a hunt tells its violations from those of another."""
 
     @property
     def sentence(self) -> str:

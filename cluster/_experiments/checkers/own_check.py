@@ -65,7 +65,8 @@ def _judge(run: Run, options: Options) -> Finding:
             named = [numbers[index] for index in answer.get("operations", ())[:MAX_SENTENCES]]
             summary = f"{name}: {answer['reason']}"
             because = (summary, *(run.operations[number].sentence() for number in named)) if named else ()
-            return Finding(NAME, answer["verdict"], summary, looked_at, because, {"operations": named} if named else {})
+            evidence = {"operations": named} if named else {}
+            return Finding(NAME, answer["verdict"], summary, looked_at, because, evidence, variant=name)
         case {"problem": str(problem), "lookedAt": int(looked_at)}:
             return Finding(NAME, "unknown", f"{name}: {problem}", looked_at)
     if not run.meta.complete:

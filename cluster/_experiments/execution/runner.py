@@ -301,6 +301,7 @@ class Runner:
             traced=self.log.traffic.traced,
             untraced=self.log.traffic.untraced,
             api_workloads=tuple(each.name or each.type for each in scenario.workloads if each.type == "objects"),
+            application=scenario.application,
             real_images=scenario.real_images,
             acts_for_pods=any(each.type == "lock" and each.options.get("pods") for each in scenario.workloads),
             interrupted=self.log.interrupted,

@@ -83,6 +83,8 @@ class Meta:
     """The type of the unexpected exception that is the `problem`, if it is one."""
     problem_kind: str = ""
     """The `problem` without what was seen or answered, so that runs which failed alike have the same."""
+    application: str = ""
+    """The labels of pods that belong to an application as soon as they connect to it."""
     pod_network: str = LOOPBACK
 
 

@@ -46,6 +46,7 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
     model = model_of(stage)
     with_disks = [name for each in model.groups if each.has_disk for name in each.names]
     return {
+        **({"application": model.selector} if len(model.groups) > 1 else {}),
         "worlds": ["proc"],
         "cluster.masters": 1,
         "cluster.workers": max(model.size, 3 if _names_machines(stage) else 1),

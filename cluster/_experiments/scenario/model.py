@@ -284,3 +284,5 @@ class Scenario:
     """The absolute path of the folder in which its programs run, or "" for the current one."""
     states_folder: bool = False
     """Whether the file names that folder. Otherwise it is the file's own."""
+    application: str = ""
+    """The labels of pods that belong to the application although they only connect to it, as replicas may."""

@@ -17,6 +17,7 @@ from cluster._base.formats import remedy_for, version_in
 from cluster._experiments.scenario import federation, fields, limits, semantics, timeline, yaml_source
 from cluster._experiments.scenario import nemesis as nemesis_section
 from cluster._experiments.scenario.actions import FieldSpec
+from cluster._experiments.scenario.federation_checks import selector_problems
 from cluster._experiments.scenario.model import (
     HUB_MASTERS,
     WORLDS,
@@ -127,6 +128,14 @@ def _enter_folder(part: YamlPart, reading: ParseContext) -> None:
         reading.folder = (reading.folder or Path()) / name
 
 
+def _application(part: YamlPart, reading: ParseContext) -> str:
+    if (labels := fields.parse_field(TOP["application"], part, reading)) is fields.INVALID:
+        return ""
+    for text, remedy in selector_problems({"pods": labels}):
+        reading.problems.add(part, text, remedy)
+    return str(labels)
+
+
 def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseContext) -> Scenario:
     plain = {}
     for name in ("name", "title", "teaches", "worlds", "seed", "duration", "settle", "standIns", "realImages"):
@@ -158,6 +167,7 @@ def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseConte
         real_images=plain.get("realImages", False),
         folder=str(reading.folder.absolute()) if reading.folder else "",
         states_folder="folder" in given,
+        application=_application(given["application"], reading) if "application" in given else "",
     )
     return replace(scenario, nemesis=nemesis_section.read(part, reading)) if "nemesis" in given else scenario
 

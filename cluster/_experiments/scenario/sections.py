@@ -40,6 +40,7 @@ TOP: Mapping[str, FieldSpec] = {
     "duration": FieldSpec("duration", "shortest length of the timeline; no entry may be scheduled after it", 10.0),
     "settle": FieldSpec("duration", "time for which the workload continues after healing", 2.0),
     "checks": FieldSpec("checks", "properties that the run must have", ()),
+    "application": FieldSpec("text", "labels of pods that belong to the judged application if they connect to it", ""),
     "standIns": FieldSpec("words", "images for which a placeholder or a guess of the simulator is good enough", ()),
     "realImages": FieldSpec("flag", "refuse to run unless the other images that it names are loaded or pulled", False),
 }

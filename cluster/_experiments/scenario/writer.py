@@ -87,6 +87,8 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
     if scenario.settle != TOP["settle"].default:
         result["settle"] = format_duration(scenario.settle)
     result["checks"] = [_check(c) for c in scenario.checks]
+    if scenario.application:
+        result["application"] = scenario.application
     if scenario.stand_ins:
         result["standIns"] = list(scenario.stand_ins)
     if scenario.real_images:

@@ -72,6 +72,21 @@ def test_an_application_is_what_its_clients_reached_with_its_replicas_and_depend
     assert (found.volumes, found.title) == ({"default/data-db-0"}, "application web")
 
 
+@pytest.mark.parametrize(
+    ("labels", "dialled", "outcome"),
+    [
+        ("app=agent", "default/db-0", "holds"),
+        ("app=else", "default/db-0", "unknown"),
+        ("app=agent", "kube-system/kube-dns-0", "unknown"),
+    ],
+)
+def test_a_pod_that_only_connects_to_the_application_belongs_to_it_if_the_scenario_says_so(labels, dialled, outcome):
+    objects = [*OBJECTS, pod("kube-dns-0", "worker-0", namespace="kube-system")]
+    contacts = [*CONTACTS, contact("kube-system/kube-dns-0", "default/web-0"), contact(dialled, "other/agent-0")]
+    case = shop(fault("kill", "pod/other/agent-0"), objects=objects, contacts=contacts)
+    assert evaluate(replace(case, meta=replace(case.meta, application=labels)), [LINEARIZABLE]).outcome == outcome
+
+
 def test_the_ingress_controller_does_not_join_the_applications_behind_it():
     ingress = [service("kube-ingress", "kube-system"), pod("kube-ingress-0", "worker-2", namespace="kube-system")]
     contacts = [contact("kube-system/kube-ingress-0", service="kube-system/kube-ingress")]

@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from cluster._base.errors import UsageError
+from cluster._experiments.campaign.scenario_job import summarize_run
 from cluster._experiments.checkers.registry import CHECKS, evaluate
 from cluster._experiments.execution import run_directory
 from cluster._experiments.execution.own_checks import with_answers
@@ -72,6 +73,7 @@ def test_checks_have_names_and_a_folder_is_judged_without_them(scenario, tmp_pat
     kept, never = (each.finding for each in verdict.results)
     assert (kept.outcome, kept.sentence) == ("ok", "Capstan's store: mine.py:kept: it is there")
     assert (verdict.outcome, verdict.reason) == ("violated", "own: strict: not? this")
+    assert summarize_run(run, verdict).findings[0] == "own strict"
     assert never.evidence["operations"] == [n for n, o in enumerate(run.operations) if o.workload == "b"][1:2]
     run_directory.write(run, verdict, tmp_path / "run")
     run_directory.write_reports(run, verdict, tmp_path / "run")

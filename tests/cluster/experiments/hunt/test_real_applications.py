@@ -175,3 +175,11 @@ def test_an_entry_can_wait_for_the_whole_steady_state():
         read(steadyState=["steady state holds"], checks=["faults-hit"])
     with pytest.raises(UsageError, match="there is no steady state"):
         read(timeline=timeline, checks=["faults-hit"])
+
+
+def test_the_workloads_that_a_hunt_breaks_are_judged_as_one_application():
+    fixed = for_seed(hunt(workload("primary", 1), workload("replica", 2)), 1, "proc")
+    assert fixed.application == "default/app=primary;default/app=replica"
+    assert reader.read(writer.dump(fixed), "again.yaml", None, CHECKS).application == fixed.application
+    with pytest.raises(UsageError, match="is no selector"):
+        read(application="app in", workload="register", checks=["linearizable"])
