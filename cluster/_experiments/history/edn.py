@@ -40,7 +40,9 @@ _TOKEN = re.compile(
     re.VERBOSE | re.DOTALL,
 )
 WORD, CLOSE, OPEN, STRING, END, DISCARD, TAG, CHAR = range(1, 9)
+_PLAIN_TOKEN = re.compile(r"""[\s,]*+([^\s,;\[\](){}"#\\][^\s,;\[\](){}"]*|"[^"\\]*"|\#\{|.|$)""")
 _CLOSES = {"[": "]", "(": ")", "{": "}", "#{": "}"}
+_NOT_PLAIN = frozenset('])}"#;\\')
 _WORDS = {"nil": None, "true": True, "false": False}
 _SYMBOLIC = {"##Inf": float("inf"), "##-Inf": float("-inf"), "##NaN": float("nan")}
 _ESCAPES = {"n": "\n", "t": "\t", "r": "\r", "b": "\b", "f": "\f", '"': '"', "\\": "\\"}
@@ -72,6 +74,32 @@ class Reader:
 
     def is_between_elements(self) -> bool:
         return len(self._stack) == self._top and not self._items and not self._open_string
+
+    def plain_map(self, line: str) -> dict[Any, Any] | None:
+        """Returns the map that is all of this line. It keeps no places, which makes it several times as fast as `feed`.
+
+        None means that the line needs `feed`: it has something else, or a tag, an escape, a comment or a mistake."""
+        known, items, stack = self._known, list[Any](), list[tuple[str, list[Any]]]()
+        try:
+            for token in _PLAIN_TOKEN.findall(line):
+                if token in known:
+                    items.append(known[token])
+                elif token.isdigit() and token.isascii():
+                    items.append(int(token))
+                elif token in _CLOSES:
+                    stack.append((token, items))
+                    items = []
+                elif stack and token == _CLOSES[stack[-1][0]]:
+                    opening, outer = stack.pop()
+                    outer.append(_collection(self._piece, 0, opening, items))
+                    items = outer
+                elif token in _NOT_PLAIN:
+                    return None
+                elif token:
+                    items.append(token[1:-1] if token[0] == '"' else self._new_word(token, 0))
+        except (UsageError, ValueError):
+            return None
+        return items[0] if not stack and len(items) == 1 and type(items[0]) is dict else None
 
     def feed(self, text: str, line: int) -> Iterator[tuple[Any, int, int]]:
         """The elements that are complete now, each with its offset in the piece where it began and that piece's first
@@ -194,7 +222,7 @@ def _collection(piece: _Piece, began: int, opening: str, items: list[Any]) -> An
         if len(items) % 2:
             raise piece.error("a map has a key without a value", began)
         keys = items[::2]
-        if any(key.__class__ is dict or key.__class__ is tuple for key in keys):
+        if not {dict, tuple}.isdisjoint(map(type, keys)):
             keys = [_hashable(key) for key in keys]
         return dict(zip(keys, items[1::2], strict=True))
     return frozenset(map(_hashable, items)) if opening == "#{" else tuple(items)

@@ -10,7 +10,7 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._experiments.history.edn import Keyword
-from cluster._experiments.history.record import Operation
+from cluster._experiments.history.record import Operation, freeze
 
 _TRANSFER = (Keyword("from"), Keyword("to"), Keyword("amount"))
 _SEND, _POLL = Keyword("send"), Keyword("poll")
@@ -32,11 +32,11 @@ def read_log_steps(value: Any, called: Any = None) -> Any:
     for step in value:
         match step:
             case ["send", key, [offset, message]] if (
-                type(called) is list and ("send", key, None, step[2]) not in called
+                type(called) is list and ("send", key, None, freeze(step[2])) not in called
             ):
                 steps.append(("send", key, offset, message))
             case ["send", key, message]:
-                steps.append(("send", key, None, message))
+                steps.append(("send", key, None, freeze(message)))
             case ["poll"] | ["poll", None]:
                 steps.append(("poll", ()))
             case _:

@@ -17,6 +17,7 @@ from cluster._experiments.history.record import (
     Kind,
     Operation,
     OperationBuilder,
+    freeze,
 )
 
 EventType = Literal["invoke", "ok", "fail", "info"]
@@ -144,7 +145,8 @@ def _found_empty(call: HistoryEvent, answer: HistoryEvent) -> bool:
 
 def _got_part(call: HistoryEvent, answer: HistoryEvent) -> bool:
     """Returns whether an operation that did not succeed has got something before that."""
-    return isinstance(answer.value, tuple | list) and (answer.value != call.value or "rebalance-log" in answer.extra)
+    changed = freeze(answer.value) != freeze(call.value)  # a vector is a list in some lines and a tuple in others
+    return isinstance(answer.value, tuple | list) and (changed or "rebalance-log" in answer.extra)
 
 
 def _value(kind: str, call: HistoryEvent) -> Any:

@@ -264,7 +264,7 @@ def format_micro_operations(steps: Iterable[tuple[str, Any, Any]]) -> str:
 def freeze(value: Any) -> Any:
     """The value in hashable form: lists become tuples, sets sorted tuples, mappings sorted tuples of pairs."""
     if isinstance(value, (list, tuple)):
-        return tuple(map(freeze, value))
+        return tuple([item if type(item) in _PLAIN else freeze(item) for item in value])
     if isinstance(value, dict):
         return _sorted([(key, freeze(item)) for key, item in value.items()])
     return _sorted(list(map(freeze, value))) if type(value) is frozenset else value

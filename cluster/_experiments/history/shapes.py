@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from operator import call
 from typing import Any, NamedTuple
 
 Test = Callable[[Any], bool]
@@ -49,7 +50,7 @@ def _row(*tests: Test) -> Test:
     def fits(value: Any) -> bool:
         if type(value) is not tuple or len(value) != len(tests):
             return False
-        return all(test(part) for test, part in zip(tests, value, strict=True))
+        return all(map(call, tests, value))
 
     return fits
 

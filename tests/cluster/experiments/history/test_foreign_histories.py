@@ -3,6 +3,7 @@
 import json
 import queue
 import tracemalloc
+from random import Random
 
 import pytest
 from hypothesis import given, settings
@@ -150,6 +151,17 @@ def test_lines_that_go_through_json_mean_the_same(values):
     first, *rest = (f"{{:process 0, :type :ok, :f :txn, :value {value}}}\n" for value in (0, *values, 1))
     quick = [element for element, _ in edn_lines.elements([first, "".join(rest)], "h")]
     assert json.dumps(quick) == json.dumps([element for element, _ in edn.read_all(first + "".join(rest))])
+
+
+def test_a_plain_map_is_what_the_reader_makes_of_its_line():
+    pieces = [*ODD, *'[]{}()",#', "#{2 :b}", "{0 -1, :a (nil)}", "{[1] {}}", "1.5", "2N", "a#b", "²", "“a”", "#t 1"]
+    rng, taken = Random(1), 0
+    for _ in range(5000):
+        line = "{:value " + rng.choice(("", " ")).join(rng.choices(pieces, k=rng.randint(1, 3))) + "} "
+        if (quick := edn.Reader("h").plain_map(line)) is not None:
+            taken += 1
+            assert [edn.write(quick)] == [edn.write(element) for element, _ in edn.read_all(line)], line
+    assert taken > 500
 
 
 def test_a_transaction_takes_less_than_a_kilobyte():
