@@ -80,5 +80,7 @@ CHECKS: Mapping[str, Check] = {
         "log",
         judge_logs,
         "A message of a log has one offset, polls neither skip nor go back, and no acknowledged message is lost.",
+        interleaving=Option("flag", "in Jepsen's histories, the sends of transactions may interleave", True),
+        rebalances=Option("flag", "in Jepsen's histories, a subscribed consumer may move between transactions", True),
     ),
 }

@@ -24,10 +24,10 @@ from operator import attrgetter
 from typing import Any
 
 from cluster._experiments.checkers.checker import Finding
-from cluster._experiments.checkers.datatypes.log_entries import Entry, Log, batches_of, logs_of, sends_of
+from cluster._experiments.checkers.datatypes.log_entries import Entry, Log, batches_of, logs_of
+from cluster._experiments.checkers.datatypes.log_isolation import judge_isolation
 from cluster._experiments.checkers.datatypes.log_losses import judge_consumed, judge_delivery, judge_final_polls
 from cluster._experiments.checkers.datatypes.tally import Tally, course_finding
-from cluster._experiments.checkers.transactions.cycles import WR, find_cycles
 from cluster._experiments.history.record import REWIND_MODE, Operation
 
 _TWO_MESSAGES = (
@@ -44,8 +44,6 @@ _SENT_BACK = 'nonmonotonic send: offset {offset} of "{key}" ({0.brief}) after of
 _POLLED_BACK = 'nonmonotonic poll: offset {offset} of "{key}" where {due} or more was due ({0.brief})'
 _SKIP = 'poll skip: offset {offset} of "{key}" came without offset {due} before it ({0.brief})'
 _AHEAD = '{0.server} listed offset {offset} of "{key}" at {0.end}, which no client had committed'
-_OWN_SEND = 'precommitted read: a transaction polled its own {message!r:.200} from "{key}" ({0.brief})'
-_CYCLE = "G1c: each of {length} transactions polled what another of them sent, among them {0.brief} and {1.brief}"
 
 Losses = Callable[[Sequence[Operation], Mapping[str, Log], Tally], None]
 
@@ -57,8 +55,12 @@ def check_logs(history: Sequence[Operation]) -> Finding:
     return course_finding("kafka", tally)
 
 
-def judge_logs(history: Sequence[Operation], losses: Losses | None = None) -> Tally:
-    """Judges all keys. `losses` is a function of `log_losses`; by default it is the one that fits the operations."""
+def judge_logs(
+    history: Sequence[Operation], losses: Losses | None = None, *, interleaving: bool = True, rebalances: bool = True
+) -> Tally:
+    """Judges all keys. `losses` is a function of `log_losses`; by default it is the one that fits the operations.
+
+    Kafka needs both defaults: it interleaves the sends of transactions, and rebalances subscribed consumers."""
     tally, logs = Tally("messages"), logs_of(history)
     tally.start_counts("attempted", "acknowledged", "recovered", "lost-write", "unseen", "unexpected", "duplicate")
     tally.start_counts("inconsistent-offsets", "G1a", "poll-skip", "nonmonotonic-poll", "nonmonotonic-send")
@@ -69,8 +71,8 @@ def judge_logs(history: Sequence[Operation], losses: Losses | None = None) -> Ta
         _poll_order(o, logs, tally)
     _commits(history, tally)
     if has_consumers := any(o.kind == "log-txn" for o in history):
-        _consumer_order(history, logs, tally)
-        _information_flow(history, logs, tally)
+        _consumer_order(history, logs, tally, rebalances)
+        judge_isolation(history, logs, tally, interleaving)
     (losses or (judge_consumed if has_consumers else judge_final_polls))(history, logs, tally)
     return tally
 
@@ -150,18 +152,19 @@ def _poll_order(o: Operation, logs: Mapping[str, Log], tally: Tally) -> None:
             position = offset + 1
 
 
-def _consumer_order(history: Sequence[Operation], logs: Mapping[str, Log], tally: Tally) -> None:
+def _consumer_order(history: Sequence[Operation], logs: Mapping[str, Log], tally: Tally, rebalances: bool) -> None:
     positions: dict[int, dict[str, int]] = defaultdict(dict)
-    subscribed: dict[int, bool] = {}
+    movable: dict[int, bool] = {}
     for o in history:
         own = positions[o.process]
         if o.kind in ("assign", "subscribe") and o.outcome != "fail":
-            subscribed[o.process] = o.kind == "subscribe"
-            kept = map(str, o.value) if o.kind == "assign" and o.outcome == "ok" and o.mode != REWIND_MODE else ()
+            movable[o.process] = rebalances and o.kind == "subscribe"
+            stays = not movable[o.process] and o.outcome == "ok" and o.mode != REWIND_MODE
+            kept = map(str, o.value) if stays else ()
             positions[o.process] = {key: own[key] for key in kept if key in own}
         elif o.kind == "log-txn":
             reached = _advance(o, own, logs, tally)
-            if subscribed.get(o.process):  # its group may move it between any two transactions
+            if movable.get(o.process):  # its group may move it between any two transactions
                 tally.left_out["the first offsets in polls of subscribed consumers"] += len(reached)
             elif o.outcome == "ok":  # any other transaction puts the consumer back
                 own.update(reached)
@@ -179,22 +182,6 @@ def _advance(o: Operation, positions: dict[str, int], logs: Mapping[str, Log], t
                 _misstep(Entry(key, offset, message, o), position, logs[key], tally, "int-" if key in reached else "")
             reached[key] = offset + 1
     return reached
-
-
-def _information_flow(history: Sequence[Operation], logs: Mapping[str, Log], tally: Tally) -> None:
-    """Finds transactions that have polled their own sends, directly or through others."""
-    both = [o for o in history if o.outcome == "ok" and sends_of(o) and batches_of(o)]
-    numbers = {id(o): number for number, o in enumerate(both)}
-    graph: list[dict[int, int]] = [{} for _ in both]
-    for reader, o in enumerate(both):
-        for key, message in ((key, message) for key, pairs in batches_of(o) for _, message in pairs):
-            writer = None if message in logs[key].resent else numbers.get(id(logs[key].senders.get(message)))
-            if writer == reader:
-                tally.found("precommitted-read", _OWN_SEND, o, key=key, message=message)
-            elif writer is not None:
-                graph[writer][reader] = WR
-    for cycle in find_cycles(graph, WR):
-        tally.found("G1c", _CYCLE, *(both[edge[0]] for edge in cycle.edges), length=len(cycle.edges))
 
 
 def _commits(history: Sequence[Operation], tally: Tally) -> None:

@@ -18,6 +18,10 @@ Graph = Sequence[dict[int, int]]
 
 MAX_STATES = 300_000
 """Limit on the search for one kind of cycle in one component, as trying all starts takes quadratic time."""
+FEW_STATES = 2000
+"""The limit on the search for each kind of cycle when the verdict does not depend on which kinds are found."""
+FEW_COMPONENTS = 20
+"""The components in which a short search looks for every kind. Each further one gives one cycle, in linear time."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,36 +110,64 @@ def _pop(stack: list[int], on_stack: set[int], node: int, found: list[list[int]]
 def find_cycles(graph: Graph, allowed: int = WW | WR | RW | PROCESS | REALTIME, most: int = 0) -> list[Cycle]:
     """For each component at least one cycle, and at most one of each kind, the shortest found; most serious kinds
     first. A kind that a component has from data dependencies alone is not searched for with process order or real
-    time. `most` takes the place of `MAX_STATES`."""
+    time.
+
+    `most` is for a caller whose verdict does not depend on the kinds. It takes the place of `MAX_STATES`, and limits
+    the search for kinds to `FEW_COMPONENTS`."""
     found: list[Cycle] = []
-    for component in components(graph, allowed):
-        new: dict[str, Cycle] = {}
-        for suffix, extra in _VARIANTS:
-            if suffix and not extra & allowed:
-                continue
-            for kind in _KINDS:
-                known = any(kind.name + before in new for before, _ in _VARIANTS)
-                cycle = None if known else _shortest(graph, component, kind, suffix, extra & allowed, most)
-                if cycle is not None:
-                    new[cycle.kind] = cycle
-        found += new.values() if new else [_any_cycle(graph, component, allowed)]
+    for number, component in enumerate(components(graph, allowed)):
+        kinds = [] if most and number >= FEW_COMPONENTS else _one_of_each_kind(graph, component, allowed, most)
+        found += kinds or [_any_cycle(graph, component, allowed)]
     order = [kind.name + suffix for suffix, _ in _VARIANTS for kind in _KINDS]
     return sorted(found, key=lambda c: (order.index(c.kind), len(c.edges)))
 
 
-def _shortest(graph: Graph, component: Sequence[int], kind: _Kind, suffix: str, extra: int, most: int) -> Cycle | None:
+def _one_of_each_kind(graph: Graph, component: Sequence[int], allowed: int, most: int) -> list[Cycle]:
+    found: dict[str, Cycle] = {}
+    # Correct snapshot isolation is full of write skew, and to search it for the other kinds in vain takes longest.
+    kinds = _KINDS[-1:] if not most and _is_only_write_skew(graph, component, allowed) else _KINDS
+    for suffix, order in _VARIANTS:
+        extra = order & allowed
+        if len(found) == len(kinds) or (suffix and not extra):
+            continue
+        # These orders can tie a whole history together, and a search of `most` states sees only its beginning.
+        nodes: Sequence[int] = component[:most] if most and suffix else component
+        parts: dict[int, list[list[int]]] = {}
+        for bits in (WW | WR | RW, WW | WR, WW):  # the components of fewer edges lie within those of more
+            parts[bits] = components(graph, bits | extra, nodes)
+            nodes = [node for part in parts[bits] for node in part]
+        for kind in (kind for kind in kinds if kind.name not in found):
+            if cycle := _shortest(graph, parts[kind.allowed | kind.start], kind, suffix, extra, most):
+                found[kind.name] = cycle
+    return list(found.values())
+
+
+def _is_only_write_skew(graph: Graph, component: Sequence[int], allowed: int) -> bool:
+    """Returns whether every cycle has two anti-dependencies in a row.
+
+    Each node gets a twin at which anti-dependencies arrive and from which none leaves, so only other cycles remain."""
+    place = {node: 2 * number for number, node in enumerate(component)}
+    doubled: list[dict[int, int]] = []
+    for node in component:
+        edges = [(place[other], bits) for other, bits in graph[node].items() if other in place]
+        others = {to: bits & ~RW for to, bits in edges}
+        doubled += [others | {to + 1: RW for to, bits in edges if bits & RW}, others]
+    return not components(doubled, allowed | WW | WR | RW)
+
+
+def _shortest(graph: Graph, parts: list[list[int]], kind: _Kind, suffix: str, extra: int, most: int) -> Cycle | None:
     best: list[tuple[int, int, int]] = []
     work = [most or MAX_STATES]
-    for part in components(graph, kind.allowed | kind.start | extra, component):
+    for part in parts:
         members = set(part)
         wanted = extra if kind.name == "G0" and suffix else kind.start
-        starts = [(u, v) for u in part for v, bits in graph[u].items() if v in members and bits & wanted]
+        starts = ((u, v) for u in part for v, bits in graph[u].items() if v in members and bits & wanted)
         for start in starts:
             edges = _shortest_cycle_from_edge(graph, members, kind, (*start, wanted, extra if suffix else 0), work)
             if edges and (not best or len(edges) < len(best)):
                 best = edges
             if len(best) == 2 or work[0] <= 0:
-                break
+                return Cycle(kind.name + suffix, tuple(best)) if best else None
     return Cycle(kind.name + suffix, tuple(best)) if best else None
 
 

@@ -236,6 +236,7 @@ def _check_lost_updates(analysis: ListAppendAnalysis, updates: Iterable[tuple[in
 
 # ── the graph ────────────────────────────────────────────────────────────────────────────────────────────────
 
+_TRANSACTIONS = ("txn", "rw-txn")
 MAX_UNREAD_APPENDS = 50
 """Limit for each key on unread appends, and on reads of the last version, that get edges: all pairs would be too
 many."""
@@ -309,7 +310,7 @@ def _process_edges(analysis: ListAppendAnalysis) -> Iterator[tuple[int, int, int
     history, last = analysis.history, dict[int, int]()
     for number in sorted(range(len(history)), key=[o.start for o in history].__getitem__):
         o = history[number]
-        if o.kind == "txn" and (o.outcome == "ok" or analysis.took_effect(number)):
+        if o.kind in _TRANSACTIONS and (o.outcome == "ok" or analysis.took_effect(number)):
             if o.process in last:
                 yield last[o.process], number, PROCESS
             last[o.process] = number
@@ -320,7 +321,7 @@ def _time_edges(analysis: ListAppendAnalysis, nodes: Iterable[int]) -> Iterator[
     events: list[tuple[float, int, int]] = []
     for number in nodes:
         o = analysis.history[number]
-        if o.kind == "txn" and analysis.took_effect(number):
+        if o.kind in _TRANSACTIONS and analysis.took_effect(number):
             events.append((o.start, 0, number))
             if o.outcome == "ok":
                 events.append((o.end, 1, number))

@@ -26,7 +26,7 @@ from cluster._experiments.checkers.transactions.check import (
     evidence_of,
     explain_anomalies,
 )
-from cluster._experiments.checkers.transactions.cycles import PROCESS, REALTIME, RW, WR, WW, Cycle
+from cluster._experiments.checkers.transactions.cycles import FEW_STATES, PROCESS, REALTIME, RW, WR, WW, Cycle
 from cluster._experiments.checkers.transactions.elle_models import FORBIDDEN
 from cluster._experiments.checkers.transactions.explain import explain_cycle, format_cycle
 from cluster._experiments.checkers.transactions.list_append import Anomaly, ListAppendAnalysis, dependency_cycles
@@ -37,8 +37,6 @@ NAME = "rw-register"
 MAX_LATER = 100
 """The later versions that one version is compared with, earliest first. Without a limit, a register whose reads are
 all very stale takes quadratic time."""
-FEW_STATES = 2000
-"""The limit on the search for each kind of cycle when the verdict does not depend on which kinds are found."""
 
 _Reason = tuple[Any, ...]
 """Why one version is before another: the suffix of the anomalies that rest on it, a template, and its arguments."""
@@ -112,7 +110,7 @@ def _last_writes(o: Operation) -> dict[Any, Any]:
 
 class _Dependencies:
     def __init__(self, history: Sequence[Operation]) -> None:
-        self.analysis = ListAppendAnalysis([replace(o, kind="txn") for o in history])
+        self.analysis = ListAppendAnalysis(history)
         """Without lists: it gives the order of processes and of time."""
         self._history = history
         self._registers: dict[Any, _Register] = defaultdict(_Register)

@@ -8,6 +8,7 @@ import pytest
 
 from bench._harness.model_systems import SYSTEMS, history_of
 from cluster._experiments.checkers.transactions.anomalies import MODELS
+from cluster._experiments.checkers.transactions.cycles import FEW_COMPONENTS, REALTIME, RW, WR, WW, find_cycles
 from cluster._experiments.checkers.transactions.rw_register import check_rw_register
 from tests.cluster.experiments.checkers.runs import run, run_check
 from tests.cluster.experiments.checkers.test_datatypes import final, in_turn, op, poll, transactions
@@ -124,3 +125,10 @@ POLLED = [poll(0, (0, "a")), poll(1)]
 def test_a_verdict_goes_as_far_as_what_was_seen(name, history, outcome, words):
     finding = judge(name, in_turn(history))
     assert (finding.outcome, words in finding.summary) == (outcome, True), finding.summary
+
+
+def test_a_short_search_finds_a_cycle_in_every_component():
+    pairs = [{node ^ 1: WW | WR} for node in range(2 * (FEW_COMPONENTS + 3))]
+    assert [c.kind for c in find_cycles(pairs, most=10)] == ["G0"] * (FEW_COMPONENTS + 3) + ["G1c"] * FEW_COMPONENTS
+    ring = [*({node + 1: REALTIME} for node in range(30)), {0: RW}]
+    assert [c.kind for c in find_cycles(ring, most=10)] == ["G-single-realtime"]

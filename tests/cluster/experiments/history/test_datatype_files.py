@@ -10,8 +10,9 @@ from bench._harness.model_systems import SYSTEMS, history_of
 from bench.check import registers, transactions
 from cluster._base.errors import UsageError
 from cluster._entrances.cli.check import check_command
-from cluster._experiments.history import edn
+from cluster._experiments.history import edn, edn_lines
 from cluster._experiments.history.formats import dump, load
+from cluster._experiments.history.jepsen import from_elements
 from cluster._experiments.history.record import Operation
 
 
@@ -211,3 +212,41 @@ def test_another_type_anywhere_is_refused_with_a_line_or_judged(check, name, for
 )
 def test_the_end_of_a_file_holds_only_if_its_last_read_shows_that(check, model, operations, status):
     assert check(events(*operations), "--model", model)[0] == status
+
+
+def sends(process, *places, polled=""):
+    """Returns a transaction that sends to each (key, offset), and may poll."""
+    asked = " ".join(f"[:send {key} {offset + 10}]" for key, offset in places)
+    got = " ".join(f"[:send {key} [{offset} {offset + 10}]]" for key, offset in places)
+    return f"{process} txn [{asked} [:poll]] > ok [{got} [:poll {{{polled}}}]]"
+
+
+BOTH_READ = "5 poll [[:poll]] > ok [[:poll {7 [[0 10] [1 11]], 8 [[0 10] [1 11]]}]]"
+AGAIN, OTHER = "1 subscribe [7 8] > ok [7 8]", "1 subscribe [8] > ok [8]"
+
+
+@pytest.mark.parametrize(
+    ("option", "operations", "anomaly"),
+    [
+        ("interleaving", [sends(0, (7, 0), (7, 5)), sends(1, (7, 3)), polls(2, 0, 3, 5)], "int-send-skip"),
+        ("interleaving", [sends(0, (7, 0), (7, 3)), sends(1, (7, 5)), polls(2, 0, 3, 5)], ""),
+        ("interleaving", [sends(0, (7, 1), (8, 0)), sends(1, (7, 0), (8, 1)), BOTH_READ], "G0"),
+        ("interleaving", [sends(0, (7, 1), (8, 1)), sends(1, (7, 0), (8, 0)), BOTH_READ], ""),
+        ("interleaving", [sends(0, (7, 1)), sends(1, (7, 0), polled="7 [[1 11]]"), polls(2, 0, 1)], "G1c"),
+        ("rebalances", [*READ, polls(1, 0), AGAIN, polls(1, 2)], "poll-skip"),
+        ("rebalances", [*READ, AGAIN, polls(1, 0, 1), polls(1, 1)], "nonmonotonic-poll"),
+        ("rebalances", [*READ, polls(1, 0), OTHER, AGAIN, polls(1, 2)], ""),
+        ("rebalances", [*READ, AGAIN, polls(1, 0), polls(1, 2, more=", :rebalance-log [{:keys [7]}]")], ""),
+    ],
+)
+def test_what_kafka_allows_is_a_violation_only_with_an_option(check, option, operations, anomaly):
+    assert check(events(*operations))[0] == 0
+    status, printed = check(events(*operations), "--check", f"log:{option}=false")
+    assert (status, f"1 {anomaly}" in printed) == (1, True) if anomaly else status == 0, printed
+
+
+def test_a_call_and_its_answer_may_be_read_in_different_ways():
+    """After the first block the calls go through JSON, and the answers with an error do not."""
+    text = events("0 send [[:send 7 [1 2]]] > info [[:send 7 [1 2]]], :error :timeout") + "\n"
+    first, second = from_elements(lambda: edn_lines.elements([text, text], "h"), "h")
+    assert (first.value, first.result) == (second.value, second.result) == ((("send", 7, None, (1, 2)),), None)
