@@ -82,6 +82,13 @@ def remove_owners(obj: Object, *uids: str) -> Patch:
     return _owners(obj, [o for o in meta.owners_of(obj) if o.get("uid") not in uids])
 
 
+def unblock_owners(obj: Object, *uids: str) -> Patch:
+    """Lets the deletion of these owners go on without waiting for the object."""
+    return _owners(
+        obj, [{**o, "blockOwnerDeletion": False} if o.get("uid") in uids else o for o in meta.owners_of(obj)]
+    )
+
+
 def _owners(obj: Object, owners: list[dict[str, Any]]) -> Patch:
     # A merge patch replaces the whole list, so it must fail if the object has changed meanwhile.
     precondition = {"uid": meta.uid_of(obj), "resourceVersion": obj["metadata"].get("resourceVersion", "")}

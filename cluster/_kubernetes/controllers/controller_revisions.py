@@ -3,6 +3,7 @@ template, so creating one twice has no effect."""
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
@@ -33,9 +34,11 @@ class Revisions:
 
 
 def revision_data(owner: Object) -> dict[str, Any]:
-    """The data of a revision: a strategic merge patch that restores the template."""
-    template = meta.deep_copy(owner["spec"]["template"])
-    return {"spec": {"template": {**template, "$patch": "replace"}}}
+    """Returns a strategic merge patch that restores the template.
+
+    Its keys are sorted as Go sorts them, because kubectl finds the current revision by comparing bytes."""
+    template = json.dumps({**owner["spec"]["template"], "$patch": "replace"}, sort_keys=True)
+    return {"spec": {"template": json.loads(template)}}
 
 
 def _hash_of(revision: Object) -> str:

@@ -19,9 +19,10 @@ from cluster._kubernetes.controllers.daemonset_pods import (
     pod_for,
     survivor_order,
     target_node,
+    under_second_name,
 )
 from cluster._kubernetes.controllers.view import View
-from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Plan, PlanBuilder, Update
+from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Plan, PlanBuilder, Update, Verify
 
 BURST = 250
 FAILED_BACKOFF_START, FAILED_BACKOFF_MAX = 1.0, 900.0
@@ -150,7 +151,7 @@ def _new_state(view: View, daemonset: Object, owned: list[Object], census: Censu
     owned.sort(key=meta.key_of)
     by_node: dict[str, list[Object]] = {}
     for pod in owned:
-        # A terminating pod keeps its node until it is removed: its successor has the same name.
+        # A terminating pod keeps its node until it is removed: its successor may have the same name.
         by_node.setdefault(target_node(pod), []).append(pod)
     for pods in by_node.values():
         if len(pods) > 1:
@@ -221,15 +222,31 @@ def _add_pod_actions(plan: PlanBuilder, state: _SyncState) -> None:
     daemonset = state.daemonset
     for event in state.events:
         plan.add(event)
-    # Deletions first: a successor has the name of the pod that it replaces.
+    # Deletions first: a successor may have the name of the pod that it replaces.
     for pod in state.delete[:BURST]:
         plan.add(Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod)))
         plan.add(Emit(daemonset, "Normal", "SuccessfulDelete", f"Deleted pod: {meta.name_of(pod)}"))
-    surge = _limits(state)[0] > 0
-    for node in state.create[:BURST]:
-        pod = pod_for(daemonset, node, state.hash, surge)
+    new = list(_new_pods(state))[:BURST]
+    for _, twin in new:
+        # A stale cache may show an empty node while its pod runs under the other name.
+        plan.add(Verify("Pod", meta.namespace_of(twin), meta.name_of(twin), "unchanged"))
+    for pod, _ in new:
         plan.add(Create(pod))
         plan.add(Emit(daemonset, "Normal", "SuccessfulCreate", f"Created pod: {meta.name_of(pod)}"))
+
+
+def _new_pods(state: _SyncState) -> Iterator[tuple[Object, Object]]:
+    """Yields each pod to create, and the same pod under its other name, which must not exist."""
+    daemonset, surge = state.daemonset, _limits(state)[0] > 0
+    for ended in filter(views.pod_terminal, state.delete[:BURST]):
+        node = target_node(ended)
+        if node in state.fits and state.fits[node].should_run and len(state.pods[node]) == 1:
+            pod = pod_for(daemonset, node, state.hash, surge)
+            if meta.name_of(pod) == meta.name_of(ended):
+                yield under_second_name(daemonset, pod), pod
+    for node in state.create[:BURST]:
+        pod = pod_for(daemonset, node, state.hash, surge)
+        yield pod, under_second_name(daemonset, pod)
 
 
 # ── rolling update ───────────────────────────────────────────────────────────────────────────────────────────
@@ -343,6 +360,8 @@ def _write_status(plan: PlanBuilder, state: _SyncState, collisions: int) -> None
     always = {"currentNumberScheduled", "numberMisscheduled", "desiredNumberScheduled", "numberReady"}
     always |= old.keys() & {"collisionCount"}  # the API takes the removal of a 0 for a decrement
     status: dict[str, Any] = {name: n for name, n in counts.items() if n or name in always}
+    if old.get("conditions"):  # only other controllers write them
+        status["conditions"] = old["conditions"]
     if {name: value for name, value in old.items() if value or name in always} != status:
         plan.add(Update({**state.daemonset, "status": status}, "status"))
 

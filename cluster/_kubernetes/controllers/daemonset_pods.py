@@ -64,8 +64,7 @@ def pod_for(daemonset: Object, node: str, revision: str, surge: bool = False) ->
     make two pods on a node. `surge`: the new revision's pod runs beside the old one, so the name includes the
     revision."""
     text = f"{meta.uid_of(daemonset)}/{node}" + (f"/{revision}" if surge else "")
-    suffix = meta.safe_encode(hashlib.sha256(text.encode()).hexdigest()[:9])
-    pod = new_pod(daemonset, f"{meta.name_of(daemonset)[:53]}-{suffix}")
+    pod = new_pod(daemonset, _name_from(daemonset, text))
     pod["metadata"].setdefault("labels", {})[HASH] = revision
     if generation := meta.annotations_of(daemonset).get(TEMPLATE_GENERATION):
         pod["metadata"]["labels"]["pod-template-generation"] = generation
@@ -78,6 +77,16 @@ def pod_for(daemonset: Object, node: str, revision: str, surge: bool = False) ->
         "nodeSelectorTerms": [only]
     }
     return pod
+
+
+def under_second_name(daemonset: Object, pod: Object) -> Object:
+    """Returns a pod of `pod_for` under the name that it takes when a pod with its usual name has just ended. Clients
+    wait for the name of a failed pod to vanish."""
+    return {**pod, "metadata": {**pod["metadata"], "name": _name_from(daemonset, meta.name_of(pod))}}
+
+
+def _name_from(daemonset: Object, text: str) -> str:
+    return f"{meta.name_of(daemonset)[:53]}-{meta.safe_encode(hashlib.sha256(text.encode()).hexdigest()[:9])}"
 
 
 def target_node(pod: Object) -> str:

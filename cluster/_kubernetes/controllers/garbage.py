@@ -15,7 +15,7 @@ from typing import Any, Literal
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.kinds import KINDS, kind_key
 from cluster._kubernetes.controllers.controller import Context, Controller
-from cluster._kubernetes.controllers.controller_ref import remove_owners
+from cluster._kubernetes.controllers.controller_ref import remove_owners, unblock_owners
 from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Delete, Object, Patch, Plan, PlanBuilder, Verify
 
@@ -64,16 +64,41 @@ def _orphan(view: View, owner: Object) -> Plan:
 def _foreground(view: View, owner: Object) -> Plan:
     """Deletes the dependents; removes the owner's finalizer when none blocks it any more."""
     plan = PlanBuilder()
-    uid = meta.uid_of(owner)
     blocked = False
     for obj in dependents(view, owner):
-        references = [o for o in meta.owners_of(obj) if o.get("uid") == uid]
-        blocked = blocked or any(o.get("blockOwnerDeletion") for o in references)
+        blocked = blocked or _blocks(obj, owner)
         if not meta.deleting(obj):
             plan.actions.extend(_dependent(view, obj).actions)
     if not blocked:
         plan.add(_without_finalizer(owner, FOREGROUND))
+    elif circular := _owners_in_circle(view, owner):
+        plan.add(unblock_owners(owner, *circular))
     return plan.build()
+
+
+def _blocks(obj: Object, owner: Object) -> bool:
+    return any(o.get("blockOwnerDeletion") and o.get("uid") == meta.uid_of(owner) for o in meta.owners_of(obj))
+
+
+def _waits_for_dependents(obj: Object) -> bool:
+    return meta.deleting(obj) and FOREGROUND in meta.finalizers_of(obj)
+
+
+def _owners_in_circle(view: View, start: Object) -> list[str]:
+    """Returns the uids of the owners that wait for `start` while it waits for them, through its dependents.
+
+    The walk passes no object that changed after `start`. So only the member that changed last finds a circle, and a
+    long chain, which is marked from the top down, is not walked again for each of its links."""
+    if not meta.owners_of(start):
+        return []
+    reached, seen = [start], {meta.uid_of(start)}
+    for owner in reached:
+        for obj in dependents(view, owner):
+            is_older = meta.revision_of(obj) <= meta.revision_of(start)
+            if is_older and _waits_for_dependents(obj) and _blocks(obj, owner) and meta.uid_of(obj) not in seen:
+                seen.add(meta.uid_of(obj))
+                reached.append(obj)
+    return [meta.uid_of(owner) for owner in reached if _blocks(start, owner)]
 
 
 def _without_finalizer(obj: Object, finalizer: str) -> Patch:
@@ -101,7 +126,7 @@ def _dependent(view: View, obj: Object) -> Plan:
         if owner is None or meta.uid_of(owner) != reference["uid"]:
             missing.append(reference)
             plan.add(Verify(*key, "gone", uid=reference["uid"]))
-        elif meta.deleting(owner) and FOREGROUND in meta.finalizers_of(owner):
+        elif _waits_for_dependents(owner):
             waiting.append(reference)
         else:
             solid.append(reference)
@@ -162,7 +187,7 @@ def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iter
             owner = view.get(*key) if key is not None else None
             if owner is not None and meta.deleting(owner):
                 yield key_for(owner)
-    if new is not None and meta.deleting(new) and FOREGROUND in meta.finalizers_of(new):
+    if new is not None and _waits_for_dependents(new):
         for obj in dependents(view, new):
             yield key_for(obj)
 

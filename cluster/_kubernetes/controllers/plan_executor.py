@@ -1,7 +1,7 @@
 """Executes plans: sends their writes in order, stops at the first failure, and puts the responses into the cache.
 
-Consecutive creates (or deletes, or strategic patches) of one kind are sent in concurrent batches of 1, 2, 4, ..., so
-that an exhausted quota costs one rejected request and not five hundred (Kubernetes: slowStartBatch).
+Consecutive creates (or deletes, strategic patches or reads) of one kind are sent in concurrent batches of 1, 2, 4, ...,
+so that an exhausted quota costs one rejected request and not five hundred (Kubernetes: slowStartBatch).
 """
 
 from __future__ import annotations
@@ -87,6 +87,8 @@ def _batch_group(action: Action) -> str:
         return f"create {action.obj['kind']}"
     if isinstance(action, Patch) and action.type == "strategic":
         return f"patch {action.kind}"
+    if isinstance(action, Verify):
+        return f"verify {action.kind}"
     return f"delete {action.kind}" if isinstance(action, Delete) else ""
 
 

@@ -1,4 +1,4 @@
-"""Recalculates the usage of ResourceQuotas when objects are deleted or the quota's spec changes.
+"""Recalculates the usage of ResourceQuotas when objects are deleted or the limits change, and periodically.
 
 Admission adds usage in the transaction that creates an object. The recalculation reads live, the quota first: an object
 that is created meanwhile changes the quota, so the update conflicts and is repeated. (Kubernetes counts cached objects,
@@ -20,6 +20,8 @@ from cluster.controllers.plan import DONE, Object, Plan, Recount
 KIND = "ResourceQuota"
 OVERDUE = "overdue "
 """Prefix of a terminating pod's key; the keys of quotas have none."""
+RESYNC_S = 300.0
+"""A `status.used` that a client overwrote cannot be distinguished from admission's, and lasts at most this long."""
 
 
 def counted_kinds(quota: Object) -> Sequence[str]:
@@ -39,7 +41,7 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     quota = view.get(KIND, namespace, name)
     if quota is None or meta.deleting(quota):
         return DONE
-    return Plan((_recount(quota, ctx),))
+    return Plan((_recount(quota, ctx),), RESYNC_S)
 
 
 def _recount(quota: Object, ctx: Context) -> Recount:
@@ -56,10 +58,16 @@ def _overdue(view: View, pod: Object | None, ctx: Context) -> Plan:
     return Plan(tuple(_recount(quota, ctx) for quota in view.list(KIND, meta.namespace_of(pod))))
 
 
+def _enforces_spec(quota: Object) -> bool:
+    """Returns whether the limits in the status, which admission reads, are those of the spec."""
+    wanted, enforced = ((quota.get(part) or {}).get("hard") for part in ("spec", "status"))
+    return wanted == enforced or quota_usage.parse_amounts(wanted) == quota_usage.parse_amounts(enforced)
+
+
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:
     if kind == KIND and new is not None:
-        # Each new object changes the quota's status; only a new spec needs a recalculation.
-        if old is None or old.get("spec") != new.get("spec") or not new.get("status"):
+        # Each new object changes the quota's usage, which needs no recalculation.
+        if old is None or old.get("spec") != new.get("spec") or not _enforces_spec(new):
             yield meta.key_of(new)
         return
     if kind == "Pod" and new is not None and meta.deleting(new) and (old is None or not meta.deleting(old)):

@@ -304,6 +304,8 @@ def _write_status(plan: PlanBuilder, state: _SyncState, collision: bool) -> None
     if status["updatedReplicas"] == status["readyReplicas"] == status["replicas"] == wanted:
         status |= {"currentReplicas": status["updatedReplicas"], "currentRevision": state.update.name}
     status = {name: value for name, value in status.items() if value or name in _ALWAYS}
+    if old.get("conditions"):  # only other controllers write them
+        status["conditions"] = old["conditions"]
     if {name: value for name, value in old.items() if value or name in _ALWAYS} != status:
         plan.add(Update({**state.statefulset, "status": status}, "status"))
 

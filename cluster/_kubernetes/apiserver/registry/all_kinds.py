@@ -35,6 +35,8 @@ from cluster._kubernetes.apiserver.storage.watch_cache import Selection, Version
 from cluster._world.wire import pack
 
 EVERYTHING = Selection()
+DELETED_FIRST = ("Pod",)
+"""No pod may run on without its NetworkPolicy or its configuration (KEP-5080)."""
 DELETED_LAST = ("Event", "Lease")
 """So that the Events about the other objects' deletion are deleted too."""
 PARALLEL_DELETIONS = 16
@@ -124,12 +126,13 @@ class AllKinds:
         found: dict[str, int] = {}
         held: dict[str, Sequence[Object]] = {}
         failure: StatusError | None = None
-        for kinds in (self._cache.kinds(), DELETED_LAST):
+        between = [key for key in self._cache.kinds() if key not in DELETED_FIRST + DELETED_LAST]
+        for kinds in (DELETED_FIRST, between, DELETED_LAST):
             if found:
-                break  # those of DELETED_LAST only when all others are gone
+                break  # a stage begins only when the objects of the one before are gone
             for key in kinds:
                 kind = self._kind_of(key)
-                if kind is None or not kind.namespaced or (key in DELETED_LAST) is not (kinds is DELETED_LAST):
+                if kind is None or not kind.namespaced:
                     continue
                 stored = self._cache.list(key, Selection(namespace))
                 unreadable = dict.fromkeys(self._cache.unreadable(key, namespace))
