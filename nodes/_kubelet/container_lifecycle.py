@@ -105,10 +105,16 @@ async def _pull_secrets(context: KubeletContext, pod: Object) -> tuple[bytes, ..
         found = await context.volume_sources.objects(meta.namespace_of(pod), wanted, fresh=True)
     except StatusError:
         found = {}
-    if missing := ", ".join(name for kind, name in wanted if (kind, name) not in found):
-        context.emit(pod, "Warning", "FailedToRetrieveImagePullSecret", f"Cannot read the pull secrets {missing}")
-    entries = (entry for secret in found.values() for entry in (secret.get("data") or {}).items())
-    return tuple(base64.b64decode(value) for key, value in entries if key in (".dockerconfigjson", ".dockercfg"))
+    keys = {"kubernetes.io/dockerconfigjson": ".dockerconfigjson", "kubernetes.io/dockercfg": ".dockercfg"}
+    usable = {
+        name: data
+        for (_, name), secret in found.items()
+        if (data := (secret.get("data") or {}).get(keys.get(secret.get("type", ""))))
+    }
+    if missing := ", ".join(name for name in names if name not in usable):
+        text = f"Cannot read the pull secrets {missing}; each must exist with the type kubernetes.io/dockerconfigjson"
+        context.emit(pod, "Warning", "FailedToRetrieveImagePullSecret", text)
+    return tuple(map(base64.b64decode, usable.values()))
 
 
 async def _spec(
