@@ -5,6 +5,7 @@
     pods {pods: [origin]}   poweroff {machine}   unreached {why}    from the interceptor
     open {protocol, from: ip, to: [ip, port], port?, workload?} -> {port, handshake, ip?} to connect to, or {errno}
     dials {protocol, from, to, workload}    says, on a private network, that a workload's client is about to connect
+    expect {protocol, from, to, port, host, confined}    says the same of a host; on loopback `open` takes the last two
     trace {protocol, from, to} -> see trace.py                      status {} -> {connections, unreached, ...}
     member {from: [ip, port], to: ip} -> {member} of a federation in which that recent TCP connection ended
     blocked {} -> {ports: [BlockedPort]} for which it cannot listen on the machine
@@ -20,12 +21,12 @@ import errno
 import os
 import signal
 from collections.abc import Callable, Iterable
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 from cluster._base.address_plan import AddressPlan, is_private, to_private
 from cluster._base.addresses import BALANCER, DNS_PORT, PORT_SHIFT, host_ip
-from cluster._base.cluster_names import HUB, cluster_of, split
+from cluster._base.cluster_names import HUB, cluster_of, in_world, split
 from cluster._world.faults import Rule
 from cluster._world.host import Host
 from cluster._world.proc.host import ProcLinks
@@ -118,6 +119,7 @@ class DataPath:
             "unreached": lambda message: self._note_unreached(message["why"]),
             "open": self._open,
             "dials": self._dials,
+            "expect": self._expect,
             "trace": self._trace,
             "member": lambda message: {"member": self._streams.members.get((*message["from"], message["to"]), "")},
             "status": self._status,
@@ -140,7 +142,7 @@ class DataPath:
 
     def serve(self) -> FrameProtocol:
         def receive(message: Message) -> None:
-            if message.get("op") != "open":
+            if message.get("op") not in ("open", "expect"):
                 answer(message)
             elif self._early is not None:
                 self._early.append(lambda: receive(message))
@@ -350,10 +352,16 @@ class DataPath:
         if shifts and port > PORT_SHIFT and local_port(port - PORT_SHIFT) == port and not self._router.is_service(to):
             low = ServiceAddress(ip, port - PORT_SHIFT, to.protocol)  # the client knows which port stands for it
             to = to if self._router.leaves(low) else low
-        return self._router.end(message["from"]), to
+        source = self._router.end(message["from"])
+        if "host" in message:
+            host = message["host"] and in_world(cluster_of(source.machine), message["host"])
+            source = replace(source, host=host, confined=message["confined"])
+        return source, to
 
     def _open(self, message: Message) -> Message:
         source, to = self._ends(message)
+        if source.confined and not self._router.is_own_server(source, to.ip):
+            return {"errno": errno.ECONNREFUSED}
         leaves = self._router.leaves(to)
         reply = to.protocol == "UDP" and (to.ip, to.port) in self._datagrams.reply_addresses
         own = to.ip == source.ip and not self._router.is_service(to)
@@ -380,6 +388,13 @@ class DataPath:
         source, to = self._ends(message)
         if not self._router.leaves(to):
             self._router.contacts.note_client(message["workload"], source.machine, f"{to.ip}:{to.port}")
+
+    def _expect(self, message: Message) -> Message:
+        if self._arrivals is None:
+            return {"errno": errno.ENETUNREACH}
+        source, to = self._ends(message)
+        self._arrivals.expect(source, message["port"], (to.ip, to.port))
+        return {"port": to.port}
 
     def _trace(self, message: Message) -> Message:
         return trace(self._router, self._faults, *self._ends(message), asyncio.get_running_loop().time())

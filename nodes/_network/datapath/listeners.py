@@ -69,6 +69,10 @@ class Listeners:
         if address in self._public:
             self._close(self._public.pop(address))
 
+    def has(self, ip: str, port: int) -> bool:
+        every = (*self._public.values(), *self._private.values())
+        return any(each.port == port and each.address.ip == ip for each in every)
+
     def to(self, address: ServiceAddress) -> Listener:
         if address in self._public:
             return self._public[address]

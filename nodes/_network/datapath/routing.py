@@ -33,6 +33,8 @@ class End:
     machine: str
     pod: str = ""
     host: str = ""
+    confined: bool = False
+    """Whether this client may reach only the pods and workers of its cluster. An apiserver's proxy is such a client."""
 
     @property
     def name(self) -> str:
@@ -196,12 +198,23 @@ class Router:
 
     def route(self, source: End, to: ServiceAddress, now: float, *, peek: bool = False) -> Route | NoRoute:
         """`peek`: the choice of an endpoint has no effect on later ones, and is no contact."""
+        if source.confined and not self.is_own_server(source, to.ip):
+            return NoRoute(f"{to.ip} is no pod or worker of this cluster", True)
         if is_private(source.ip) and (not is_private(to.ip) or is_users_machine(to.ip)) and self.leaves(to):
             return Route((source, End(to.ip, OUTSIDE)), source, to.port, to.protocol, leaves=True)
         found = self._route(source, to, now, peek)
+        # A worker's NodePort leads wherever an Endpoint says, and anyone with a namespace can write one.
+        if source.confined and isinstance(found, Route) and not self.is_own_server(source, found.hops[-1].ip):
+            found = NoRoute(f"the endpoint {found.hops[-1].ip} is no pod or worker of this cluster", True)
         if not peek:
             self.note_contact(source, to, found, now)
         return found
+
+    def is_own_server(self, source: End, ip: str) -> bool:
+        """Returns whether a pod or a worker of the source's cluster has this address on the source's network."""
+        cluster, machine = split(self.end(ip).machine)
+        is_near = cluster == split(source.machine)[0] and is_private(ip) == is_private(source.ip)
+        return is_near and machine.startswith("worker-")
 
     def note_contact(self, source: End, to: ServiceAddress, found: Route | NoRoute, now: float) -> None:
         if isinstance(found, Route):

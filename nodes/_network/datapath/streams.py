@@ -18,7 +18,7 @@ from functools import partial
 from cluster._base.address_plan import is_private
 from cluster._base.backoff import Backoff
 from cluster._base.cluster_names import split
-from cluster._world.proc.network.ports import local_port
+from cluster._world.proc.network.ports import is_taken, local_port
 from nodes._network.datapath.http_faults import filters, rules_on
 from nodes._network.datapath.listeners import Listener, Listeners, listen, open_socket
 from nodes._network.datapath.relay import Readers, Relay, reset
@@ -38,6 +38,7 @@ ARRIVAL_SECONDS = 10.0
 MAX_WAITING = 4096
 """Connections that hang. Beyond it the oldest is refused."""
 _TCP_ESTABLISHED = 1
+_UNUSED_IP = "127.255.1.254"
 _MEMBERS_KEPT = 16_384
 """Connections to members of a federation that are remembered, so that a workload can ask which one answered."""
 
@@ -143,10 +144,16 @@ class Streams:
 
     def dial(self, attempt: Attempt, client_port: int = 0) -> socket.socket:
         """Begins the connection to the server, for an attempt whose SYN was answered. Raises OSError."""
-        if not isinstance(attempt.route, Route):
+        if not isinstance(attempt.route, Route) or (attempt.source.confined and self._leads_astray(attempt.route)):
             raise OSError(errno.ECONNREFUSED, "")
         attempt.server = self._wire.dial(attempt.route, client_port)
         return attempt.server
+
+    def _leads_astray(self, route: Route) -> bool:
+        """Returns whether another than the pod or the worker would answer at its address on loopback. That is a program
+        of the machine that listens on all addresses, or the data path, which would route the connection anew."""
+        ip, port = route.hops[-1].ip, local_port(route.port)
+        return not is_private(ip) and (is_taken(socket.SOCK_STREAM, (_UNUSED_IP, port)) or self.listeners.has(ip, port))
 
     def _accept(self, listener: Listener) -> None:
         try:

@@ -1,4 +1,4 @@
-"""Connections over the data path for the cluster's own processes, which are not intercepted: probes and workloads."""
+"""Connections over the data path for the cluster's own processes, which are not intercepted."""
 
 from __future__ import annotations
 
@@ -41,12 +41,12 @@ async def ensure_data_path(path: Path) -> None:
         await asyncio.sleep(TICK / 10)
 
 
-async def _open(path: Path, request: Message) -> Message:
+async def _insist(path: Path, op: str, request: Message) -> Message:
     """Waits for a data path that is away, as the interceptor does."""
     with suppress(TimeoutError):
         async with asyncio.timeout(TIMEOUT):
             while True:
-                if answer := await ask(path, "open", request):
+                if answer := await ask(path, op, request):
                     return answer
                 await asyncio.sleep(TICK)
     return UNREACHABLE
@@ -80,13 +80,37 @@ async def connect(ip: str, port: int, source: str = "", path: Path | None = None
     answer: Message = {}
     local = ip.startswith("127.")
     if path is not None and source and local and has_started(path):
-        answer = await _open(path, {"protocol": "TCP", "from": source, "to": [ip, port]})
+        answer = await _insist(path, "open", {"protocol": "TCP", "from": source, "to": [ip, port]})
+    return await _connect_on_machine(source if local else "", ip, port, answer)
+
+
+async def connect_as_host(host: str, source: str, to: tuple[str, int], path: Path, *, confined: bool) -> socket.socket:
+    """Returns a TCP connection from the machine at `source` that the data path counts as one of `host`. A `confined`
+    one is refused unless it ends at a pod or a worker of the host's own cluster. Raises OSError."""
+    await ensure_data_path(path)
+    request = {"protocol": "TCP", "from": source, "to": list(to), "host": host, "confined": confined}
+    if not is_private(source):
+        return await _connect_on_machine(source, *to, await _insist(path, "open", request))
+    sock = await socket_from(source, path)
+    try:
+        sock.bind((source, 0))
+        if "errno" in await _insist(path, "expect", {**request, "port": sock.getsockname()[1]}):
+            raise _unreachable()
+        await asyncio.get_running_loop().sock_connect(sock, to)
+    except BaseException:
+        sock.close()
+        raise
+    return sock
+
+
+async def _connect_on_machine(source: str, ip: str, port: int, answer: Message) -> socket.socket:
+    """Connects as the data path's answer says, or directly if that is empty."""
     if "errno" in answer:
         raise OSError(answer["errno"], os.strerror(answer["errno"]))
     sock = socket.socket(socket.AF_INET6 if ":" in ip else socket.AF_INET)
     try:
         sock.setblocking(False)
-        if source and local:
+        if source:
             bind_source(sock, source)
         await asyncio.get_running_loop().sock_connect(sock, (ip, answer.get("port") or local_port(port)))
         await asyncio.sleep(answer.get("handshake", 0))

@@ -17,10 +17,11 @@ from nodes._network.datapath.private.fabric import Fabric
 from nodes._network.datapath.private.handshakes import Handshakes
 from nodes._network.datapath.private.packets import Packet
 from nodes._network.datapath.private.wire import PrivateWire
-from nodes._network.datapath.routing import Router
+from nodes._network.datapath.routing import End, Router
 from nodes.proxy.table import ServiceAddress
 
 MOST_STRANGERS = 256
+MOST_EXPECTED = 4096
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +59,14 @@ class Arrivals:
         self._first_queries = first_queries
         self._strangers: list[Packet] = []
         """Packets from addresses that no known pod or machine has. A pod's first packet may overtake its news."""
+        self._expected: dict[tuple[SocketAddress, SocketAddress], End] = {}
         fabric.watch(self._receive)
+
+    def expect(self, source: End, port: int, target: SocketAddress) -> None:
+        """Takes note of the host behind a coming SYN, whose address shows only the machine."""
+        self._expected[(source.ip, port), target] = source
+        if len(self._expected) > MOST_EXPECTED:
+            del self._expected[next(iter(self._expected))]
 
     def pods_changed(self) -> None:
         waiting, self._strangers = self._strangers, []
@@ -77,7 +85,7 @@ class Arrivals:
         if source.machine == OUTSIDE and source.ip != USERS_MACHINE:
             self._strangers += [packet] * (len(self._strangers) < MOST_STRANGERS)
         elif packet.protocol == "TCP":
-            self._handshakes.receive(packet, source)
+            self._handshakes.receive(packet, self._expected.pop((packet.source, packet.target), source))
         elif packet.protocol == "UDP" or not self._router.is_off(packet.target[0]):  # its namespace would answer
             entry = _Entry(ServiceAddress(*packet.target, packet.protocol), self._fabric)
             go_on = partial(self._datagrams.receive, entry, packet.source, source.ip, packet.payload)
