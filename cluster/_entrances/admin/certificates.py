@@ -15,6 +15,7 @@ from cluster._base.errors import UsageError
 from cluster._entrances.admin.session import load_members, load_spec
 from cluster._kubernetes.pki import encryption_at_rest
 from cluster._kubernetes.pki.certificate_store import ENCRYPTION_FILE, CertificateStore
+from cluster._kubernetes.pki.names import FRONT_PROXY_CLIENT, KUBELET_CLIENT
 from cluster._kubernetes.topology import masters, members, workers
 from cluster._world.proc.layout import Layout
 
@@ -33,7 +34,7 @@ def _addresses(spec: ClusterSpec, machine: str) -> tuple[str, ...]:
 
 
 def certificate_requests(spec: ClusterSpec) -> dict[str, CertificateRequest]:
-    """Every certificate that the cluster needs, but for that of its CA."""
+    """Every certificate that the cluster needs, but for those of its authorities."""
     from cluster._kubernetes.pki.ca import Subject
     from cluster._kubernetes.pki.certificate_store import CertificateRequest
 
@@ -50,6 +51,8 @@ def certificate_requests(spec: ClusterSpec) -> dict[str, CertificateRequest]:
     for i, machine in enumerate(masters(spec)):
         hosts = (*_addresses(spec, machine), machine, *inside)
         found[f"apiserver-{i}"] = CertificateRequest(Subject("kube-apiserver"), hosts)
+    found[KUBELET_CLIENT] = CertificateRequest(Subject(f"kube-{KUBELET_CLIENT}", ("system:masters",)))
+    found[FRONT_PROXY_CLIENT] = CertificateRequest(Subject(FRONT_PROXY_CLIENT))
     if spec.runs_etcd:
         found["etcd-client"] = CertificateRequest(Subject("etcd-client"), ("etcd",))
         for member in members(spec):

@@ -12,7 +12,7 @@ from cluster._base.errors import StatusError
 from cluster._kubernetes.api.conversion import served_versions
 from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.meta import new_uid, parse_time
-from cluster._kubernetes.apiserver.admission.controller import AdmissionController, WebhookCaller, unreachable
+from cluster._kubernetes.apiserver.admission.controller import AdmissionController
 from cluster._kubernetes.apiserver.apiextensions.crd_controller import CrdController
 from cluster._kubernetes.apiserver.apiextensions.served_kinds import CustomKinds, with_version_conversion
 from cluster._kubernetes.apiserver.arguments import Arguments
@@ -23,6 +23,8 @@ from cluster._kubernetes.apiserver.bus import BusHandlers, http_verb
 from cluster._kubernetes.apiserver.call import Call, VerbHandler
 from cluster._kubernetes.apiserver.config import Config, HttpsConfig
 from cluster._kubernetes.apiserver.offload import Offload
+from cluster._kubernetes.apiserver.outbound.messages import Send, send_nowhere
+from cluster._kubernetes.apiserver.outbound.webhook_calls import WebhookCaller, unreachable
 from cluster._kubernetes.apiserver.pipeline import RequestPipeline
 from cluster._kubernetes.apiserver.registry.all_kinds import AllKinds
 from cluster._kubernetes.apiserver.registry.computed_kinds import ComputedKinds
@@ -47,6 +49,7 @@ from store.engines import engine
 if TYPE_CHECKING:
     from cluster._kubernetes.apiserver.auth.authenticator import Authenticator
     from cluster._kubernetes.apiserver.auth.bootstrap_roles import BootstrapRoles
+    from cluster._kubernetes.apiserver.outbound.transport import Transport
 
 __all__ = ["Apiserver", "Config", "HttpsConfig", "run"]
 
@@ -86,7 +89,10 @@ class Apiserver:
             self.rpc, self.cache, members, storage.revision, self._kinds, config.service_cidr
         ).list_objects
         settings = (max(1, round(timing.default_toleration)), config.disable_admission)
-        self.admission = AdmissionController(host, storage, self.cache, settings, caller or _caller(config))
+        self._transport = _transport(host, config)
+        self.send: Send = send_nowhere if self._transport is None else self._transport.send
+        self.admission = AdmissionController(host, storage, self.cache, settings, caller or _caller(self._transport))
+        self.webhooks = self.admission.webhooks
         self.audit = None if config.audit is None else AuditLog(host, parse_policy(config.audit))
         self.pipeline = RequestPipeline(host, self.audit)
         self.auth: Authenticator | None = None
@@ -271,12 +277,21 @@ class Apiserver:
                 self.host.note("event-ttl", {"error": str(error)})
 
 
-def _caller(config: Config) -> WebhookCaller:
+def _transport(host: Host, config: Config) -> Transport | None:
     if config.https is None:
+        return None
+    from cluster._kubernetes.apiserver.outbound.transport import Transport  # needs sockets
+
+    socket, own_ip = config.private_network or (config.container_socket, config.https.address)
+    return Transport(socket, own_ip, host.name, config.pki)
+
+
+def _caller(transport: Transport | None) -> WebhookCaller:
+    if transport is None:
         return unreachable
     from cluster._kubernetes.apiserver.rest.webhook_client import WebhookClient  # needs sockets
 
-    return WebhookClient(*config.private_network).call
+    return WebhookClient(transport=transport).call
 
 
 async def _no_token(kind: Kind, call: Call) -> Any:

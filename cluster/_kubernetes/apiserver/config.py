@@ -64,6 +64,10 @@ class Config:
     """Changes younger than this are kept beyond `window`, within `window_bytes`."""
     private_network: tuple[str, ...] = ()
     """On a private pod network, the fork server's socket and this machine's address there."""
+    container_socket: str = ""
+    """The fork server's socket on the pod network `loopback`. Without either, no call leads into the cluster."""
+    pki: str = ""
+    """The folder with the certificates that it presents to kubelets and to aggregated servers."""
 
     def __post_init__(self) -> None:
         try:

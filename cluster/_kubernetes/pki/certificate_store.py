@@ -1,6 +1,7 @@
 """The folder with the cluster's certificates and keys.
 
     ca.crt ca.key      the certificate authority
+    front-proxy-ca.*   the authority of front-proxy-client alone, which is made anew if it is lost
     NAME.crt NAME.key  for each server, component and node, and for the administrator
     sa.key             signs ServiceAccount tokens
     tokens.csv         static tokens
@@ -32,9 +33,10 @@ from cluster._kubernetes.pki.ca import (
     issue_certificate,
     parse_certificate,
 )
+from cluster._kubernetes.pki.names import CA as CA
+from cluster._kubernetes.pki.names import FRONT_PROXY_CA, FRONT_PROXY_CLIENT
 from cluster._kubernetes.pki.token_keys import new_signing_key
 
-CA = "ca"
 SERVICE_ACCOUNT_KEY, TOKENS_FILE = "sa", "tokens.csv"
 ENCRYPTION_FILE = "encryption.yaml"
 CERTIFICATE_DAYS = 365
@@ -89,26 +91,33 @@ class CertificateStore:
             remedy = f"put it back from a copy, or `{self._renewal()}`"
             text = f"the certificate authority cannot be used: {defect}"
             raise UsageError(text, place=str(self.directory), remedy=remedy, status=1)
-        ca, issued = self.read_pair(CA), []
+        if FRONT_PROXY_CLIENT in wanted and self.defect(FRONT_PROXY_CA):
+            self._renew_authority(FRONT_PROXY_CA, FRONT_PROXY_CA, now, days)
+        issued = []
         for name, request in wanted.items():
             if self._is_current(name, request):
                 continue
+            ca = self.read_pair(_authority_of(name))
             self._write(name, issue_certificate(ca, request.subject, now, days, request.hosts))
             issued.append(name)
         return issued
 
     def defect(self, name: str) -> str:
         """Why that certificate cannot be used, "" if it can; its dates are not looked at."""
-        for path in (self.cert_path(name), self.key_path(name)):
+        authority = _authority_of(name)
+        for path in (self.cert_path(name), self.key_path(name), self.cert_path(authority)):
             if not path.exists():
                 return f"{path.name} is missing"
-        return defect_of(self.read_pair(name), b"" if name == CA else self.read_pair(CA).cert)
+        return defect_of(self.read_pair(name), b"" if name == authority else self.cert_path(authority).read_bytes())
 
     def renew_authority(self, cluster: str, now: datetime, days: int) -> None:
         """With the key that it had, if that is still there."""
         make_folder(self.directory)
-        key = self.key_path(CA).read_bytes() if self.key_path(CA).exists() else b""
-        self._write(CA, create_ca(f"capstan-{cluster}", now, max(CA_DAYS, days), key))
+        self._renew_authority(CA, f"capstan-{cluster}", now, days)
+
+    def _renew_authority(self, name: str, subject: str, now: datetime, days: int) -> None:
+        key = self.key_path(name).read_bytes() if self.key_path(name).exists() else b""
+        self._write(name, create_ca(subject, now, max(CA_DAYS, days), key))
 
     def ensure_keys(self) -> None:
         """Creates what is missing: the key that signs ServiceAccount tokens, an empty file for static tokens, and a key
@@ -162,14 +171,16 @@ class CertificateStore:
 
     def renew(self, names: Iterable[str], now: datetime, days: int) -> None:
         """Issues new certificates for the same subjects and hosts. UsageError if the authority expires earlier."""
-        ca = self.read_pair(CA)
-        ca_end = self.read_info(CA).not_after
+        ca_end = parse_certificate(self.read_pair(CA).cert, str(self.cert_path(CA))).not_after
         if now + timedelta(days=days) > ca_end:
             text = f"the certificate authority expires on {ca_end:%Y-%m-%d}, in less than {days} days"
             remedy = "choose fewer days, or create a new cluster"
             raise UsageError(text, place=str(self.cert_path(CA)), remedy=remedy, status=1)
         for name in names:
-            old = self.read_info(name)
+            if name == FRONT_PROXY_CA:
+                self._renew_authority(name, name, now, days)
+                continue
+            old, ca = self.read_info(name), self.read_pair(_authority_of(name))
             self._write(name, issue_certificate(ca, old.subject, now, days, old.hosts))
 
     def _is_current(self, name: str, request: CertificateRequest) -> bool:
@@ -182,3 +193,7 @@ class CertificateStore:
         """The key first: a certificate that exists always has its key."""
         replace_file(self.key_path(name), pair.key, 0o600, sync=name == CA)
         replace_file(self.cert_path(name), pair.cert, 0o644, sync=name == CA)
+
+
+def _authority_of(name: str) -> str:
+    return FRONT_PROXY_CA if name in (FRONT_PROXY_CA, FRONT_PROXY_CLIENT) else CA

@@ -14,6 +14,7 @@ from cluster._entrances.admin.certificates import KUBECONFIG, PKI, certificate_r
 from cluster._entrances.admin.doctor.finding import Finding, some
 from cluster._entrances.admin.session import suggest
 from cluster._kubernetes.pki.certificate_store import CA, ENCRYPTION_FILE, SERVICE_ACCOUNT_KEY, CertificateStore
+from cluster._kubernetes.pki.names import FRONT_PROXY_CLIENT, KUBELET_CLIENT
 from cluster._kubernetes.pki.token_keys import TokenKeys
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.transport.curve_keys import KeyPair
@@ -80,7 +81,10 @@ def check_issued(where: Path, spec: ClusterSpec) -> Iterator[Finding]:
     store = CertificateStore(where / PKI)
     if store.defect(CA):
         return
-    bad = [f"{name} ({defect})" for name in certificate_requests(spec) if (defect := store.defect(name))]
+    wanted, added = list(certificate_requests(spec)), {FRONT_PROXY_CLIENT, KUBELET_CLIENT}
+    if added.isdisjoint(store.names()):  # the folder is of an earlier release, and gets them at its next start
+        wanted = [name for name in wanted if name not in added]
+    bad = [f"{name} ({defect})" for name in wanted if (defect := store.defect(name))]
     file = where / KUBECONFIG
     if bad:
         remedy = f"{suggest(where, 'certs renew')}, or the next `up`"

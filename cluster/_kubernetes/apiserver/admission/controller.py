@@ -8,8 +8,9 @@ charged for a request that is refused.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from cluster._base.errors import StatusError
@@ -27,24 +28,18 @@ from cluster._kubernetes.apiserver.admission import (
 from cluster._kubernetes.apiserver.admission.chain import Chain
 from cluster._kubernetes.apiserver.admission.mutating_policies import BoundPolicy
 from cluster._kubernetes.apiserver.admission.quota_accessor import QuotaAccessor
-from cluster._kubernetes.apiserver.admission.review import APISERVER_USER, CREATE, Plugin, Review, Sources
-from cluster._kubernetes.apiserver.admission.webhooks import MUTATING, VALIDATING, Webhook, WebhookEndpoint
+from cluster._kubernetes.apiserver.admission.review import APISERVER_USER, CONNECT, CREATE, Plugin, Review, Sources
+from cluster._kubernetes.apiserver.admission.webhooks import MUTATING, VALIDATING, Webhook
 from cluster._kubernetes.apiserver.auth.attributes import Attributes, UserInfo
 from cluster._kubernetes.apiserver.auth.bus_users import user_of_host
 from cluster._kubernetes.apiserver.call import Call
+from cluster._kubernetes.apiserver.outbound.webhook_calls import WebhookCaller, WebhookCalls, unreachable
 from cluster._kubernetes.apiserver.storage.objects import ObjectStorage
 from cluster._kubernetes.apiserver.storage.watch_cache import Selection, WatchCache
 from cluster._world.host import Host
 
-WebhookCaller = Callable[[WebhookEndpoint, Object, float], Awaitable[Any]]
-"""(endpoint, body, seconds) -> the response's JSON. ValueError with the reason why there is none."""
 ACCOUNT_ATTEMPTS, ACCOUNT_PAUSE = 10, 0.1
 """Attempts to read the default account of a new namespace, and the seconds between them."""
-
-
-async def unreachable(endpoint: WebhookEndpoint, body: Object, seconds: float) -> Any:
-    """Where there is no network but the bus."""
-    raise ValueError(f'failed to call webhook: Post "{endpoint.url}": dial tcp: connect: network is unreachable')
 
 
 class AdmissionController:
@@ -61,9 +56,10 @@ class AdmissionController:
         self._host = host
         self._storage = storage
         self._cache = cache
-        self._caller = caller
         seconds, disabled = settings[0], tuple(settings[1])
-        self._chain = Chain(Sources(seconds, self._find, self._all, self._within), disabled=disabled)
+        self.sources = Sources(seconds, self._find, self._all, self._within)
+        self.webhooks = WebhookCalls(host, self.sources, caller)
+        self._chain = Chain(self.sources, disabled=disabled)
         self._accounts = serviceaccount.PLUGIN.name not in disabled
         self._is_dynamic, self._dynamic_at = False, -1
         """The last result of `_has_dynamic_admission`, and the cache's revision then."""
@@ -88,6 +84,8 @@ class AdmissionController:
         if not (is_handled or kind.key in deletion_protection.HOLDERS or deletion_protection.is_labelled(about)):
             return None
         namespace = namespace_of(about) if kind.namespaced else ""
+        if operation == CONNECT:  # what is reviewed is the connection, not the object that it goes to
+            obj, old = call.args.any("options"), None
         return Review(
             kind,
             operation,
@@ -189,10 +187,11 @@ class AdmissionController:
 
     async def _call(self, hook: Webhook, review: Review, call: Call) -> None:
         uid, body = webhooks.build_admission_review(review, self._host.rng, hook.review_version)
+        name = f"{review.namespace}/{review.name}" if review.namespace else review.name
+        about = f"{review.operation} {review.kind.kind} {name}"
         try:
-            endpoint = webhooks.resolve_endpoint(hook, self._chain.sources)
-            answer = await self._caller(endpoint, body, min(hook.timeout, call.time_left()))
-            webhooks.apply_response(hook, uid, answer, review)
+            read = partial(webhooks.apply_response, hook, uid, review=review)
+            await self.webhooks.call(hook.target, body, call.time_left(), read, about)
         except ValueError as error:
             if not hook.ignores_failure:
                 raise webhooks.call_failed(hook, str(error)) from None

@@ -16,7 +16,7 @@ from cluster._kubernetes.api.meta import Object, name_of
 from cluster._kubernetes.api.schema import REGISTRY
 from cluster._kubernetes.apiserver.admission import policies
 from cluster._kubernetes.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program
-from cluster._kubernetes.apiserver.admission.review import Review, Sources
+from cluster._kubernetes.apiserver.admission.review import CREATE, UPDATE, Review, Sources
 from cluster._kubernetes.apiserver.admission.rules import CelVariables, match_conditions_hold
 from cluster._kubernetes.apiserver.admission.webhooks import replace_object
 
@@ -36,7 +36,7 @@ class BoundPolicy:
 def matching_policies(review: Review, sources: Sources) -> Iterator[BoundPolicy]:
     """In the order of their bindings' names."""
     facts = CelVariables(review, sources)
-    for binding in sorted(sources.all(BINDING), key=name_of) if review.obj is not None else ():
+    for binding in sorted(sources.all(BINDING), key=name_of) if review.operation in (CREATE, UPDATE) else ():
         policy = sources.find(POLICY, binding["spec"]["policyName"])
         if policy is not None and policies.applies(policy, binding["spec"], facts):
             yield BoundPolicy(policy, binding)

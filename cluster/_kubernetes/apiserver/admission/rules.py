@@ -11,7 +11,7 @@ from typing import Any
 from cluster._kubernetes.api.meta import Object, labels_of
 from cluster._kubernetes.api.selectors import from_label_selector
 from cluster._kubernetes.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program
-from cluster._kubernetes.apiserver.admission.review import Review, Sources, maps
+from cluster._kubernetes.apiserver.admission.review import CONNECT, Review, Sources, maps
 
 EXEMPT = (
     *("ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding", "MutatingAdmissionPolicy"),
@@ -62,6 +62,8 @@ def admission_request(review: Review) -> Object:
     user = {"username": review.user.name, "groups": list(review.user.groups)}
     resource = {"group": kind.group, "version": kind.version, "resource": kind.plural}
     as_kind = {"group": kind.group, "version": kind.version, "kind": kind.kind}
+    if review.operation == CONNECT and review.obj is not None:
+        as_kind["kind"] = review.obj["kind"]
     found: Object = {
         "kind": as_kind,
         "resource": resource,
@@ -130,7 +132,7 @@ def _selected(selector: Object | None, objects: Iterable[Object | None]) -> bool
     if not selector:
         return True
     wanted = from_label_selector(selector)
-    return any(obj is not None and wanted.matches(labels_of(obj)) for obj in objects)
+    return any(obj is not None and "metadata" in obj and wanted.matches(labels_of(obj)) for obj in objects)
 
 
 def _in_namespace(selector: Object | None, facts: CelVariables) -> bool:

@@ -1,6 +1,6 @@
 """Admission webhooks: which match a request, the AdmissionReview that they get, and the effect of their responses.
 
-They are called by `rest/webhook_client.py`. Source: admission.k8s.io/v1 AdmissionReview; Kubernetes,
+They are called by `outbound/webhook_calls.py`. Source: admission.k8s.io/v1 AdmissionReview; Kubernetes,
 apiserver/pkg/admission/plugin/webhook.
 """
 
@@ -9,7 +9,7 @@ from __future__ import annotations
 import base64
 import binascii
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass
 from random import Random
 from typing import Any
@@ -17,9 +17,8 @@ from typing import Any
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.meta import Object, name_of, new_uid
 from cluster._kubernetes.api.patch import apply
-from cluster._kubernetes.api.views import slice_ports
 from cluster._kubernetes.apiserver.admission.cel import CelError, CostBudget
-from cluster._kubernetes.apiserver.admission.review import Review, Sources, maps
+from cluster._kubernetes.apiserver.admission.review import CONNECT, Review, Sources, maps
 from cluster._kubernetes.apiserver.admission.rules import (
     EXEMPT,
     CelVariables,
@@ -27,12 +26,14 @@ from cluster._kubernetes.apiserver.admission.rules import (
     match_conditions_hold,
     matches,
 )
+from cluster._kubernetes.apiserver.outbound.webhook_calls import WebhookEndpoint, WebhookTarget, endpoint_of
 
 MUTATING, VALIDATING = "MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"
 REVIEW_V1 = "admission.k8s.io/v1"
 NO_EFFECT = ("None", "NoneOnDryRun")
 TIMEOUT = 10.0
 """Seconds, of a webhook without timeoutSeconds."""
+MAX_WARNINGS = 100
 BY_CODE = {
     400: "BadRequest",
     401: "Unauthorized",
@@ -79,6 +80,13 @@ class Webhook:
     def reinvocable(self) -> bool:
         return bool(self.spec.get("reinvocationPolicy") == "IfNeeded")
 
+    @property
+    def target(self) -> WebhookTarget:
+        config = self.spec.get("clientConfig") or {}
+        return WebhookTarget(
+            self.name, "mutating" if self.mutating else "validating", config, self.timeout, self.ignores_failure
+        )
+
 
 def matching_webhooks(review: Review, sources: Sources, kind: str) -> Iterator[Webhook]:
     """The webhooks to call, in order. A StatusError for a match condition that fails where failurePolicy is Fail."""
@@ -124,7 +132,10 @@ def apply_response(hook: Webhook, uid: str, answer: Any, review: Review) -> None
         )
     if strict and response.get("uid") != uid:
         raise ValueError(f'expected response.uid="{uid}", got "{response.get("uid")}"')
-    for warning in response.get("warnings") or ():
+    for field, form in (("warnings", list), ("auditAnnotations", dict)):
+        if not isinstance(response.get(field) or form(), form):
+            raise ValueError(f"response.{field} has the wrong type")
+    for warning in (response.get("warnings") or ())[:MAX_WARNINGS]:
         review.warn(str(warning)[:256])
     for key, value in (response.get("auditAnnotations") or {}).items():
         review.annotations[f"{hook.name}/{key}"] = str(value)
@@ -144,7 +155,7 @@ def _apply_patch(review: Review, patch: str) -> None:
         raise ValueError("webhook returned a patch of an object that is being deleted")
     try:
         operations = json.loads(base64.b64decode(patch, validate=True))
-    except (binascii.Error, ValueError, TypeError) as error:
+    except (binascii.Error, ValueError, TypeError, RecursionError) as error:
         raise ValueError(f"the patch cannot be read: {error}") from None
     try:
         new = apply(review.obj, operations, "json")
@@ -156,6 +167,10 @@ def _apply_patch(review: Review, patch: str) -> None:
 def replace_object(review: Review, new: Any) -> None:
     """ValueError if a patch has made another object of it."""
     assert review.obj is not None
+    if review.operation == CONNECT:
+        if new != review.obj:
+            raise ValueError("the patch changes the options of a connection, which this apiserver does not support")
+        return
     if type(new) is not dict or type(new.get("metadata")) is not dict:
         raise ValueError("the patch leaves no object")
     for field in ("name", "namespace", "uid"):
@@ -186,60 +201,6 @@ def call_failed(hook: Webhook, why: str) -> StatusError:
     return StatusError("InternalError", text, {"causes": causes}, definite=True)
 
 
-# ── endpoints ────────────────────────────────────────────────────────────────────────────────────────────────
-
-
-@dataclass(frozen=True, slots=True)
-class WebhookEndpoint:
-    """`url`: as in messages, with the timeout. `address`: host and port to connect to; ("", 0): those of the URL.
-    `name`: the server name that the certificate must have."""
-
-    url: str
-    address: tuple[str, int] = ("", 0)
-    name: str = ""
-    ca: bytes = b""
-
-
 def resolve_endpoint(hook: Webhook, sources: Sources) -> WebhookEndpoint:
-    """Of a URL, or of a Service with a ready endpoint. ValueError when there is none."""
-    config = hook.spec.get("clientConfig") or {}
-    try:
-        ca = base64.b64decode(config.get("caBundle") or "", validate=True)
-    except (binascii.Error, ValueError):
-        raise ValueError("unable to load root certificates: caBundle is not base64") from None
-    timeout = f"?timeout={hook.timeout:g}s"
-    if config.get("url"):
-        return WebhookEndpoint(f"{config['url']}{timeout}", ca=ca)
-    service = config.get("service") or {}
-    namespace, name = str(service.get("namespace") or ""), str(service.get("name") or "")
-    port = service.get("port") or 443
-    host = f"{name}.{namespace}.svc"
-    path = str(service.get("path") or "").lstrip("/")
-    url = f"https://{host}:{port}/{path}{timeout}"
-    found = sources.find("Service", f"{namespace}/{name}")
-    if found is None:
-        raise ValueError(f'failed to call webhook: Post "{url}": service "{name}" not found')
-    wanted = next((p for p in maps((found.get("spec") or {}).get("ports")) if p.get("port") == port), None)
-    if wanted is None:
-        raise ValueError(f'failed to call webhook: Post "{url}": no service port {port} found for service "{name}"')
-    address = _endpoint(sources, (namespace, name), wanted)
-    if address is None:
-        raise ValueError(f'failed to call webhook: Post "{url}": no endpoints available for service "{name}"')
-    return WebhookEndpoint(url, address, host, ca)
-
-
-def _endpoint(sources: Sources, service: tuple[str, str], wanted: Mapping[str, Any]) -> tuple[str, int] | None:
-    namespace, name = service
-    slices = sources.in_namespace("EndpointSlice", namespace)
-    mine = [s for s in slices if (s["metadata"].get("labels") or {}).get("kubernetes.io/service-name") == name]
-    for each in sorted(mine, key=name_of):
-        port = _port(slice_ports(each), str(wanted.get("name") or ""))
-        for endpoint in maps(each.get("endpoints")) if port else ():
-            addresses = endpoint.get("addresses") or ()
-            if addresses and (endpoint.get("conditions") or {}).get("ready") is not False:
-                return str(addresses[0]), port
-    return None
-
-
-def _port(ports: Sequence[Object], name: str) -> int:
-    return next((int(port["port"]) for port in ports if str(port.get("name") or "") == name and port.get("port")), 0)
+    """Returns the place of the first call to a webhook. Raises ValueError if there is none."""
+    return endpoint_of(hook.target, sources)

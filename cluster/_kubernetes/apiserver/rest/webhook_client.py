@@ -1,103 +1,46 @@
-"""Calls admission webhooks over HTTPS."""
+"""Posts to webhooks over HTTPS."""
 
 from __future__ import annotations
 
 import asyncio
-import os
-import socket
-import ssl
-from pathlib import Path
 from typing import Any
+from urllib.parse import quote, urlsplit
 
-import aiohttp
 import orjson
 
-from cluster._base.address_plan import is_private
-from cluster._kubernetes.apiserver.admission.webhooks import WebhookEndpoint
-from cluster._world.proc.layout import NETNS_SOCKET
-from cluster._world.proc.netns import client as netns
+from cluster._kubernetes.apiserver.outbound.backends import DEADLINE_EXCEEDED, Backend, CallFailed, Tls
+from cluster._kubernetes.apiserver.outbound.messages import Request, read_json
+from cluster._kubernetes.apiserver.outbound.transport import Transport
+from cluster._kubernetes.apiserver.outbound.webhook_calls import WebhookEndpoint, post_failed
 
 MAX_RESPONSE_BYTES = 3 << 20
+MAX_GROWTH = 4
+"""A response may also be this many times as long as its request, since a conversion returns a whole list."""
+_HEADERS = (("Content-Type", "application/json"), ("Accept", "application/json"), ("User-Agent", "kube-apiserver"))
 
 
 class WebhookClient:
-    """Connections are kept open between calls. On a private pod network, `container_socket` is the fork server's,
-    and `own_ip` is this machine's address there."""
+    """Calls over `transport`, or over one of its own that is made from the other two arguments."""
 
-    def __init__(self, container_socket: str = "", own_ip: str = "") -> None:
-        self._netns, self._own_ip = Path(container_socket).parent / NETNS_SOCKET, own_ip
-        self._session: aiohttp.ClientSession | None = None
-        self._tls_contexts: dict[bytes, ssl.SSLContext] = {}
-        """By the certificates of the trusted authorities (PEM)."""
+    def __init__(self, container_socket: str = "", own_ip: str = "", transport: Transport | None = None) -> None:
+        self._transport = transport or Transport(container_socket, own_ip)
 
     async def call(self, endpoint: WebhookEndpoint, body: Any, seconds: float) -> Any:
-        """The decoded response. ValueError with the reason if there is none, worded as Kubernetes words it."""
-        url = endpoint.url
-        prefix = f'failed to call webhook: Post "{url}": '
-        options: dict[str, Any] = {}
-        if endpoint.address[1]:
-            scheme, _, rest = url.partition("://")
-            path = rest.partition("/")[2]
-            host, port = endpoint.address
-            url = f"{scheme}://{host}:{port}/{path}"
-            options = {"server_hostname": endpoint.name, "headers": {"Host": endpoint.name}}
-        headers = {"Content-Type": "application/json", "Accept": "application/json", **options.pop("headers", {})}
+        """Returns the decoded response. Raises ValueError, worded as in Kubernetes, if there is none."""
+        url, data = urlsplit(endpoint.url), orjson.dumps(body)
+        host, port = endpoint.address if endpoint.address[1] else (url.hostname or "", url.port or 443)
+        # Only an administrator can register a webhook, and one that is being developed runs outside of the cluster.
+        backend = Backend(host, port, Tls(endpoint.name or host, endpoint.ca), confined=False)
+        target = quote(url.path or "/", safe="/%:@!$&'()*+,;=") + (url.query and f"?{url.query}")
+        request = Request("POST", target, (("Host", endpoint.name or url.netloc), *_HEADERS), data, repeatable=True)
         try:
-            options |= {"ssl": self._tls_context(endpoint.ca), "headers": headers}
-            return await self._post(url, orjson.dumps(body), seconds, options)
+            async with asyncio.timeout(seconds):
+                response = await self._transport.send(backend, request)
+                return await read_json(response, max(MAX_RESPONSE_BYTES, MAX_GROWTH * len(data)))
         except TimeoutError:
-            raise ValueError(f"{prefix}context deadline exceeded") from None
-        except (aiohttp.ClientError, OSError, ValueError) as error:
-            raise ValueError(prefix + _error_text(error)) from None
-
-    async def _post(self, url: str, data: bytes, seconds: float, options: dict[str, Any]) -> Any:
-        if self._session is None or self._session.closed:
-            self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(socket_factory=self._socket))
-        async with (
-            asyncio.timeout(seconds),
-            self._session.post(url, data=data, allow_redirects=False, **options) as response,
-        ):
-            if response.status != 200:
-                text = (await response.content.read(300)).decode(errors="replace")
-                raise ValueError(f"the server answered {response.status}: {' '.join(text.split())}")
-            parts, size = [], 0
-            async for part in response.content.iter_any():
-                size += len(part)
-                if size > MAX_RESPONSE_BYTES:
-                    raise ValueError(f"the response has more than {MAX_RESPONSE_BYTES} bytes")
-                parts.append(part)
-        try:
-            return orjson.loads(b"".join(parts))
-        except orjson.JSONDecodeError as error:
-            raise ValueError(f"the response is not JSON: {error}") from None
-
-    def _socket(self, target: aiohttp.AddrInfoType) -> socket.socket:
-        family, kind, protocol, _, address = target
-        if self._own_ip and is_private(address[0]):
-            return netns.as_socket(netns.ask(self._netns, **netns.socket_request(self._own_ip, kind))[1])
-        return socket.socket(family, kind, protocol)
-
-    def _tls_context(self, ca: bytes) -> ssl.SSLContext:
-        found = self._tls_contexts.get(ca)
-        if found is None:
-            try:
-                found = ssl.create_default_context(cadata=ca.decode() if ca else None)
-            except (ssl.SSLError, UnicodeDecodeError, ValueError):
-                raise ValueError("unable to load root certificates: unable to parse bytes as PEM block") from None
-            found.verify_flags &= ~ssl.VERIFY_X509_STRICT  # on since Python 3.13, and stricter than Kubernetes
-            self._tls_contexts[ca] = found
-        return found
+            raise post_failed(endpoint.url, "timeout", DEADLINE_EXCEEDED) from None
+        except CallFailed as error:
+            raise post_failed(endpoint.url, error.reason, str(error)) from None
 
     async def close(self) -> None:
-        if self._session is not None:
-            await self._session.close()
-
-
-def _error_text(error: Exception) -> str:
-    if isinstance(error, aiohttp.ClientConnectorCertificateError):
-        return f"tls: failed to verify certificate: x509: {error.certificate_error}"
-    if isinstance(error, aiohttp.ClientConnectorError):
-        number = error.os_error.errno
-        why = os.strerror(number) if number else str(error.os_error)
-        return f"dial tcp {error.host}:{error.port}: connect: {why.lower()}"
-    return " ".join(str(error).split()) or type(error).__name__
+        await self._transport.close()
