@@ -167,6 +167,8 @@ _FAST = 20
 PROFILES: Mapping[str, Timing] = {"kubernetes": Timing(), "fast": Timing().scaled(_FAST)}
 MAX_MEMBERS, _MAX_WORKERS = 10, 5000
 
+UNSAFE_SYSCTLS = "net.*"
+"""What kubelets allow by default. Kubernetes allows none, but manifests for earlier releases rely on these."""
 ENGINES = ("raft", "eventual", "etcd", "raftos")
 ADDONS = ("dns", "ingress", "cloud")
 UPSTREAM = "upstream"
@@ -358,6 +360,8 @@ class ClusterSpec:
     """Pods have addresses in 127/8 (`loopback`), or network namespaces of their own (`private`)."""
     member_ranges: bool = False
     """Whether its private addresses are those of a federation's member, which no other member has."""
+    allowed_unsafe_sysctls: str = UNSAFE_SYSCTLS
+    """The kernel parameters that pods may set besides the safe ones, with commas between them."""
 
     def __post_init__(self) -> None:
         checks = (

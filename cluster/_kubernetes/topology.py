@@ -24,6 +24,7 @@ from cluster._base.cluster_names import HUB
 from cluster._base.config import (
     LAB_PARTS,
     PROFILES,
+    UNSAFE_SYSCTLS,
     UPSTREAM,
     UPSTREAM_COMPONENTS,
     ClusterSpec,
@@ -392,6 +393,8 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
         "images": {"registry": folders.registry if folders else "", "strict": spec.strict_images},
         "cluster_dns": spec.addresses.dns_ip if real and spec.dns else "",
     }
+    if spec.allowed_unsafe_sysctls != UNSAFE_SYSCTLS:
+        kubelet["allowed_unsafe_sysctls"] = spec.allowed_unsafe_sysctls
     if real and spec.pull:
         kubelet["images"]["pull"] = True
     if spec.cloud:

@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from cluster._kubernetes.api import meta, quantity
+from cluster._kubernetes.api import meta, quantity, views
+from cluster._kubernetes.api.core import sysctls
 from nodes._kubelet.observed_state import Object, PodFailure
 from nodes._kubelet.podstate import is_sidecar
 
@@ -42,6 +43,8 @@ def admit(
     for other in admitted:
         used = _sum(used, other)
     for name, amount in requests(pod).items():
+        if "/" in name and name not in allocatable:  # an extended resource may be the cluster's, and no node's
+            continue
         capacity = allocatable.get(name, 0)
         if amount > 0 and used.get(name, 0) + amount > capacity:
             return PodFailure(
@@ -53,6 +56,25 @@ def admit(
         return PodFailure(
             "NodeAffinity", "Predicate NodeAffinity failed: node(s) didn't match Pod's node affinity/selector"
         )
+    return None
+
+
+def admit_ports(pod: Object, taken: Iterable[tuple[str, str, int]]) -> PodFailure | None:
+    """Returns why not if one of the pod's host ports is `taken`. Those are as `views.host_ports` has them."""
+    wanted = views.host_ports(pod)
+    if wanted and any(views.host_ports_clash(other, own) for other in taken for own in wanted):
+        why = "node(s) didn't have free ports for the requested pod ports"
+        return PodFailure("NodePorts", f"Predicate NodePorts failed: {why}")
+    return None
+
+
+def admit_sysctls(pod: Object, unsafe: str) -> PodFailure | None:
+    """Returns why not if the pod sets a kernel parameter that is neither safe nor among the allowed `unsafe` ones."""
+    for name in (each["name"] for each in (pod["spec"].get("securityContext") or {}).get("sysctls") or ()):
+        if not sysctls.is_allowed(name, unsafe):
+            can_be_allowed = sysctls.is_namespaced(name)
+            remedy = "add it to `up --allowed-unsafe-sysctls`" if can_be_allowed else "no pod has its own, so remove it"
+            return PodFailure("SysctlForbidden", f'forbidden sysctl: "{name}" not allowlisted; {remedy}')
     return None
 
 

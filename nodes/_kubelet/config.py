@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
-from cluster._base.config import Timing
+from cluster._base.config import UNSAFE_SYSCTLS, Timing
 from cluster._base.errors import UsageError
 from cluster._kubernetes.api.version import RELEASE
 from nodes._runtime.image_pull import ImageSource
@@ -45,6 +45,7 @@ class Config:
     with a pod's token stays empty, because no simulated container reads it."""
     report_delay: float = 0.0
     """Seconds for which an Event waits for further ones, and the status of a starting pod for that of a running one."""
+    allowed_unsafe_sysctls: str = UNSAFE_SYSCTLS
 
     def __post_init__(self) -> None:
         if not self.version:

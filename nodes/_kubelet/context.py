@@ -5,13 +5,14 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Coroutine
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import Any
 
 from cluster._base.address_plan import is_private
-from cluster._kubernetes.api import meta
+from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.client.client import Client
 from cluster._world.host import Host
-from nodes._kubelet.admit import admit, requests
+from nodes._kubelet.admit import admit, admit_ports, admit_sysctls, requests
 from nodes._kubelet.config import Config
 from nodes._kubelet.environment import EnvironmentSources
 from nodes._kubelet.node_disks import NodeDisks
@@ -41,6 +42,8 @@ class KubeletContext:
     rules: BackoffRules
     node: Object
     admitted: dict[str, dict[str, int]] = field(default_factory=dict)
+    host_ports: dict[str, list[tuple[str, str, int]]] = field(default_factory=dict)
+    """The ports of the node that admitted pods hold, by their uids."""
     volume_store: VolumeStore = field(init=False)
     volume_sources: VolumeSources = field(init=False)
     disks: NodeDisks = field(init=False)
@@ -76,13 +79,20 @@ class KubeletContext:
         """Admit the pod, or return why not. `known`: an earlier boot has admitted it."""
         uid = meta.uid_of(pod)
         if not known:
-            verdict = admit(pod, self.admitted.values(), allocatable_of(self.config), self.node)
+            verdict = (
+                admit_sysctls(pod, self.config.allowed_unsafe_sysctls)
+                or admit(pod, self.admitted.values(), allocatable_of(self.config, self.node), self.node)
+                or admit_ports(pod, chain.from_iterable(self.host_ports.values()))
+            )
             if verdict is not None:
                 return verdict
         self.admitted[uid] = requests(pod)
+        if ports := views.host_ports(pod):
+            self.host_ports[uid] = ports
         return None
 
     def release(self, uid: str) -> None:
         """Free the pod's resources and its address."""
         self.admitted.pop(uid, None)
+        self.host_ports.pop(uid, None)
         self.pool.release(uid, self.host.clock.monotonic())

@@ -64,9 +64,23 @@ def adoption(config: Config, node: Object) -> Object | None:
     return patch or None
 
 
-def allocatable_of(config: Config) -> dict[str, int]:
-    """Capacity in whole numbers: cpu in milli-cores; nothing is reserved for the system."""
-    return quantity.resources(config.capacity)
+def allocatable_of(config: Config, node: Object | None = None) -> dict[str, int]:
+    """Returns the capacity in whole numbers, with cpu in milli-cores. Nothing is reserved for the system."""
+    return quantity.resources(_capacity(config, node or {}))
+
+
+def _capacity(config: Config, node: Object) -> dict[str, str]:
+    """Returns the node's own resources, and those that others have added to its capacity."""
+    return {**config.capacity, **((node.get("status") or {}).get("capacity") or {}), **config.capacity}
+
+
+def _resources(config: Config, node: Object) -> Object:
+    """Returns capacity and allocatable as parts of a merge patch, in which None removes a resource."""
+    status, capacity = node.get("status") or {}, _capacity(config, node)
+    allocatable = {**capacity, **{name: None for name in status.get("allocatable") or () if name not in capacity}}
+    if capacity != config.capacity and capacity == status.get("capacity"):
+        return {"allocatable": allocatable}  # writing the others' resources could bring back one that has just gone
+    return {"capacity": dict(config.capacity), "allocatable": allocatable}
 
 
 def node_status(config: Config, node: Object, machine: Machine, now: float) -> Object:
@@ -89,8 +103,7 @@ def node_status(config: Config, node: Object, machine: Machine, now: float) -> O
         if entry["type"] in OWN_CONDITIONS:
             entry["lastHeartbeatTime"] = stamp
     return {
-        "capacity": dict(config.capacity),
-        "allocatable": dict(config.capacity),
+        **_resources(config, node),
         "addresses": [
             {"type": "InternalIP", "address": config.node_ip},
             {"type": "Hostname", "address": config.node},

@@ -359,7 +359,7 @@ class _Computation:
         if facts.start_failure is not None:
             self.waiting[name] = _waiting_for_start(facts)
         elif facts.attempt < 0 or (facts.phase == "starting" and facts.last is None):
-            initializing = bool(self.init) and any(c["name"] == name for c in self.mains)
+            initializing = bool(self.init) and container not in self.ephemeral
             self.waiting[name] = Waiting("PodInitializing" if initializing else "ContainerCreating")
         elif facts.phase == "starting":
             # Without a reason to wait, the status would show the lost incarnation as if it had just completed.

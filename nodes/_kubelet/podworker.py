@@ -84,6 +84,7 @@ class PodWorker:
         """The apiserver's pod has changed, or was removed (None)."""
         if pod is None:
             self.facts = replace(self.facts, removed=True)
+            self._context.host_ports.pop(self.uid, None)  # the scheduler gives them away at once
             if self._finishing:
                 self._on_removed(self.uid)
         else:

@@ -13,6 +13,7 @@ from cluster._kubernetes.api import meta
 from cluster._kubernetes.client.workload import deferral
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.observed_state import RESTARTING_CONDITION, Object
+from nodes._kubelet.podstate import TERMINAL
 
 FIRST_PAUSE = 0.1
 LONGEST_PAUSE = 2.0
@@ -57,6 +58,9 @@ class StatusManager:
             return
         self._revision = meta.revision_of(pod)
         self._written = pod.get("status") or {}
+        if self._written.get("phase") in TERMINAL and self._status.get("phase") in ("Pending", "Running"):
+            # The write may begin before the worker has seen that another has ended the pod, and would revive it.
+            self._status = {**self._status, "phase": self._written["phase"]}
         self._start_writing()
 
     async def wait_flushed(self) -> None:

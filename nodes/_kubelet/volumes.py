@@ -12,6 +12,7 @@ from typing import Any
 from cluster._kubernetes.api import meta, quantity
 from cluster._kubernetes.api.core.volume_validation import sources
 from cluster._kubernetes.api.core.volume_views import PROVISIONED_BY, attachable_name, claims_of, reachable_from
+from cluster._kubernetes.api.variables import names_in
 from nodes._kubelet.environment import (
     EnvironmentSources,
     MissingReference,
@@ -41,16 +42,27 @@ def volumes_of(pod: Object, container: Object, around: EnvironmentSources) -> tu
 
 
 def mounts_of(container: Object, env: Mapping[str, str] | None = None) -> tuple[Mount, ...]:
-    """`env`: the container's, for subPathExpr."""
+    """Returns a container's mounts. Raises MissingReference if its `env` gives a subPathExpr no valid value."""
     return tuple(
         Mount(
             m["name"],
             m["mountPath"],
-            m.get("subPath") or expand(m.get("subPathExpr") or "", env or {}),
+            _sub_path(m, env or {}),
             bool(m.get("readOnly")),
         )
         for m in container.get("volumeMounts") or ()
     )
+
+
+def _sub_path(mount: Object, env: Mapping[str, str]) -> str:
+    if mount.get("subPath") or not (expression := mount.get("subPathExpr")):
+        return mount.get("subPath") or ""
+    place, path = f"the subPathExpr of {mount['mountPath']}", expand(expression, env)
+    if missing := sorted({name for name in names_in(expression) if not env.get(name)}):
+        raise MissingReference(f"missing value for {', '.join(missing)} in {place}")
+    if path.startswith("/") or ".." in path.split("/"):
+        raise MissingReference(f"{place} gives {path!r}, but must give a relative path without '..'")
+    return path
 
 
 def with_read_only_claims(pod: Object, mounts: tuple[Mount, ...]) -> tuple[Mount, ...]:

@@ -13,7 +13,7 @@ import click
 from click.core import ParameterSource
 
 from cluster._base.address_plan import LOOPBACK, POD_NETWORKS, PRIVATE
-from cluster._base.config import ENGINES, PROFILES, ClusterSpec, labs_in
+from cluster._base.config import ENGINES, PROFILES, UNSAFE_SYSCTLS, ClusterSpec, labs_in
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import scheduler_config
 from cluster._entrances.admin.addons import upstream_servers
@@ -25,6 +25,7 @@ from cluster._entrances.admin.runtime_choice import check_runtime, with_runtime
 from cluster._entrances.admin.session import load_spec
 from cluster._entrances.admin.store_options import PLACE, check_options, options_of
 from cluster._entrances.admin.subnets import free_subnet
+from cluster._kubernetes.api.core import sysctls
 from cluster._world.proc.text_log import LEVELS
 from store.engines import engine
 
@@ -83,6 +84,16 @@ def _for_new_cluster(flags: dict[str, Any], given: list[str]) -> dict[str, Any]:
     return with_runtime(with_packs(flags, given) if "pack" in flags else flags, given)
 
 
+def _checked_sysctls(text: str) -> str:
+    for pattern in sysctls.patterns_in(text):
+        if "*" in pattern[:-1] or not sysctls.is_namespaced(pattern.removesuffix("*")):
+            remedy = "choose among kernel.shm*, kernel.msg*, kernel.sem, fs.mqueue.* and net.*"
+            raise UsageError(
+                f"{pattern!r} is in no namespace of a pod", place="--allowed-unsafe-sysctls", remedy=remedy
+            )
+    return text
+
+
 def make_spec(where: Path, **flags: Any) -> ClusterSpec:
     """UsageError for options that do not fit, before anything is started."""
     engine, profile = flags["engine"], flags["profile"]
@@ -118,6 +129,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         pod_network=flags.get("pod_network", LOOPBACK),
         member_ranges=flags.get("member_ranges", False),
         pull=flags.get("pull", False),
+        allowed_unsafe_sysctls=_checked_sysctls(flags.get("allowed_unsafe_sysctls", UNSAFE_SYSCTLS)),
         bus_curve=flags.get("bus_curve", True),
         stores=flags.get("stores", {}),
         worker_numbers=flags.get("worker_numbers", ()),
@@ -175,6 +187,12 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
     help="loopback, or private: each pod has an eth0, an address in 10.244/16 and all ports. A cluster keeps it.",
 )
 @click.option("--track-volumes/--no-track-volumes", help="Let a power cut lose what pods have not synced.")
+@click.option(
+    "--allowed-unsafe-sysctls",
+    default=UNSAFE_SYSCTLS,
+    show_default=True,
+    help="Sysctls that pods may set besides the safe ones, comma-separated.",
+)
 @click.option("--strict-images/--no-strict-images", help="Fail to pull what `image ls` does not show.")
 @click.option("--pull/--no-pull", help="Let kubelets download the images that were neither loaded nor built.")
 @click.option("--dns/--no-dns", help="Install kube-dns, and let pods ask it.  [default: on for real pods]")

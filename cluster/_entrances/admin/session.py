@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.cluster_names import HUB
-from cluster._base.config import ClusterSpec, Etcd, parse
+from cluster._base.config import UNSAFE_SYSCTLS, ClusterSpec, Etcd, parse
 from cluster._base.durable import replace_file
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import cluster_command
@@ -113,8 +113,10 @@ def load_members(hub: Path) -> dict[str, ClusterSpec]:
 
 
 def stored_form(spec: ClusterSpec) -> dict[str, Any]:
-    """Returns a spec as plain data. Releases without pod networks refuse their keys, so on loopback it has none."""
-    left_out = ("pod_network", "member_ranges") if spec.pod_network == LOOPBACK else ()
+    """Returns a spec as plain data. Earlier releases refuse newer keys, so those are left out at their defaults."""
+    left_out = ["pod_network", "member_ranges"] if spec.pod_network == LOOPBACK else []
+    if spec.allowed_unsafe_sysctls == UNSAFE_SYSCTLS:
+        left_out.append("allowed_unsafe_sysctls")
     return {name: value for name, value in asdict(spec).items() if name not in left_out}
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from cluster._kubernetes.api.core.pod_formats import relative_path
+from cluster._kubernetes.api.core.sysctls import is_of_ipc, is_of_network
 from cluster._kubernetes.api.field_errors import Errors, MapKey, Path, at
 from cluster._kubernetes.api.scalars import Check, utf8_size
 
@@ -17,10 +18,6 @@ _SECCOMP, _CONTAINER_SECCOMP = (
     "container.seccomp.security.alpha.kubernetes.io/",
 )
 _TYPES = {"unconfined": "Unconfined", "runtime/default": "RuntimeDefault"}
-_IPC_SYSCTLS = (
-    *("kernel.sem", "kernel.shm", "kernel.shmall", "kernel.shmmax", "kernel.shmmni", "kernel.shm_rmid_forced"),
-    *("kernel.msg", "kernel.msgmax", "kernel.msgmnb", "kernel.msgmni"),
-)
 _BOTH_LINUX_ONLY = ("appArmorProfile", "seLinuxOptions", "seccompProfile", "runAsUser", "runAsGroup")
 _POD_LINUX_ONLY = (
     *(*_BOTH_LINUX_ONLY, "fsGroup", "fsGroupChangePolicy", "sysctls"),
@@ -76,10 +73,9 @@ def sysctls(spec: Map, path: Path, errors: Errors) -> None:
         if name in seen:
             errors.duplicate(place, name)
         seen.add(name)
-        dotted = name.replace("/", ".")
-        if spec.get("hostNetwork") and dotted.startswith("net."):
+        if spec.get("hostNetwork") and is_of_network(name):
             errors.invalid(place, name, "may not be specified when 'hostNetwork' is true")
-        elif spec.get("hostIPC") and (dotted in _IPC_SYSCTLS or dotted.startswith("fs.mqueue.")):
+        elif spec.get("hostIPC") and is_of_ipc(name):
             errors.invalid(place, name, "may not be specified when 'hostIPC' is true")
 
 
