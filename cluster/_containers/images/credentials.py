@@ -1,4 +1,4 @@
-"""Finds the login for a registry where `docker login` has left it, or in the Secrets that a pod names."""
+"""Finds the logins for a registry where `docker login` has left one, or in the Secrets that a pod names."""
 
 from __future__ import annotations
 
@@ -7,9 +7,12 @@ import os
 import subprocess
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from fnmatch import fnmatchcase
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
+from cluster._containers.images.answers import one_line
 from cluster._containers.images.oci import document, member
 from cluster._containers.images.streams import BadImage
 
@@ -29,23 +32,79 @@ class Login:
         return "Basic " + base64.b64encode(f"{self.user}:{self.secret}".encode()).decode()
 
 
-def login_for(host: str, secrets: Sequence[bytes] = ()) -> Login | None:
-    """Returns the login for a registry, if there is one. `secrets` have the form of Docker's file and are tried before
-    it, but cannot name a helper. Raises BadImage."""
+def secret_logins(host: str, path: str, secrets: Sequence[bytes]) -> list[Login]:
+    """Returns the logins of a pod's pull secrets that a kubelet tries for a repository, in order: longer keys before
+    their prefixes, names before wildcards, and then as the pod lists them. Raises BadImage."""
+    entries: dict[str, list[Any]] = {}
     for secret in secrets:
         found = document(secret, "an imagePullSecret", dict)
-        if login := _stored(member(found, "auths", dict) or found, host):
-            return login
-    file = Path(os.environ.get("DOCKER_CONFIG") or Path.home() / ".docker") / "config.json"
-    try:
-        config = document(file.read_bytes(), "it", dict)
-        helpers = {_host_of(key): str(name) for key, name in member(config, "credHelpers", dict).items()}
-        helper = helpers.get(host) or member(config, "credsStore", str)
-        return (_from_helper(helper, host) if helper else None) or _stored(member(config, "auths", dict), host)
-    except (FileNotFoundError, PermissionError):
-        return None
-    except BadImage as error:
-        raise BadImage(f"{file}: {error}", error.remedy or "mend that file") from None
+        for key, entry in (member(found, "auths", dict) or found).items():
+            entries.setdefault(_pattern_of(key), []).append(entry)
+    patterns = [each for each in sorted(entries, reverse=True) if _matches(each, host, path)]
+    if host == "docker.io" and not patterns:
+        patterns = [_pattern_of(_HUB_KEY)]
+    logins = (_login_of(entry, host) for pattern in patterns for entry in entries.get(pattern, ()))
+    return list(dict.fromkeys(filter(None, logins)))
+
+
+def _pattern_of(key: str) -> str:
+    """Returns a secret's key without a scheme, and without the version of the protocol."""
+    host, _, path = key.removeprefix("https://").removeprefix("http://").partition("/")
+    path = path[3:] if path.startswith(("v1/", "v2/")) else path
+    return f"{host}/{path}" if path else host
+
+
+def _matches(pattern: str, host: str, path: str) -> bool:
+    """A wildcard stays within one label of the name. The port must be equal, and the pattern's path a prefix."""
+    server, _, prefix = pattern.partition("/")
+    (globs, _, wanted_port), (name, _, port) = server.partition(":"), host.partition(":")
+    if wanted_port != port or globs.count(".") != name.count(".") or not path.startswith(prefix):
+        return False
+    return all(map(fnmatchcase, name.split("."), globs.split(".")))
+
+
+class DockerLogin:
+    """What `docker login` has left for a registry. It is read only when it is needed, since a helper may prompt."""
+
+    def __init__(self, host: str) -> None:
+        self._host = host
+        self.helper_failure = ""
+
+    @cached_property
+    def login(self) -> Login | None:
+        """Raises BadImage if Docker's file is damaged."""
+        host, file = self._host, Path(os.environ.get("DOCKER_CONFIG") or Path.home() / ".docker") / "config.json"
+        try:
+            config = document(file.read_bytes(), "it", dict)
+            helpers = {_host_of(key): str(name) for key, name in member(config, "credHelpers", dict).items()}
+            helper = helpers.get(host) or member(config, "credsStore", str)
+            auths = member(config, "auths", dict)
+            stored = (_login_of(entry, host) for key, entry in auths.items() if _host_of(key) == host)
+            return (self._from_helper(helper) if helper else None) or next(filter(None, stored), None)
+        except (FileNotFoundError, PermissionError):
+            return None
+        except BadImage as error:
+            raise BadImage(f"{file}: {error}", error.remedy or "mend that file") from None
+
+    def _from_helper(self, name: str) -> Login | None:
+        """Asks a credential helper. Returns None if that fails, so that public images can still be pulled."""
+        program, key = f"docker-credential-{name}", _HUB_KEY if self._host == "docker.io" else self._host
+        try:
+            done = subprocess.run(
+                [program, "get"], input=key.encode(), capture_output=True, timeout=HELPER_SECONDS, check=True
+            )
+        except subprocess.CalledProcessError as error:
+            # The protocol has errors on standard output. JSON there would be a login, which must not be shown.
+            said = one_line((error.stdout.partition(b"{")[0] + b" " + error.stderr).decode(errors="replace"))
+            self.helper_failure = f"{program} has failed: {said or f'exit status {error.returncode}'}"
+            return None
+        except (OSError, subprocess.TimeoutExpired) as error:
+            why = error.strerror if isinstance(error, OSError) else f"no answer in {HELPER_SECONDS} s"
+            self.helper_failure = f"{program} has failed: {why}"
+            return None
+        answer = document(done.stdout, f"the answer of {program}", dict)
+        user, secret = member(answer, "Username", str), member(answer, "Secret", str)
+        return Login("" if user == "<token>" else user, secret) if secret else None
 
 
 def _host_of(key: str) -> str:
@@ -53,28 +112,12 @@ def _host_of(key: str) -> str:
     return "docker.io" if host in _HUB_NAMES else host
 
 
-def _stored(auths: dict[str, Any], host: str) -> Login | None:
-    for entry in (entry for key, entry in auths.items() if _host_of(key) == host):
-        if token := member(entry, "identitytoken", str):
-            return Login("", token)
-        try:
-            user, _, password = base64.b64decode(member(entry, "auth", str)).decode().partition(":")
-        except ValueError:
-            raise BadImage(f"the login for {host} is not base64") from None
-        if user := user or member(entry, "username", str):
-            return Login(user, password or member(entry, "password", str))
-    return None
-
-
-def _from_helper(name: str, host: str) -> Login | None:
-    """Asks a credential helper. Returns None if it is missing or knows no login, so that public images can still be
-    pulled."""
-    key = _HUB_KEY if host == "docker.io" else host
+def _login_of(entry: Any, host: str) -> Login | None:
+    if token := member(entry, "identitytoken", str):
+        return Login("", token)
     try:
-        command = [f"docker-credential-{name}", "get"]
-        done = subprocess.run(command, input=key.encode(), capture_output=True, timeout=HELPER_SECONDS, check=True)
-    except (OSError, subprocess.SubprocessError):
-        return None
-    answer = document(done.stdout, f"the answer of {command[0]}", dict)
-    user, secret = member(answer, "Username", str), member(answer, "Secret", str)
-    return Login("" if user == "<token>" else user, secret) if secret else None
+        user, _, password = base64.b64decode(member(entry, "auth", str)).decode().partition(":")
+    except ValueError:
+        raise BadImage(f"the login for {host} is not base64") from None
+    user = user or member(entry, "username", str)
+    return Login(user, password or member(entry, "password", str)) if user else None

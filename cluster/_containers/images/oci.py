@@ -34,6 +34,7 @@ class Descriptor:
     platform: str = ""
     variant: str = ""
     annotations: Mapping[str, str] = field(default_factory=dict)
+    urls: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,8 +97,12 @@ def strings(holder: Any, name: str) -> tuple[str, ...]:
     return tuple(values)
 
 
+def is_digest(text: str) -> bool:
+    return _DIGEST.fullmatch(text) is not None
+
+
 def _digest(text: str) -> str:
-    if not _DIGEST.fullmatch(text):
+    if not is_digest(text):
         raise BadImage(f"{text[:80]!r} is no SHA-256 digest")
     return text
 
@@ -111,6 +116,7 @@ def _descriptor(data: Any) -> Descriptor:
         f"{member(where, 'os', str)}/{member(where, 'architecture', str)}" if where else "",
         member(where, "variant", str),
         {name: str(value) for name, value in member(data, "annotations", dict).items()},
+        strings(data, "urls"),
     )
 
 
@@ -141,6 +147,10 @@ def _other_platform(platforms: str) -> BadImage:
     return BadImage(f"it is for {platforms}, and this machine is {here}", f"build or pull it with --platform {here}")
 
 
+def outdated_manifest() -> BadImage:
+    return BadImage("its manifest is of an unknown or outdated kind", "copy the image with a current skopeo")
+
+
 def manifest_of(data: bytes, read: Callable[[Descriptor], bytes]) -> Manifest:
     """Follows a manifest, or an index of platforms, to the image for this machine. `read` fetches a document."""
     digests = []
@@ -153,7 +163,7 @@ def manifest_of(data: bytes, read: Callable[[Descriptor], bytes]) -> Manifest:
         data = read(chosen)
         check_digest("its manifest", digest_of(data), chosen.digest)
     if "config" not in found:
-        raise BadImage("its manifest is of an unknown or outdated kind", "copy the image with a current skopeo")
+        raise outdated_manifest()
     config = _descriptor(found["config"])
     if config.media_type not in _CONFIGS:
         raise BadImage(f"it is no container image but {config.media_type[:100]}", "name a container image")

@@ -6,48 +6,43 @@ The Python libraries for it (oras, python-dxf) cannot resume a download, so this
 from __future__ import annotations
 
 import hashlib
-import http.client
-import ipaddress
-import re
-import ssl
-import urllib.error
-import urllib.request
+import time
 from collections.abc import Callable, Mapping
+from contextlib import suppress
+from functools import partial
+from http.client import HTTPException, HTTPResponse
 from pathlib import Path
-from typing import cast
-from urllib.parse import urlencode, urljoin, urlsplit
+from urllib.parse import urlencode, urlsplit
+from urllib.request import Request
 
-from cluster._containers.images import oci
+from cluster._containers.images import answers, oci
 from cluster._containers.images.credentials import Login
 from cluster._containers.images.streams import BadImage
+from cluster._containers.images.transport import (
+    MAX_REDIRECTS,
+    Attempts,
+    Interrupted,
+    NoTls,
+    Origin,
+    Transport,
+    origin_of,
+)
 
-TIMEOUT = 30.0
-"""Seconds for which a registry may be silent."""
-MAX_REDIRECTS, ATTEMPTS = 8, 3
 _PIECE = 1 << 16
-_PARAMETER = re.compile(r'(\w+)=(?:"([^"]*)"|([^,\s]*))')
+_ACCEPT = {"Accept": ", ".join((*oci.INDEXES, *oci.MANIFESTS))}
+_TEMPORARY = (408, 429, 500, 502, 503, 504)
 
 
-class Interrupted(BadImage):
-    """The connection has failed, and another attempt may succeed."""
+class Refused(BadImage):
+    """A server has answered with an error."""
 
 
-class _NoTls(Interrupted):
-    """The server does not speak TLS."""
+class _Busy(Refused, Interrupted):
+    """A server has answered with an error that may pass."""
 
 
-def _tls_context() -> ssl.SSLContext:
-    context = ssl.create_default_context()
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # on since Python 3.13, and stricter than Docker
-    return context
-
-
-def is_loopback(url: str) -> bool:
-    host = urlsplit(url).hostname or ""
-    try:
-        return ipaddress.ip_address(host).is_loopback
-    except ValueError:
-        return host == "localhost"
+class _NoToken(Refused):
+    """The token server has refused the login."""
 
 
 class Remote:
@@ -55,34 +50,58 @@ class Remote:
 
     def __init__(self, host: str, path: str, login: Callable[[], Login | None], *, plain_http: bool = False) -> None:
         self._host, self._path, self._login = host, path, login
-        self._origin = f"https://{'registry-1.docker.io' if host == 'docker.io' else host}"
-        self._plain_http = plain_http
-        self._authorization = ""
+        self._base = f"https://{'registry-1.docker.io' if host == 'docker.io' else host}/v2/{path}"
+        self._transport = Transport(host, plain_http=plain_http)
+        self._authorizations: dict[Origin, str] = {}
+        self._manifests: dict[str, bytes] = {}
 
-    def manifest(self, name: str) -> bytes:
-        """Fetches a manifest or an index by its tag or its digest."""
-        with self._get(f"manifests/{name}", {"Accept": ", ".join((*oci.INDEXES, *oci.MANIFESTS))}) as response:
-            data = _whole(response)
-        stated = name if name.startswith("sha256:") else response.getheader("Docker-Content-Digest") or ""
-        if stated.startswith("sha256:") and b'"signatures"' not in data:  # the outdated kind is refused later
-            oci.check_digest("its manifest", oci.digest_of(data), stated)
+    def resolve(self, name: str) -> str:
+        """Returns the digest of the manifest that a tag or a digest names. It must be called first, because it also
+        finds out whether the registry speaks TLS."""
+        try:
+            return self._resolve(name)
+        except NoTls:
+            if not self._transport.may_be_plain(self._base):
+                raise
+        self._base = self._base.replace("https:", "http:", 1)
+        return self._resolve(name)
+
+    def _resolve(self, name: str) -> str:
+        attempts = Attempts()
+        try:  # registries do not count a HEAD as a pull
+            with attempts.run(partial(self._open, f"{self._base}/manifests/{name}", _ACCEPT, "HEAD")) as response:
+                if digest := _stated_digest(name, response):
+                    return digest
+        except _NoToken:  # an account may be locked after a few wrong logins
+            raise
+        except Refused:  # only the answer to a GET has the reason
+            pass
+        return oci.digest_of(attempts.run(partial(self._fetch_manifest, name)))
+
+    def manifest(self, digest: str) -> bytes:
+        """Fetches a manifest or an index."""
+        return self._manifests.get(digest) or Attempts().run(partial(self._fetch_manifest, digest))
+
+    def _fetch_manifest(self, name: str) -> bytes:
+        response = self._open(f"{self._base}/manifests/{name}", _ACCEPT)
+        data = _whole(response)
+        found = oci.digest_of(data)
+        stated = _stated_digest(name, response) or found
+        if stated != found and b'"signatures"' in data:  # the digest of that kind leaves them out
+            raise oci.outdated_manifest()
+        oci.check_digest("its manifest", found, stated)
+        self._manifests[found] = data
         return data
 
     def configuration(self, descriptor: oci.Descriptor) -> bytes:
-        with self._get(f"blobs/{descriptor.digest}", {}) as response:
-            return _whole(response)
+        return Attempts().run(lambda: _whole(self._open_blob(descriptor, {})))
 
     def download(self, blob: oci.Descriptor, file: Path, progress: Callable[[int], None]) -> None:
         """Completes `file`, which may hold the beginning from an earlier attempt, and checks its digest."""
         file.touch()
-        was_begun, failures = file.stat().st_size > 0, 0
-        while (before := file.stat().st_size) < blob.size:
-            try:
-                self._append(blob, file, progress)
-            except Interrupted:
-                failures = 0 if file.stat().st_size > before else failures + 1
-                if failures == ATTEMPTS:
-                    raise
+        was_begun = file.stat().st_size > 0
+        while file.stat().st_size < blob.size:
+            Attempts().run(partial(self._append, blob, file, progress))
         with file.open("rb") as opened:
             digest = f"sha256:{hashlib.file_digest(opened, 'sha256').hexdigest()}"
         if digest != blob.digest:
@@ -92,116 +111,109 @@ class Remote:
         oci.check_digest("it", digest, blob.digest)
 
     def _append(self, blob: oci.Descriptor, file: Path, progress: Callable[[int], None]) -> None:
-        have = file.stat().st_size
-        headers = {"Range": f"bytes={have}-"} if have else {}
-        with self._get(f"blobs/{blob.digest}", headers) as response, file.open("r+b") as target:
-            have = target.seek(have if response.status == 206 else 0)  # a server may ignore the range
-            while have < blob.size:
-                piece = _piece(response, min(_PIECE, blob.size - have))
-                if not piece:
-                    raise Interrupted(f"the download ended after {have} of {blob.size} bytes", "pull it again")
+        """Makes the file longer, or raises."""
+        before = file.stat().st_size
+        headers = {"Range": f"bytes={before}-"} if before else {}
+        with self._open_blob(blob, headers) as response, file.open("r+b") as target, suppress(Interrupted):
+            have = target.seek(before if response.status == 206 else 0)  # a server may ignore the range
+            while have < blob.size and (piece := _piece(response, min(_PIECE, blob.size - have))):
                 have += target.write(piece)
                 progress(have)
+        if file.stat().st_size == before:
+            raise Interrupted(f"the download broke off after {before} of {blob.size} bytes", "pull it again")
 
-    def _get(self, what: str, headers: Mapping[str, str]) -> http.client.HTTPResponse:
-        try:
-            response = self._follow(what, headers)
-        except _NoTls:
-            if not (self._plain_http or is_loopback(self._origin)):
-                raise
-            self._origin = self._origin.replace("https:", "http:", 1)
-            response = self._follow(what, headers)
-        # Only the registry itself may ask for the login, not a server that it has redirected to.
-        if response.status == 401 and self._is_registry(response.url):  # also when a token has expired
-            response.close()
-            self._authorize(response.getheader("WWW-Authenticate") or "")
-            response = self._follow(what, headers)
-        if response.status not in (200, 206):
-            raise self._refusal(response)
+    def _open_blob(self, blob: oci.Descriptor, headers: Mapping[str, str]) -> HTTPResponse:
+        """A foreign layer names other places, in case the registry does not have it."""
+        *earlier, last = f"{self._base}/blobs/{blob.digest}", *blob.urls
+        for url in earlier:
+            with suppress(BadImage):
+                return self._open(url, headers)
+        return self._open(last, headers)
+
+    def _open(self, url: str, headers: Mapping[str, str], method: str = "GET") -> HTTPResponse:
+        """Makes a request, and answers one challenge of each host on its way, also when a token has expired."""
+
+        def request_for(target: str) -> Request:
+            own = self._authorizations.get(origin_of(target))
+            return Request(target, headers={**headers, **({"Authorization": own} if own else {})}, method=method)
+
+        answered: set[Origin] = set()
+        while (response := self._transport.follow(url, request_for)).status not in (200, 206):
+            origin, refusal = origin_of(response.url), self._refusal(response)
+            if response.status != 401 or origin in answered or len(answered) > MAX_REDIRECTS:
+                raise refusal
+            answered.add(origin)
+            self._authorizations[origin] = self._answer_challenge(response)
+            if not self._authorizations[origin]:
+                raise refusal
         return response
 
-    def _is_registry(self, url: str) -> bool:
-        return urlsplit(url)[:2] == urlsplit(self._origin)[:2]
+    def _answer_challenge(self, response: HTTPResponse) -> str:
+        """Returns the header Authorization for the server that has sent this 401, or "" if there is none."""
+        offered = answers.challenges(response.headers.get_all("WWW-Authenticate") or ())
+        # The login is for the registry alone. Any other host gets an anonymous token, whichever realm it names.
+        login = self._login() if origin_of(response.url) == origin_of(self._base) else None
+        if offered.get("bearer", {}).get("realm"):
+            return f"Bearer {self._token(offered['bearer'], login)}"
+        return login.header() if login and "basic" in offered else ""
 
-    def _follow(self, what: str, headers: Mapping[str, str]) -> http.client.HTTPResponse:
-        url = f"{self._origin}/v2/{self._path}/{what}"
-        for _ in range(MAX_REDIRECTS):
-            own = {"Authorization": self._authorization} if self._authorization and self._is_registry(url) else {}
-            response = self._send(url, {**headers, **own})
-            if response.status not in (301, 302, 303, 307, 308):
-                return response
-            response.close()
-            url = urljoin(url, response.getheader("Location") or "")
-        raise BadImage(f"{self._host} redirects more than {MAX_REDIRECTS} times")
+    def _token(self, challenge: Mapping[str, str], login: Login | None) -> str:
+        realm = challenge["realm"]
+        scopes = challenge.get("scope", "").split() or [f"repository:{self._path}:pull"]
+        service = {"service": challenge["service"]} if "service" in challenge else {}
 
-    def _send(self, url: str, headers: Mapping[str, str], body: bytes | None = None) -> http.client.HTTPResponse:
-        scheme, server = urlsplit(url)[:2]
-        may_be_plain = self._plain_http or (is_loopback(url) and is_loopback(self._origin))
-        if scheme != "https" and not (scheme == "http" and may_be_plain):
-            raise BadImage(f"{self._host} points to {scheme}://{server}, which is not encrypted", _PLAIN)
-        opener = urllib.request.OpenerDirector()  # it neither follows redirects nor raises for a status
-        opener.add_handler(urllib.request.ProxyHandler({} if is_loopback(url) else None))
-        opener.add_handler(urllib.request.HTTPHandler())
-        if scheme == "https":
-            opener.add_handler(urllib.request.HTTPSHandler(context=_tls_context()))
-        try:
-            request = urllib.request.Request(url, body, {"User-Agent": "capstan", **headers})
-            return cast(http.client.HTTPResponse, opener.open(request, timeout=TIMEOUT))
-        except (OSError, http.client.HTTPException, ValueError) as error:
-            reason = error.reason if isinstance(error, urllib.error.URLError) else error
-            if isinstance(reason, ssl.SSLCertVerificationError):
-                remedy = "name its authority's certificate in SSL_CERT_FILE"
-                raise BadImage(f"{server} is not trusted: {reason.verify_message}", remedy) from None
-            if isinstance(reason, ssl.SSLError) and server == urlsplit(self._origin).netloc:
-                raise _NoTls(f"{server} does not speak TLS", _PLAIN) from None
-            raise Interrupted(f"cannot reach {server}: {reason}", "check the name and the network") from None
+        def request_for(target: str) -> Request:
+            if login is None or origin_of(target) != origin_of(realm):
+                return Request(target)
+            if login.user:
+                return Request(target, headers={"Authorization": login.header()})
+            grant = {"grant_type": "refresh_token", "refresh_token": login.secret, "client_id": "capstan"}
+            return Request(target, urlencode({**service, "scope": " ".join(scopes), **grant}).encode())
 
-    def _authorize(self, challenge: str) -> None:
-        login = self._login()
-        if not challenge.lower().startswith("bearer"):
-            self._authorization = login.header() if login else ""
-            return
-        given = {name.lower(): quoted or plain for name, quoted, plain in _PARAMETER.findall(challenge)}
-        realm = given.get("realm", "")
-        query = {"service": given.get("service", ""), "scope": f"repository:{self._path}:pull"}
-        if login is not None and not login.user:
-            query |= {"grant_type": "refresh_token", "refresh_token": login.secret, "client_id": "capstan"}
-            response = self._send(realm, {}, urlencode(query).encode())
-        else:
-            url = f"{realm}{'&' if '?' in realm else '?'}{urlencode(query)}"
-            response = self._send(url, {"Authorization": login.header()} if login else {})
+        query = f"{'&' if '?' in realm else '?'}{urlencode({**service, 'scope': scopes}, doseq=True)}"
+        response = self._transport.follow(realm if login and not login.user else realm + query, request_for)
         if response.status != 200:
-            raise self._refusal(response)
-        with response:
-            answer = oci.document(_whole(response), "the registry's token", dict)
+            raise self._refusal(response, _NoToken)
+        answer = oci.document(_whole(response), "the registry's token", dict)
         token = oci.member(answer, "token", str) or oci.member(answer, "access_token", str)
         if not (token and token.isascii() and token.isprintable()):
             raise BadImage(f"{self._host} has sent no usable token")
-        self._authorization = f"Bearer {token}"
+        return token
 
-    def _refusal(self, response: http.client.HTTPResponse) -> BadImage:
-        response.close()
-        if response.status in (401, 403):
+    def _refusal(self, response: HTTPResponse, kind: type[Refused] = Refused) -> Refused:
+        """Closes the response, and returns its error with the server's own words."""
+        server, status, reason = urlsplit(response.url).netloc, response.status, ""
+        with response, suppress(Interrupted):
+            reason = answers.reason(_piece(response, _PIECE))
+        says = f' ({server} says "{reason}")' if reason else ""
+        if status in (401, 403):
             remedy = f"check the name, or log in with `docker login {self._host}`"
-            return BadImage("access is denied, or the repository does not exist", remedy)
-        if response.status == 404:
-            return BadImage(f"{self._host} does not have it", "check the name and the tag")
-        kind = Interrupted if response.status >= 500 else BadImage
-        return kind(f"{self._host} answers {response.status} {response.reason}", "try again later")
+            return kind(f"access is denied, or the repository does not exist{says}", remedy)
+        if status == 404 and kind is Refused:
+            return kind(f"{self._host} does not have it{says}", "check the name and the tag")
+        text = f"{server} answers {status} {answers.one_line(response.reason)}" + (f' ("{reason}")' if reason else "")
+        if status not in _TEMPORARY:
+            return kind(text, "fetch it with `skopeo copy`, and use `image load`")
+        wait = answers.retry_after(response.getheader("Retry-After") or "", time.time())
+        return _Busy(text, f"try again in {wait:.0f} s" if wait >= 1 else "try again later", wait)
 
 
-_PLAIN = "if you trust the network, use `image pull --plain-http`"
+def _stated_digest(name: str, response: HTTPResponse) -> str:
+    return next(filter(oci.is_digest, (name, response.getheader("Docker-Content-Digest") or "")), "")
 
 
-def _piece(response: http.client.HTTPResponse, size: int) -> bytes:
+def _piece(response: HTTPResponse, size: int) -> bytes:
     try:
         return response.read(size)
-    except (OSError, http.client.HTTPException) as error:
+    except (OSError, HTTPException) as error:
         raise Interrupted(f"the download broke off: {error}", "pull it again") from None
 
 
-def _whole(response: http.client.HTTPResponse) -> bytes:
-    data = _piece(response, oci.MAX_DOCUMENT + 1)
+def _whole(response: HTTPResponse) -> bytes:
+    with response:
+        data = _piece(response, oci.MAX_DOCUMENT + 1)
     if len(data) > oci.MAX_DOCUMENT:
         raise BadImage(f"the registry's answer is longer than the limit of {oci.MAX_DOCUMENT // 10**6} MB")
+    if response.length:
+        raise Interrupted(f"the download broke off after {len(data)} bytes", "pull it again")
     return data

@@ -49,16 +49,14 @@ class Staging:
     def paths(self, names: Sequence[str]) -> list[Path]:
         return list(map(self.path, names))
 
-    def unpack(
-        self, image: Configuration, blobs: Sequence[Blob], *, check_known: bool = False, trusting: bool = False
-    ) -> ImageConfig:
+    def unpack(self, image: Configuration, blobs: Sequence[Blob], *, check_known: bool = False) -> ImageConfig:
         """Unpacks each layer that the registry lacks or cannot prove to be whole. Raises BadImage.
 
-        `check_known` reads the other blobs too, for their digests. `trusting` takes stored layers without a look."""
+        `check_known` reads the other blobs too, for their digests."""
         names: list[str] = []
         for number, (blob, diff_id) in enumerate(zip(blobs, image.diff_ids, strict=True), 1):
             name = layer_name(names, diff_id)
-            is_new = not (self.path(name).is_dir() if trusting else self._has_whole(name))
+            is_new = not self._has_whole(name)
             if is_new or check_known:
                 try:
                     self._read(blob, diff_id, self.folder / name if is_new else None, self.paths(names))
@@ -73,6 +71,10 @@ class Staging:
         if not self._has_whole(name):
             LayerWriter(self.folder / name, ()).finish()
         return (name,)
+
+    def has(self, name: str, *, trusting: bool) -> bool:
+        """Returns whether a layer is here and, unless `trusting`, whole."""
+        return self.path(name).is_dir() if trusting else self._has_whole(name)
 
     def _has_whole(self, name: str) -> bool:
         if name not in self._whole and LayerStore(self._registry.root).condition(name) == "whole":

@@ -143,6 +143,10 @@ def tar_entries(source: Digesting) -> Iterator[tuple[tarfile.TarInfo, tarfile.Ta
             while (entry := tar.next()) is not None:
                 yield entry, tar
                 cast(Any, tar).members.clear()
+                stream.seek(tar.offset)
+                # Some builders left out the padding of the last file, which Go's reader accepts.
+                if entry.offset_data + entry.size <= stream.tell() < tar.offset:
+                    return
     except (tarfile.TarError, ValueError, RecursionError) as error:
         raise BadImage(f"it is cut off, or is no tar file ({error})") from None
     if stream.last.strip(b"\0"):  # tarfile takes a damaged header for the end

@@ -35,12 +35,16 @@ def serving(answer, tls=None):
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self):
+            self.body = self.rfile.read(int(self.headers["Content-Length"] or 0))
             status, headers, body = answer(self)
             self.send_response(status)
             for name, value in {"Content-Length": len(body), **headers}.items():
-                self.send_header(name, value)
+                for each in value if isinstance(value, list) else [value]:
+                    self.send_header(name, each)
             self.end_headers()
-            self.wfile.write(body)
+            self.wfile.write(b"" if self.command == "HEAD" else body)
+
+        do_HEAD = do_POST = do_GET
 
         def handle(self):
             if not tls and self.connection.recv(1, socket.MSG_PEEK) == b"\x16":  # answered as Go's server does
@@ -68,7 +72,9 @@ def forward(host, request, *, without=()):
     """Returns what `host` answers to a request."""
     connection = http.client.HTTPConnection(host)
     try:
-        connection.request("GET", request.path, headers={k: v for k, v in request.headers.items() if k not in without})
+        connection.request(
+            request.command, request.path, headers={k: v for k, v in request.headers.items() if k not in without}
+        )
         response = connection.getresponse()
         return response.status, dict(response.getheaders()), response.read()
     finally:

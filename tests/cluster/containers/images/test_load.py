@@ -288,3 +288,12 @@ def test_messages_about_a_missing_image_name_loaded_ones_with_its_last_name(tmp_
         with pytest.raises(RuntimeFailure) as failure:
             ImageSource(root, strict=True).resolve("srv:1", policy)
         assert failure.value.message.endswith(hint)
+
+
+@pytest.mark.parametrize("length", [515, 516, 1023, 1024])
+def test_the_last_file_of_a_layer_needs_no_padding(length):
+    entry = tarfile.TarInfo("last")
+    entry.size = 3
+    whole = entry.tobuf() + b"abc".ljust(512, b"\0")
+    assert load(docker_archive("app:1", [whole[:514]])) != 0
+    assert tree(stacked(whole[:length])) == {"last": "abc"}

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from capstan import Cluster
-from cluster._containers.images import remote
+from cluster._containers.images import oci, transport
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.stack import Stack
 from cluster._entrances.cli.image import local_registry
@@ -43,6 +43,7 @@ def host(tmp_path_factory):
 def here(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("DOCKER_CONFIG", str(tmp_path))
+    monkeypatch.setattr(transport, "FIRST_PAUSE", 0)
 
 
 def pull(name):
@@ -74,9 +75,9 @@ def test_an_index_of_platforms_with_zstd(host, tmp_path):
         config = skopeo("inspect", "--config", f"oci:layout:{entry.pop('annotations').popitem()[1]}")
         entry["platform"] = {name: json.loads(config)[name] for name in ("os", "architecture")}
     text = json.dumps(index).encode()
-    digest = remote.oci.digest_of(text)
+    digest = oci.digest_of(text)
     Path("layout/blobs/sha256", digest[7:]).write_bytes(text)
-    entry = {"mediaType": remote.oci.INDEXES[0], "digest": digest, "size": len(text)}
+    entry = {"mediaType": oci.INDEXES[0], "digest": digest, "size": len(text)}
     Path("layout/index.json").write_text(json.dumps({"schemaVersion": 2, "manifests": [entry]}))
     push("oci:layout", f"{host}/public/both", "--all", "--preserve-digests")
     assert pull(f"{host}/public/both") == main(["image", "load", "layout", "-t", "both"]) == 0
@@ -118,7 +119,7 @@ def test_a_redirected_download_resumes_and_gets_no_login(host):
         assert local_registry().references() == []
         is_down = False
         assert pull(f"{address}/public/app:1") == 0
-    assert seen == [(0, None), *[(200_000, None)] * (remote.ATTEMPTS + 1)]
+    assert seen == [(0, None), *[(200_000, None)] * (transport.ATTEMPTS + 1)]
     assert data_of(f"{address}/public/app:1") == DATA
 
 
@@ -136,8 +137,8 @@ def test_a_wrong_digest_leaves_nothing(host, part, capsys):
 
 
 def test_plain_http_needs_loopback_or_the_flag(host, monkeypatch, capsys):
-    monkeypatch.setattr(remote, "is_loopback", lambda url: False)
-    monkeypatch.setattr(remote.urllib.request, "getproxies", dict)
+    monkeypatch.setattr(transport, "is_loopback", lambda url: False)
+    monkeypatch.setattr(transport.urllib.request, "getproxies", dict)
     assert pull(f"{host}/public/app:1") == 1
     assert "--plain-http" in capsys.readouterr().err
     assert main(["image", "pull", "--plain-http", f"{host}/public/app:1"]) == 0
@@ -215,10 +216,12 @@ def test_a_kubelet_pulls_with_the_secret_of_its_pod(host):
 
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "login"}}
     secret["stringData"] = {".dockerconfigjson": json.dumps({"auths": {host: {"auth": AUTH}}})}
+    opaque = secret | {"metadata": {"name": "opaque"}}
+    secret["type"] = "kubernetes.io/dockerconfigjson"
     # Without DNS the cluster has no pod of its own, so the only name that it pulls is the one on loopback.
     with Cluster.up(masters=1, workers=1, pull=True, dns=False) as cluster:
-        cluster.apply([secret, pod("without", imagePullSecrets=[{"name": "missing"}])])
-        cluster.wait(lambda: event("without", "access is denied") and event("without", "pull secrets missing"))
+        cluster.apply([secret, opaque, pod("without", imagePullSecrets=[{"name": "missing"}, {"name": "opaque"}])])
+        cluster.wait(lambda: event("without", "access is denied") and event("without", "pull secrets missing, opaque"))
         cluster.delete("Pod", "without")
         cluster.apply(pod("with", imagePullSecrets=[{"name": "login"}]))
         cluster.wait(lambda: event("with", "Successfully pulled"))
