@@ -304,9 +304,9 @@ def member_environments(hub: Path, world: ProcWorld) -> dict[str, RunEnvironment
     }
 
 
-def scenario_folders(where: Path, world: ProcWorld, spec: ClusterSpec) -> ClusterPaths:
-    """The cluster of a run serves HTTPS only if the pods of an add-on or Kubernetes' own programs need it."""
-    if not ((spec.dns and spec.federation is None) or spec.ingress or upstream_programs(spec)):
+def scenario_folders(where: Path, world: ProcWorld, spec: ClusterSpec, *, helm: bool = False) -> ClusterPaths:
+    """The cluster of a run serves HTTPS only if helm, the pods of an add-on or Kubernetes' own programs need it."""
+    if not (helm or (spec.dns and spec.federation is None) or spec.ingress or upstream_programs(spec)):
         return replace(folders(where, world), pki="")
     make_identities(where, spec)
     return folders(where, world)

@@ -13,6 +13,7 @@ from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import REGISTRY, Registry
 from cluster._entrances.admin.pod_network_choice import require_private_network
 from cluster._entrances.admin.session import STATE, load_spec
+from cluster._experiments.execution import helm
 from cluster._experiments.execution.context import RunEnvironment, cluster_spec
 from cluster._experiments.scenario.images import named_images, required_images
 from cluster._experiments.scenario.model import Scenario
@@ -33,6 +34,7 @@ def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
     """Raises UsageError, with the commands that mend it, if a run on real processes lacks a program, a real image,
     its pod network or the library of a ready client. `cluster` is the folder of the running cluster in which it will
     run, if it gets none of its own."""
+    helm.refuse_impossible(scenario)
     if cluster is None:
         spec = cluster_spec(scenario, RunEnvironment("proc"))
         check_programs(upstream_programs(spec).values())
@@ -59,7 +61,7 @@ def _check_pod_network(spec: ClusterSpec, place: str) -> None:
 
 
 def _missing_images(scenario: Scenario, cluster: Path | None, registry: Registry) -> list[str]:
-    if cluster is None and not named_images(scenario):
+    if cluster is None and not named_images(scenario) and not scenario.shape.charts:
         remedy = "name the manifests under cluster.objects or with -f, name a cluster with --on, or leave it out"
         raise UsageError("`realImages` is set, but the scenario names no image", place=scenario.place, remedy=remedy)
     _check_runtime(scenario, cluster)

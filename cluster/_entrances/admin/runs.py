@@ -205,7 +205,8 @@ async def on_own_processes(
     with boot.temporary_processes(where, config) as world:
         try:
             await world.call("leash", end="down")
-            folders = replace(boot.scenario_folders(where, world, spec), registry=str(images))
+            folders = boot.scenario_folders(where, world, spec, helm=bool(scenario.shape.charts))
+            folders = replace(folders, registry=str(images))
             there = replace(environment, folders=folders, members=await _prepare_members(world, spec, images))
             return await carry_out(Runner(world, scenario, seed, there, on_progress), drive)
         finally:

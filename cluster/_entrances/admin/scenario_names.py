@@ -32,7 +32,8 @@ def with_names(environment: RunEnvironment, scenario: Scenario, registry: Path) 
     manifests = (all_objects(shape), [step.args for step in walk_steps(scenario.timeline)])
     wanted = shape.dns
     if wanted is None:
-        wanted = any(each.client for each in scenario.workloads) or _may_look_up_names(manifests, Registry(registry))
+        has_programs = bool(shape.charts) or any(each.client for each in scenario.workloads)
+        wanted = has_programs or _may_look_up_names(manifests, Registry(registry))
     workers = spec.workers + sum(each.member.workers for each in (shape.members or {}).values())
     if spec.dns or not wanted or spec.pack or not workers:
         return environment

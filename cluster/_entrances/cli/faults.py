@@ -106,11 +106,12 @@ class HostCommand:
     ) -> None:
         """All targets are resolved and checked before the first is hit. `fields` are further ones of the action."""
         targets = [parse(_tidy(word)) for word in words]
-        of_pods = [] if self.power else [target for target in targets if names_pods((target,))]
-        if containers and not of_pods:
-            raise UsageError("it is for pods", place="--container", remedy="a target such as pod:web-0")
         more = {**fields, **({"for": lasting} if lasting else {})}
         async with _opened(cluster) as running:
+            targets = [await running.injector.resolver.with_holders(target) for target in targets]
+            of_pods = [] if self.power else [target for target in targets if names_pods((target,))]
+            if containers and not of_pods:
+                raise UsageError("it is for pods", place="--container", remedy="a target such as pod:web-0")
             hosts = await running.session.world.call("hosts")
             found = [await self._resolve(running, t, hosts) for t in targets if t not in of_pods]
             if lasting and found:

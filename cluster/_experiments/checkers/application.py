@@ -158,7 +158,7 @@ def _from_followers(run: Run, inventory: Inventory) -> list[Contact]:
         return []
     selector = parse_pods(run.meta.application)
     named = {pod.name for pod in inventory.pods if selector.matches(pod.object)}
-    shared = {pod.name for pod in inventory.pods if pod.is_addon}  # everybody asks kube-dns
+    shared = {pod.name for pod in inventory.pods if pod.is_addon}  # all pods dial kube-dns
     return [each for each in run.contacts if each.source in named and each.pod not in shared]
 
 

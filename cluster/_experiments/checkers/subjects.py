@@ -129,7 +129,7 @@ def own_clients_read(run: Run, check: Check, options: Options) -> list[str]:
 
 def _pods_asked(condition: AskedCondition | None) -> PodChoice:
     """Returns the pods that a condition on pods, their owners, endpoints or Events is about."""
-    if condition is None:
+    if condition is None or condition.subject == "object":
         return PodChoice()
     name = condition.name if "/" in condition.name else f"default/{condition.name}"
     match condition.subject:

@@ -9,11 +9,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 from cluster._base.config import ClusterSpec, labs_in
 from cluster._base.errors import StatusError, UsageError
-from cluster._experiments.execution import federation
+from cluster._experiments.execution import federation, helm
 from cluster._experiments.execution.cluster_hosts import READY_TIMEOUT, initial_placements
 from cluster._experiments.execution.context import API_TIMEOUT, RunContext, gather_all
 from cluster._experiments.execution.nemesis.objects import write_all
@@ -50,6 +51,8 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
         raise UsageError(f"the add-on {addon} needs real processes", place=scenario.place, remedy="--world proc")
     if world != "proc" and (programs := programs_of(scenario.shape)):
         raise UsageError(f"the simulator cannot run {programs[0]}", place=scenario.place, remedy="--world proc")
+    if world != "proc" and scenario.shape.charts:
+        raise UsageError("helm cannot reach the simulator", place=scenario.place, remedy="--world proc")
     if world != "proc" and scenario.real_images:
         raise UsageError("the simulator runs no real images", place=scenario.place, remedy="--world proc")
     if (world != "proc" or (joined and joined.runtime == "simulated")) and (places := queries(scenario)):
@@ -258,12 +261,21 @@ def _not_ready(context: RunContext, observer: Observer) -> list[str]:
     return [name for name in context.workers if name not in ready]
 
 
+async def install_charts(context: RunContext) -> None:
+    for chart in context.scenario.shape.charts:
+        assert context.environment.folders is not None  # the simulator refuses charts
+        context.log.add_timeline_event(f"helm installs {chart.chart} as {chart.namespace}/{chart.release}", chart.place)
+        await helm.install(chart, context.scenario.folder, Path(context.environment.folders.pki).parent / "kubeconfig")
+
+
 async def apply_objects(context: RunContext) -> None:
     """Create the scenario's objects, in their order. StatusError if the apiserver refuses one."""
     for name in context.member_names:
         await apply_objects(context.in_cluster(name))
-    if context.scenario.shape.objects:
-        for write in await write_all(await context.client(), context.scenario.shape.objects, context.scenario.place):
+    scenario = context.scenario
+    if scenario.shape.objects:
+        client = await context.client()
+        for write in await write_all(client, scenario.shape.objects, scenario.place, scenario.steady.within):
             context.wrote(write.kind.key, write.after)
 
 

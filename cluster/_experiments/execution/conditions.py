@@ -20,6 +20,7 @@ from cluster._base.cluster_names import HUB, MEMBERS
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution import federation_conditions, pod_answers
 from cluster._experiments.execution.ended_containers import is_ready, node_of
+from cluster._experiments.execution.followed_object import FollowedObject
 from cluster._experiments.execution.kinds import kind_named
 from cluster._experiments.execution.observer import POLL_INTERVAL, PROBE_TIMEOUT, Observer, leader_of
 from cluster._experiments.execution.readiness import unready
@@ -27,10 +28,12 @@ from cluster._experiments.execution.subjects import unmatched
 from cluster._experiments.execution.targets import TargetResolver
 from cluster._experiments.history.run import COMPARE, AskedCondition, ObjectEvent, Role
 from cluster._experiments.scenario.model import Condition, PodQuery
+from cluster._experiments.scenario.object_condition import looks_into_object
 from cluster._experiments.scenario.target import parse
 from cluster._kubernetes.api.coordination.holder import holder_of
+from cluster._kubernetes.api.coordination.holding_pods import leases_named
 from cluster._kubernetes.api.federation.names import BINDING, CLUSTER, CLUSTER_BINDING, is_available
-from cluster._kubernetes.api.kinds import lookup
+from cluster._kubernetes.api.kinds import Kind, lookup
 from cluster._kubernetes.api.meta import condition as condition_of
 from cluster._kubernetes.api.meta import (
     deleting,
@@ -94,6 +97,9 @@ class ConditionEvaluator:
         self._streaks: dict[int, tuple[int, float | None]] = {}
         """By a condition's id: how many ended operations have been read, and the length of the row that they end with.
         The operations before its wait count as read."""
+        self._followed: dict[int, FollowedObject] = {}
+        """By a condition's id, the object that it has looked into during its latest wait."""
+        self._kinds: dict[str, Kind] = {}
         self._members: dict[str, ConditionEvaluator] = {}
         self.dark = False
         """Whether this member could not be seen when a condition on its objects was last evaluated."""
@@ -150,8 +156,21 @@ class ConditionEvaluator:
         printed = "; ".join(filter(None, (part.printed.get(condition.text) for part in parts)))
         return printed, [pod for part in parts for pod in part.unready.get(condition.text, ())]
 
+    def followed(self, condition: Condition, *, anew: bool = False) -> FollowedObject:
+        if anew or id(condition) not in self._followed:
+            self._followed[id(condition)] = FollowedObject(condition, self._kinds)
+        return self._followed[id(condition)]
+
+    def _objects(self, condition: Condition, *, anew: bool = False) -> list[FollowedObject]:
+        """Returns the object that a condition looks into, once for each of its clusters."""
+        return [part.followed(condition, anew=anew) for part in self.parts(condition) if looks_into_object(condition)]
+
     async def holds(self, condition: Condition) -> bool | None:
         """Whether the condition holds now; None if that is unknown."""
+        self._objects(condition, anew=True)
+        return await self._has_held(condition)
+
+    async def _has_held(self, condition: Condition) -> bool | None:
         value = await self.value(condition)
         self._values[condition.text] = value
         if value is None:
@@ -169,8 +188,9 @@ class ConditionEvaluator:
         loop = asyncio.get_running_loop()
         self._streaks[id(condition)] = len(self.observer.context.log.answered), None
         end, verified = loop.time() + within, condition.subject not in CACHED_KINDS
+        self._objects(condition, anew=True)
         while True:
-            held = await self.holds(condition)
+            held = await self._has_held(condition)
             left = end - loop.time()
             if not verified and (held or left <= 0):
                 verified = True
@@ -182,7 +202,8 @@ class ConditionEvaluator:
             await self._until_it_may_differ(condition, left)
 
     async def _until_it_may_differ(self, condition: Condition, left: float) -> None:
-        if condition.query or condition.subject == "steady":
+        lacks_kind = any(each.kind is None for each in self._objects(condition))
+        if condition.query or condition.subject == "steady" or lacks_kind:
             await asyncio.sleep(min(_QUERY_INTERVAL, left))
         elif condition.subject == "operations" and condition.name:  # many such waits must not wake each other
             ended: asyncio.Future[None] = asyncio.get_running_loop().create_future()
@@ -209,7 +230,7 @@ class ConditionEvaluator:
     ) -> str:
         """Waits for the condition, or makes sure that it `never` holds. Logs and returns the outcome."""
         held = await self.wait_for_known(condition, within)
-        if never and held is False and self._unmatched(condition):
+        if never and held is False and (self._unmatched(condition) or any(o.doubt for o in self._objects(condition))):
             held = None
         outcome = "unknown" if held is None else "ok" if held is not never else "violated"
         self.record(condition, text, place, outcome, within if held is False else 0.0, role, never)
@@ -249,6 +270,9 @@ class ConditionEvaluator:
     ) -> None:
         """Log the end of a wait, with what it has seen."""
         about = CACHED_KINDS.get(condition.subject) or ("operations" if condition.subject == "operations" else "")
+        for each in self._objects(condition) if in_vain or outcome != "ok" else ():
+            # What a custom resource lacks may be for an operator to write, which may be in any pod.
+            about = "Pod" if each.kind is None or each.kind.custom else each.kind.kind
         log, cluster = self.observer.context.log, "" if condition.cluster == HUB else condition.cluster
         text += self.remark(condition, outcome)
         log.add_timeline_event(text, place, outcome, self.revision(condition), about, in_vain)
@@ -268,6 +292,8 @@ class ConditionEvaluator:
             return f"; the status of {name} still describes {ended} that a fault has ended"
         if seen := self.unseen(condition) or self._unmatched(condition) or printed:
             return f"; {seen}"
+        if objects := self._objects(condition):
+            return "".join(f"; {outcome == 'unknown' and each.doubt or each.reading.seen}" for each in objects)
         if missing_pods:
             return f" ({'; '.join(missing_pods[:5])}{'; ...' if len(missing_pods) > 5 else ''})"
         return f"; seen: {value:g}" if type(value) in (int, float) else ""
@@ -453,7 +479,8 @@ class ConditionEvaluator:
         return float(len({a for e in ready for a in e.get("addresses") or ()}))
 
     def lease_object(self, name: str) -> Object | None:
-        return self.observer.object("Lease", name, "kube-system")
+        found = leases_named(name, self.observer.objects("Lease"))
+        return found[0] if len(found) == 1 else None
 
     async def lease(self, c: Condition) -> ConditionValue:
         lease = self.lease_object(c.name)
@@ -472,6 +499,10 @@ class ConditionEvaluator:
         return bool(holder) and now < renewed + float(spec.get("leaseDurationSeconds") or 0)
 
     async def any_object(self, c: Condition) -> ConditionValue:
+        if looks_into_object(c):
+            has = await self.followed(c).look(await self.observer.context.client())
+            self.observer.saw_revision(self.followed(c).revision)
+            return has
         word, _, rest = c.name.partition("/")
         where, _, name = rest.rpartition("/")
         client = await self.observer.context.client()
@@ -645,7 +676,8 @@ def is_rolled_out(obj: Mapping[str, Any]) -> bool:
 
 
 def _compares(condition: Condition) -> bool:
-    return bool(condition.operator) and condition.predicate not in ("is", "is on", "is held by", "has taint")
+    is_decided = condition.subject == "object" or condition.predicate in ("is", "is on", "is held by", "has taint")
+    return bool(condition.operator) and not is_decided
 
 
 def _spec(obj: Object) -> Object:

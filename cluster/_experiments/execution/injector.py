@@ -31,7 +31,8 @@ from cluster._experiments.scenario import reader
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import ClusterShape, Scenario, Step
 from cluster._experiments.scenario.semantics import walk_steps
-from cluster._experiments.scenario.target import names_machines_by_pods, names_pods, parse
+from cluster._experiments.scenario.target import may_be_pod, names_machines_by_pods, names_pods, parse
+from cluster._experiments.scenario.target_kinds import refusals
 from cluster._experiments.scenario.yaml_source import FileError
 from cluster._world.container_rules import out_of_reach_effect
 from cluster._world.member_world import renamed
@@ -94,7 +95,19 @@ def _in_world(own: ActionResult, cluster: str, hosts: Container[str]) -> ActionR
     return result
 
 
+async def _with_holders(step: Step, resolver: TargetResolver) -> Step:
+    """Returns the entry with the present holders of the user's Leases. Raises UsageError if they do not fit it."""
+    targets = step.args.get("targets") or ()
+    if not any(may_be_pod(term) for each in targets for term in each.included):
+        return step
+    step = replace(step, args={**step.args, "targets": tuple([await resolver.with_holders(each) for each in targets])})
+    for each in refusals(step):
+        raise UsageError(each.text, place=step.place, remedy=each.advice.sentence)
+    return step
+
+
 async def _act(action: ActionContext) -> ActionResult:
+    action.step = await _with_holders(action.step, action.resolver)
     name, targets = action.step.action, action.step.args.get("targets") or ()
     try:
         on_pods = name in ON_PODS and names_pods(targets)

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
-from cluster._base.errors import UsageError
+from cluster._base.errors import StatusError, UsageError
 from cluster._kubernetes.api.kinds import KINDS, Kind, index_by_name, lookup
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
@@ -28,3 +29,17 @@ async def kind_named(client: Client, word: str) -> Kind:
     except UsageError:
         definitions = (await client.list("CustomResourceDefinition"))["items"]
     return lookup(word, index_by_name([*KINDS.values(), *custom_kinds(definitions)]))
+
+
+async def defined_kind(client: Client, obj: Mapping[str, Any]) -> Kind:
+    """Returns the kind of a custom resource. Raises StatusError NotFound if the cluster does not serve it."""
+    definitions = (await client.list("CustomResourceDefinition"))["items"]
+    group = obj["apiVersion"].rpartition("/")[0]
+    kinds = custom_kinds([each for each in definitions if each["spec"]["group"] == group])
+    if found := next(
+        (each for each in kinds if (each.kind, each.api_version) == (obj["kind"], obj["apiVersion"])), None
+    ):
+        return found
+    served = ", ".join(f"{each.kind} of {each.api_version}" for each in kinds)
+    remedy = f"there are {served}" if served else "put its CustomResourceDefinition or its chart before it"
+    raise StatusError("NotFound", f"the cluster has no kind {obj['kind']} of {obj['apiVersion']}; {remedy}")

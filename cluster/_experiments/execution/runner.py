@@ -111,6 +111,7 @@ class Runner:
         elif self.context.spec.replace and self.context.has_apiservers:
             await cluster_hosts.wait_controllers(await self.context.client(), self.context.spec)
         await cluster_setup.start_addons(self.context, self._observer)
+        await cluster_setup.install_charts(self.context)
         await cluster_setup.apply_objects(self.context)
 
     def _start_inspector(self) -> None:
@@ -378,5 +379,5 @@ def _estimated_duration(scenario: Scenario) -> float:
             seconds += total(step.steps) + step.every * step.repeat + (step.within if step.until else 0.0)
         return seconds
 
-    steady = scenario.steady
-    return 60.0 + steady.within + steady.after + scenario.settle + scenario.seconds + total(scenario.timeline)
+    steady, start = scenario.steady, 60.0 + sum(each.within for each in scenario.shape.charts)
+    return start + steady.within + steady.after + scenario.settle + scenario.seconds + total(scenario.timeline)

@@ -28,7 +28,7 @@ def unmatched(condition: Condition, kind: str, events: Sequence[ObjectEvent]) ->
         case "endpoints":
             return _absent("Service", name, "default", events)
         case "lease":
-            return _absent(kind, name, "kube-system", events)
+            return _absent(kind, name, None, events)
         case "event":
             word, _, rest = where.partition("/")
             about = lookup(word).kind if where else ""

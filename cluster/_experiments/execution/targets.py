@@ -10,6 +10,7 @@ import difflib
 import math
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
 from random import Random
 from typing import Any, Literal
 
@@ -19,9 +20,10 @@ from cluster._base.name_ranges import listed
 from cluster._experiments.execution import pod_answers
 from cluster._experiments.execution.observer import Observer, leader_of
 from cluster._experiments.scenario.model import PodQuery, Target, TargetTerm
-from cluster._experiments.scenario.target import LEASES, describe, is_selector, or_pod, parse
+from cluster._experiments.scenario.target import LEASES, describe, is_selector, may_be_pod, or_pod, parse
 from cluster._kubernetes.api.coordination.holder import holder_of
-from cluster._kubernetes.api.meta import deleting, labels_of, name_of, namespace_of
+from cluster._kubernetes.api.coordination.holding_pods import holding_pods, leases_named
+from cluster._kubernetes.api.meta import deleting, key_of, labels_of, name_of, namespace_of
 from cluster._kubernetes.api.pod_selectors import parse_pods, split_namespace
 from cluster._kubernetes.topology import upstream_programs
 from cluster._world.faults import POD
@@ -212,7 +214,7 @@ class TargetResolver:
                     remedy = (
                         "name its pod or its machine; `up --replace scheduler=upstream` makes kube-scheduler a host"
                     )
-                    text = f"the Lease is held by {name!r}, which is no host of this cluster"
+                    text = f"the Lease is held by {name!r}, which is no host or pod of this cluster"
                     raise UsageError(text, place=target.text, remedy=remedy, status=1)
 
     def _convert(self, names: Sequence[str], want: TargetKind) -> list[str]:
@@ -311,7 +313,31 @@ class TargetResolver:
 
     async def holder(self, lease: str) -> Sequence[str]:
         await self.observer.load("Lease")
-        return [holder_of(self.observer.object("Lease", lease, "kube-system"))]
+        leases = leases_named(lease, self.observer.objects("Lease"))
+        if len(leases) > 1:
+            remedy = f"one of {listed([f'holder:{key_of(each)}' for each in leases])}"
+            raise UsageError(f"several namespaces have a Lease {lease}", place=f"holder:{lease}", remedy=remedy)
+        identity = holder_of(leases[0] if leases else None)
+        if not identity or identity in self._hosts or identity in self._machines():
+            return [identity]
+        await self.observer.load("Pod")
+        pods = holding_pods(leases[0], self.observer.objects("Pod"))
+        if len(pods) > 1:
+            text = f"the Lease is held by {identity!r}, which fits {listed(list(map(key_of, pods)))}"
+            raise UsageError(text, place=f"holder:{lease}", remedy="name the pod by its labels", status=1)
+        return [self._pod_name(pods[0]) if pods else identity]
+
+    async def with_holders(self, target: Target) -> Target:
+        """Returns the target with the name of each pod or host that holds a Lease of the user's now. An action does
+        different things to the two, and chooses by the terms of its targets."""
+        terms = []
+        for term in target.included:
+            if may_be_pod(term):
+                [name] = await self.resolve([Target(describe(term), (term,))], self.context.rng("one"), "ends")
+                terms.append(TargetTerm("pod" if name.startswith(POD) else "name", name.removeprefix(POD)))
+            else:
+                terms.append(term)
+        return replace(target, included=tuple(terms))
 
     async def node_of(self, pod: str) -> Sequence[str]:
         return [_most_frequent(await self._node_of_each(pod))]
@@ -402,7 +428,7 @@ NONE_FOUND: Mapping[str, str] = {
     "minority-with-leader": "the store has no leader now",
     "follower": "no member of the store follows a leader now",
     "followers": "no member of the store follows a leader now",
-    "holder": "no host holds the Lease {} now",
+    "holder": "no host or pod holds the Lease {} now",
     "apiserver-of": "{} has sent no request to an apiserver yet",
     "store-of": "{} has sent no request to the store yet",
     "pod": "no pod {} is on a node now",

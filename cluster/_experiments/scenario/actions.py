@@ -39,6 +39,7 @@ FieldType = Literal[
     "client",
     "scheduler",
     "members",
+    "charts",
     "conditions",
     "objects",
     "workloads",

@@ -22,7 +22,7 @@ from dataclasses import replace
 
 from cluster._base.cluster_names import MEMBERS, split
 from cluster._base.errors import UsageError
-from cluster._experiments.scenario import pod_query, target
+from cluster._experiments.scenario import object_condition, pod_query, target
 from cluster._experiments.scenario.condition_subjects import OF_THE_WHOLE, SUBJECTS, Predicate
 from cluster._experiments.scenario.model import Condition
 from cluster._kubernetes.api.pod_selectors import TERM, union_of
@@ -76,6 +76,8 @@ def _without_qualifiers(said: str, cluster: str, written: str) -> tuple[str, str
 
 
 def _parse(said: str, written: str) -> Condition:
+    if of_object := object_condition.parse(said, written):
+        return replace(of_object, name=_checked_name("object", of_object.name, written))
     if match := _POD_PRINTS.fullmatch(said):
         name, asked = _checked_name("pod", match["name"], written), pod_query.query_of(match, written)
         return Condition(written, "pod", name, "prints", negated=bool(match["negated"]), query=asked)
@@ -254,6 +256,8 @@ def _unsaid(written: str, subject: str, rest: list[str]) -> UsageError:
     if said in counted or not said:
         example = predicates[said].example if said else _example(subject)
         return UsageError(f"{written!r} does not say how it should be", remedy=f"such as `{example}`")
+    if subject == "object" and said.startswith("is "):
+        return UsageError(f"{said!r} cannot be said of any object", remedy=f"write `has condition {rest[-1]}`")
     metric = compared[1] if compared and compared[1] else said
     if predicates.get(metric) is not None and predicates[metric].takes == "word":
         return UsageError(

@@ -18,7 +18,7 @@ OPERATORS = ("=", "!=", "<", "<=", ">", ">=")
 @dataclass(frozen=True, slots=True)
 class Predicate:
     doc: str
-    takes: Literal["", "number", "word", "output"] = ""
+    takes: Literal["", "number", "word", "output", "type", "path"] = ""
     example: str = ""
     """A whole condition."""
 
@@ -162,8 +162,20 @@ SUBJECTS: Mapping[str, Subject] = {
         name="LEASE",
     ),
     "object": Subject(
-        "any object, as deployment/nginx",
-        {"exists": Predicate("there is such an object", "", "object configmap/settings exists")},
+        "any object, also a custom resource, as KIND/NAME or KIND/NAMESPACE/NAME",
+        {
+            "exists": Predicate("there is such an object", "", "object configmap/settings exists"),
+            "has condition": Predicate(
+                "that condition is True, or has the given status",
+                "type",
+                "object deployment/nginx has condition Available",
+            ),
+            "has": Predicate(
+                "that JSONPath finds a value, or one that compares so",
+                "path",
+                "object namespace/default has .status.phase = Active",
+            ),
+        },
         name="KIND/NAME",
     ),
     "event": Subject(

@@ -16,10 +16,10 @@ from cluster._base.errors import UsageError
 from cluster._experiments.scenario import condition, federation, scheduler_file, target
 from cluster._experiments.scenario.actions import LONGEST, FieldSpec
 from cluster._experiments.scenario.condition_subjects import OF_THE_WHOLE
-from cluster._experiments.scenario.model import Condition, MemberShape, OwnClient, Program, Target
+from cluster._experiments.scenario.model import Chart, Condition, MemberShape, OwnClient, Program, Target
 from cluster._experiments.scenario.parse_context import ParseContext
 from cluster._experiments.scenario.ready_clients import READY_CLIENTS
-from cluster._experiments.scenario.sections import CLIENT, MEMBER
+from cluster._experiments.scenario.sections import CHART, CLIENT, MEMBER
 from cluster._experiments.scenario.yaml_source import YamlPart, null_part, suggest
 
 INVALID = object()
@@ -321,6 +321,15 @@ def _client(_: FieldSpec, part: YamlPart, reading: ParseContext) -> OwnClient:
     return OwnClient(**found, folder=str(reading.folder.absolute()) if reading.folder else "")
 
 
+def _charts(_: FieldSpec, part: YamlPart, reading: ParseContext) -> tuple[Chart, ...]:
+    items = part.items() if part.is_list else [part]
+    if wrong := next((item for item in items if not item.is_mapping), None):
+        remedy = "such as {chart: ./charts/db, release: db}"
+        raise UsageError(f"{wrong.describe_type()} where a mapping is meant", remedy=remedy)
+    found = [(parse_mapping(CHART, item, reading), item.place) for item in items]
+    return tuple(Chart(**each, place=place) for each, place in found if {"chart", "release"} <= each.keys())
+
+
 def _check_variables(use: str, env: YamlPart, reading: ParseContext) -> None:
     """Notes a problem for each variable that the ready client would ignore."""
     own, of_library = READY_CLIENTS[use].variables, READY_CLIENTS[use].library_variables
@@ -359,4 +368,5 @@ _READERS: Mapping[str, Callable[[FieldSpec, YamlPart, ParseContext], Any]] = {
     "client": _client,
     "scheduler": _scheduler,
     "members": _members,
+    "charts": _charts,
 }

@@ -137,8 +137,8 @@ def find(path: str | Path) -> Path:
     if file.is_file():
         return file
     names = listed() | shelf()
-    names |= {f"scale/{file.stem}": file for file in SHIPPED.glob("scale/*.yaml")}  # minutes each: by name only
-    names |= {f"hunt/{file.stem}": file for file in SHIPPED.glob("hunt/*.yaml")}
+    for folder in ("scale", "hunt", "operator"):  # these take minutes or need helm, so they are not listed
+        names |= {f"{folder}/{file.stem}": file for file in SHIPPED.glob(f"{folder}/*.yaml")}
     if str(path) in names:
         return names[str(path)]
     if file.is_dir():

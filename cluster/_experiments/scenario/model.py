@@ -132,6 +132,21 @@ class MemberShape:
 
 
 @dataclass(frozen=True, slots=True)
+class Chart:
+    """A Helm chart to install. Its inline `values` win over those of its `files`."""
+
+    chart: str
+    release: str
+    namespace: str = "default"
+    version: str = ""
+    files: tuple[str, ...] = ()
+    values: Mapping[str, Any] = field(default_factory=dict)
+    wait: bool = True
+    within: float = 300.0
+    place: str = field(default="", compare=False)
+
+
+@dataclass(frozen=True, slots=True)
 class ClusterShape:
     """The cluster. `only`: "store" starts the members of the store alone, "cluster" all. `objects`: manifests (paths,
     from the scenario's folder or `scenarios/manifests`, and inline objects) that are applied before the steady state.
@@ -168,6 +183,7 @@ class ClusterShape:
     """Whether volumes know what was synced. With None they do if a fault of the timeline needs it."""
     pod_network: str | None = None
     """`loopback` or `private`. With None a new cluster gets `loopback`, and a running one may have either."""
+    charts: tuple[Chart, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

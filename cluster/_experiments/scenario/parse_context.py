@@ -161,15 +161,16 @@ def _federation_kind(obj: Mapping[str, Any]) -> Kind | None:
 
 
 def _object(part: YamlPart) -> Mapping[str, Any]:
-    from cluster._kubernetes.api.kinds import (
-        kind_for_object,  # the API's tables are felt, and many scenarios have no objects
-    )
+    # The API's tables are slow to import, and many scenarios have no objects.
+    from cluster._kubernetes.api.kinds import KINDS, kind_for_object, may_be_custom
 
     obj = part.data()
     if not isinstance(obj, dict):
         raise UsageError(f"{part.describe_type()} where an API object is meant", place=part.place)
     try:
-        if not custom_kind(obj):
+        group = str(obj.get("apiVersion")).rpartition("/")[0]
+        # Only the running cluster knows the other kinds, because a chart or an operator may define them.
+        if not custom_kind(obj) and (not may_be_custom(obj) or any(group == each.group for each in KINDS.values())):
             kind_for_object(obj)
     except UsageError as error:
         raise UsageError(str(error.args[0]), place=part.place, remedy=error.remedy) from None

@@ -200,6 +200,8 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
         reading.problems.add(given["addons"], "add-ons in a cluster of the store alone", "only: cluster")
     if found.get("only") == "store" and "scheduler" in found:
         reading.problems.add(given["scheduler"], "a scheduler in a cluster of the store alone", "only: cluster")
+    if found.get("only") == "store" and found.get("charts"):
+        reading.problems.add(given["charts"], "a chart in a cluster of the store alone", "only: cluster")
     if "options" in found:
         engine = found.get("engine", ClusterShape().engine)
         found["options"] = _store_options(found["options"], given["options"], engine, reading)

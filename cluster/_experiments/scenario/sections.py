@@ -57,6 +57,7 @@ CLUSTER: Mapping[str, FieldSpec] = {
     ),
     "engine": FieldSpec("word", "store engine; etcd needs real processes", ClusterShape().engine, choices=ENGINES),
     "replace": FieldSpec("mapping", "Kubernetes' programs: {scheduler: upstream, controller-manager: upstream}", {}),
+    "charts": FieldSpec("charts", "Helm charts, which are installed in their order before the objects", ()),
     "objects": FieldSpec("objects", "applied before the steady state: manifests (paths) and inline objects", ()),
     "options": FieldSpec("mapping", "options of the store's members, such as snapshotEntries", {}),
     "journal": FieldSpec(
@@ -91,6 +92,17 @@ MEMBER: Mapping[str, FieldSpec] = {
     "region": FieldSpec("word", "`spec.region` of its Cluster", ""),
     "zones": FieldSpec("words", "`spec.zones` of its Cluster", ()),
     "objects": FieldSpec("objects", "applied to the member itself, before those of the hub", ()),
+}
+
+CHART: Mapping[str, FieldSpec] = {
+    "chart": FieldSpec("text", "a folder or an archive, or any other name that `helm install` takes", required=True),
+    "release": FieldSpec("word", "name of the release", required=True),
+    "namespace": FieldSpec("word", "its namespace, which is created if it is absent", "default"),
+    "version": FieldSpec("text", "version of a chart from a repository; default: the newest", ""),
+    "files": FieldSpec("words", "files of values", ()),
+    "values": FieldSpec("mapping", "values that win over those of the files", {}),
+    "wait": FieldSpec("flag", "go on only when its pods are ready; turn it off if they need `objects`", True),
+    "within": FieldSpec("duration", "time limit of the installation", 300.0, least=1),
 }
 
 WORKLOAD: Mapping[str, FieldSpec] = {

@@ -116,7 +116,7 @@ def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
     needs += [("proc",) for workload in scenario.workloads if workload.client]
     needs += [ACTIONS[step.action].worlds for step in walk_steps(scenario.timeline)]
     needs += [("proc",) for name in scenario.shape.addons if name in POD_ADDONS]
-    needs += [("proc",)] if scenario.real_images or programs_of(scenario.shape) else []
+    needs += [("proc",)] if scenario.real_images or scenario.shape.charts or programs_of(scenario.shape) else []
     needs += [("proc",) for _ in queries(scenario)]
     needs += [("sim",) for _ in inspection.users(scenario)]
     return tuple(world for world in scenario.worlds if all(world in worlds for worlds in needs))

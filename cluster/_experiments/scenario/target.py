@@ -82,7 +82,9 @@ ROLES: Mapping[str, Role] = {
     ),
     "follower": Role("one follower of the store", "follower:store", "store", ("store",), needs="store"),
     "followers": Role("every follower of the store", "followers:store", "store", ("store",), needs="store"),
-    "holder": Role("the host that holds a Lease", "holder:kube-scheduler", "LEASE", needs="leases"),
+    "holder": Role(
+        "the host or the pod that holds a Lease ([NAMESPACE/]NAME)", "holder:kube-scheduler", "LEASE", needs="leases"
+    ),
     "apiserver-of": Role(
         "the apiserver that a host (or leader:..., holder:...) talks to",
         "apiserver-of:kubelet-2",
@@ -340,6 +342,11 @@ def describe(atom: TargetTerm) -> str:
 
 def is_pod(term: TargetTerm) -> bool:
     return ROLES[term.role].gives == "pods" and not term.machine
+
+
+def may_be_pod(term: TargetTerm) -> bool:
+    """Returns whether it is the holder of a Lease of the user's, which only a running cluster can show to be a pod."""
+    return term.role == "holder" and not term.machine and term.arg.removeprefix("kube-system/") not in LEASES.values()
 
 
 def names_pods(targets: Iterable[Target]) -> bool:

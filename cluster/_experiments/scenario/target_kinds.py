@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from cluster._base.cluster_names import HUB, split
 from cluster._experiments.scenario.actions import ACTIONS, DISK_FAULTS
 from cluster._experiments.scenario.model import Step, Target, TargetTerm
-from cluster._experiments.scenario.target import COMPONENTS, ROLES, describe, is_pod
+from cluster._experiments.scenario.target import COMPONENTS, ROLES, describe, is_pod, may_be_pod
 from cluster._world.container_rules import DAMAGES, SYNC_WAYS
 
 ON_WORKERS = ("leave", "cordon", "drain")
@@ -97,7 +97,7 @@ def damages_once(step: Step) -> bool:
 def _may_have_containers(term: TargetTerm) -> bool:
     if term.role in ("all", "cluster") or (term.machine and not kind_of(term)):
         return term.arg != HUB
-    return kind_of(term) in ("pod", "worker")
+    return kind_of(term) in ("pod", "worker") or may_be_pod(term)
 
 
 def _terms(targets: Iterable[Target]) -> list[TargetTerm]:
@@ -108,7 +108,7 @@ def refusals(step: Step) -> Iterator[Refusal]:
     """Yields what is wrong with the kinds of an entry's targets."""
     name = ON_MEMBERS.get(step.action, "targets")
     terms = _terms(step.args.get(name) or ())
-    if not terms:
+    if not terms or any(map(may_be_pod, terms)):  # the injector asks again when it knows the holder
         return
     if step.action in ONLY_ON_PODS:
         if not all(map(is_pod, terms)):

@@ -26,6 +26,7 @@ from cluster._experiments.scenario.model import (
     Workload,
 )
 from cluster._experiments.scenario.sections import (
+    CHART,
     CLIENT,
     CLUSTER,
     FORMAT,
@@ -200,6 +201,7 @@ _WRITERS: Mapping[str, Callable[[Any], Any]] = {
     "number": _number,
     "cores": _number,
     "client": lambda client: _fields(CLIENT, {name: getattr(client, name) for name in CLIENT}),
+    "charts": lambda charts: [_fields(CHART, asdict(each)) for each in charts],
     "members": lambda members: {name: member_fields(shape) for name, shape in members.items()},
     "condition": lambda condition: condition.text,
     "conditions": lambda conditions: [c.text for c in conditions],

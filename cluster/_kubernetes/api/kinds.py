@@ -107,6 +107,15 @@ def lookup(word: str, words: Mapping[str, Kind] = _WORDS) -> Kind:
     raise UsageError(f"the server doesn't have a resource type {word!r}", place=word, remedy=remedy)
 
 
+def may_be_custom(obj: Mapping[str, Any]) -> bool:
+    """Whether the kind may be a custom resource, which only the cluster knows: their groups have a dot."""
+    name, version = obj.get("kind"), obj.get("apiVersion")
+    if not isinstance(name, str) or not name or not isinstance(version, str):
+        return False
+    group = version.rpartition("/")[0]
+    return "." in group and (name not in KINDS or KINDS[name].group != group)
+
+
 def kind_for_object(obj: Mapping[str, Any], kinds: Mapping[str, Kind] = KINDS) -> Kind:
     """The kind that the fields `kind` and `apiVersion` of an object name. UsageError if there is none."""
     name, version = obj.get("kind"), obj.get("apiVersion")

@@ -15,6 +15,7 @@ from typing import Any
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.kinds import custom_kinds
 from cluster._kubernetes.api.kinds import KINDS, Kind, index_by_name, kind_for_object, lookup
+from cluster._kubernetes.api.kinds import may_be_custom as may_be_custom
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
 
@@ -88,15 +89,6 @@ class KindTable:
             remedy = f"did you mean {near[0]!r}?"
         text = f'no matches for kind "{name}" in version "{version}"'
         raise UsageError(text, place="apiVersion" if versions else "kind", remedy=remedy)
-
-
-def may_be_custom(obj: Mapping[str, Any]) -> bool:
-    """Whether the kind may be a custom resource, which only the cluster knows: their groups have a dot."""
-    name, version = obj.get("kind"), obj.get("apiVersion")
-    if not isinstance(name, str) or not name or not isinstance(version, str):
-        return False
-    group = version.rpartition("/")[0]
-    return "." in group and (name not in KINDS or KINDS[name].group != group)
 
 
 BUILT_IN = KindTable()

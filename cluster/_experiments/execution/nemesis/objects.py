@@ -2,24 +2,28 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._experiments.execution.kinds import kind_named
+from cluster._experiments.execution.kinds import defined_kind, kind_named
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, change, join_names
 from cluster._experiments.execution.targets import select_amount
 from cluster._experiments.scenario.model import Target
 from cluster._experiments.scenario.parse_context import custom_kind
 from cluster._experiments.scenario.target import parse_amount
-from cluster._kubernetes.api.kinds import KINDS, Kind
+from cluster._kubernetes.api.kinds import KINDS, Kind, may_be_custom
 from cluster._kubernetes.api.meta import deleting, key_of, name_of, namespace_of, revision_of
 from cluster._kubernetes.client.cache import is_removed
 from cluster._kubernetes.client.client import Client, strict_validation
 from cluster._world.faults import POD
 
 Object = Mapping[str, Any]
+_RETRY_DELAY = 0.5
+_ESTABLISHING = 10.0
+"""Seconds for which the objects after a CustomResourceDefinition wait until its kind is served."""
 
 
 class Write(NamedTuple):
@@ -64,20 +68,43 @@ async def apply_all(client: Client, objects: Sequence[Object], place: str) -> li
     return [write.name for write in await write_all(client, objects, place)]
 
 
-async def write_all(client: Client, objects: Sequence[Object], place: str) -> list[Write]:
-    done = []
-    for obj in objects:
-        kind = KINDS.get(str(obj.get("kind"))) or custom_kind(obj)
-        if kind is None:
-            raise UsageError(f"unknown kind {obj.get('kind')!r}", place=place, remedy=f"one of {', '.join(KINDS)}")
+async def write_all(client: Client, objects: Sequence[Object], place: str, patience: float = 0.0) -> list[Write]:
+    """Creates or patches each object. For `patience` seconds in all, it waits for an operator that is starting: for the
+    kinds that it defines, and for its webhooks to answer."""
+    loop, done, kinds = asyncio.get_running_loop(), list[Write](), dict[tuple[str, str], Kind]()
+    end = loop.time() + patience
+    while len(done) < len(objects):
+        obj = objects[len(done)]
+        key = str(obj.get("apiVersion")), str(obj.get("kind"))
         try:
-            done.append(Write(kind, None, await client.create(dict(obj), validation=strict_validation(obj))))
+            kinds[key] = kinds.get(key) or await _kind_of(client, obj, place)
+            done.append(await _write(client, kinds[key], obj))
         except StatusError as error:
-            if error.reason != "AlreadyExists":
+            may_pass = error.reason == "InternalError" or (error.reason == "NotFound" and may_be_custom(obj))
+            if not may_pass or loop.time() >= end:
                 raise
-            namespace = (namespace_of(obj) or "default") if kind.namespaced else ""
-            done.append(await _patch(client, kind, name_of(obj), namespace, obj))
+            await asyncio.sleep(_RETRY_DELAY)
+        else:
+            if obj["kind"] == "CustomResourceDefinition":
+                end = max(end, loop.time() + _ESTABLISHING)
     return done
+
+
+async def _kind_of(client: Client, obj: Object, place: str) -> Kind:
+    if may_be_custom(obj):
+        return custom_kind(obj) or await defined_kind(client, obj)
+    if (kind := KINDS.get(str(obj.get("kind")))) is None:
+        raise UsageError(f"unknown kind {obj.get('kind')!r}", place=place, remedy=f"one of {', '.join(KINDS)}")
+    return kind
+
+
+async def _write(client: Client, kind: Kind, obj: Object) -> Write:
+    try:
+        return Write(kind, None, await client.create(dict(obj), validation=strict_validation(obj)))
+    except StatusError as error:
+        if error.reason != "AlreadyExists":
+            raise
+    return await _patch(client, kind, name_of(obj), (namespace_of(obj) or "default") if kind.namespaced else "", obj)
 
 
 async def _patch(client: Client, kind: Kind, name: str, namespace: str, body: Object) -> Write:

@@ -6,6 +6,7 @@ faults      the faults with which each part begins, and what they struck
 scenes      what was seen when a condition failed
 outages     when an application did not answer, which clients got what, and what was behind it
 own_clients why a client of the user could not work, and what happened around a violation that it saw
+operators   the webhooks whose calls failed, and the Leases whose holders were struck
 pod_network lines of logs that point to the pod network `loopback` as the cause
 pods        the pods that were not well, Warning Events, and the ends of logs
 services    the history of each Service's endpoints, and mistakes in a Service
@@ -21,6 +22,7 @@ from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.history.members import cluster_of_client
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.counterexample import valid_indexes
+from cluster._experiments.report.explanation.operators import leaders, webhooks
 from cluster._experiments.report.explanation.outages import outages
 from cluster._experiments.report.explanation.own_clients import client_problems, violations
 from cluster._experiments.report.explanation.pod_network import loopback_hints
@@ -32,7 +34,8 @@ __all__ = ["Section", "explain", "explanation_lines", "violation_times"]
 
 
 def explain(run: Run, verdict: Verdict) -> list[Section]:
-    """Returns the parts of the explanation. A run that holds has only its expected violations and its outages."""
+    """Returns the parts of the explanation. A run that holds has only its expected violations, its outages, and what
+    happened to operators."""
     holds = verdict.outcome == "holds"
     parts = _parts(run, holds) if run.members else {HUB: run}
 
@@ -42,10 +45,12 @@ def explain(run: Run, verdict: Verdict) -> list[Section]:
             section if name == HUB else replace(section, title=f"{section.title} in {name}") for name, section in found
         ]
 
+    of_operators = [*each(webhooks), *each(leaders)]
     if holds:
-        return each_log_once([*violations(run, verdict), *each(outages)])
+        return each_log_once([*violations(run, verdict), *each(outages), *of_operators])
     first = min(violation_times(run, verdict), default=None)
     seen = [*each(scenes), *each(outages)] or each(lambda part: last_scene(part, verdict, first))
+    seen += of_operators
     return each_log_once([*each(loopback_hints), *each(client_problems), *violations(run, verdict), *seen])
 
 

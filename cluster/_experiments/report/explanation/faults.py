@@ -57,7 +57,7 @@ def victims(
 ) -> Iterator[str]:
     """Yields which of the clients' machines, endpoints and connections the fault struck. `objects` are those at its
     start, and what happened after `until` is left out. A Service's only endpoint comes first."""
-    struck, known = _struck(fault), objects.by_kind("Pod")
+    struck, known = struck_by(fault), objects.by_kind("Pod")
     if own := sorted(struck.intersection(sites)):
         yield f"  It struck the clients' own machine: {some_of(own)}."
     for history in sorted(scope.services, key=lambda each: len(each.ready_at(fault.since)) != 1):
@@ -76,7 +76,7 @@ def victims(
     yield from _connections(fault, scope)
 
 
-def _struck(fault: InjectedFault) -> set[str]:
+def struck_by(fault: InjectedFault) -> set[str]:
     """Returns its targets. A partition names every side, and counts as striking all but a largest one."""
     if fault.action != "partition" or not fault.groups:
         return set(fault.targets)

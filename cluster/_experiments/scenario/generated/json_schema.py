@@ -14,6 +14,7 @@ from cluster._experiments.scenario.actions import ACTIONS, ActionSpec, FieldSpec
 from cluster._experiments.scenario.condition_subjects import SUBJECTS
 from cluster._experiments.scenario.parse_context import CheckSchemas
 from cluster._experiments.scenario.sections import (
+    CHART,
     CHECK,
     CLIENT,
     CLUSTER,
@@ -175,6 +176,7 @@ _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "mapping": lambda _: {"type": "object"},
     "scheduler": lambda _: {"type": ["string", "object"]},
     "members": _members,
+    "charts": lambda spec: _many(_object(CHART, spec.doc)),
     "nemesis": lambda spec: {"anyOf": [{"const": "all"}, _object(NEMESIS, spec.doc)]},
     "command": lambda _: {"type": "array", "items": _SCALAR, "minItems": 1},
     "program": lambda spec: {"anyOf": [{"type": "string", "pattern": r"\.py:"}, _TYPES["command"](spec)]},

@@ -18,6 +18,7 @@ from cluster._experiments.scenario.fields import format_bound
 from cluster._experiments.scenario.model import WORLDS
 from cluster._experiments.scenario.parse_context import CheckSchemas
 from cluster._experiments.scenario.sections import (
+    CHART,
     CHECK,
     CLIENT,
     CLUSTER,
@@ -32,6 +33,10 @@ from cluster._experiments.scenario.sections import (
 from cluster._experiments.scenario.target import AMOUNTS, ROLES
 
 _MARK = re.compile(r"(<!-- table: ([a-z-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
+
+_TAKES = {"": "", "number": " OP NUMBER", "word": " WORD", "output": ' TEXT for "COMMAND"'}
+_TAKES |= {"type": " TYPE[=STATUS]", "path": " JSONPATH [OP VALUE]"}
+"""What follows a predicate, as the table of conditions shows it."""
 
 
 def page(text: str, known: CheckSchemas) -> str:
@@ -141,7 +146,7 @@ def subjects() -> str:
     for name, subject in SUBJECTS.items():
         head = _head(name)
         for predicate, spec in subject.predicates.items():
-            takes = {"": "", "number": " OP NUMBER", "word": " WORD", "output": ' TEXT for "COMMAND"'}[spec.takes]
+            takes = _TAKES[spec.takes]
             rows.append([_code(f"{head} {predicate}{takes}"), spec.doc, _code(spec.example)])
     return _table(["condition", "what holds, or what is counted", "example"], rows)
 
@@ -176,6 +181,7 @@ TABLES: Mapping[str, Callable[[], str]] = {
     "member": lambda: _fields(MEMBER),
     "workload": lambda: _fields(WORKLOAD),
     "workloads": workloads,
+    "chart": lambda: _fields(CHART),
     "client": lambda: _fields(CLIENT),
     "nemesis": lambda: _fields(NEMESIS),
     "steady": lambda: _fields(STEADY),

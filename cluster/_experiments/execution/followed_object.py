@@ -1,0 +1,76 @@
+"""Follows the object that a condition looks into, so that a state between two looks is not missed."""
+
+from __future__ import annotations
+
+import asyncio
+
+from cluster._base.errors import StatusError, UsageError
+from cluster._experiments.execution.kinds import kind_named
+from cluster._experiments.scenario.model import Condition
+from cluster._experiments.scenario.object_condition import Reading, read
+from cluster._kubernetes.api.kinds import Kind
+from cluster._kubernetes.api.meta import Object, revision_of
+from cluster._kubernetes.client.client import Client
+
+_REPLAY_TIMEOUT = 5.0
+
+
+class FollowedObject:
+    """Has the latest `reading` of one wait, from the store's `revision`."""
+
+    def __init__(self, condition: Condition, kinds: dict[str, Kind]) -> None:
+        """`kinds` keeps the kinds by their names, since finding a custom one reads all definitions."""
+        self.reading = Reading(None, "it was not read")
+        self.revision = 0
+        self._condition, self._kinds = condition, kinds
+        self._word, _, rest = condition.name.partition("/")
+        self._namespace, _, self._name = rest.rpartition("/")
+        self._has_gap = self._has_compared = False
+
+    @property
+    def kind(self) -> Kind | None:
+        return self._kinds.get(self._word)
+
+    @property
+    def doubt(self) -> str:
+        """Why it is not certain that the condition has never held, or ""."""
+        if self._has_gap:
+            return "the run has missed some of its changes"
+        return "" if self._has_compared else self.reading.seen
+
+    async def look(self, client: Client) -> bool | None:
+        """Returns whether the object has what is asked for. Of its states since the last look, one in which the
+        condition holds is preferred."""
+        try:
+            kind = self._kinds[self._word] = self.kind or await kind_named(client, self._word)
+            states = await self._states(client, kind)
+        except (StatusError, UsageError) as error:  # an operator may yet define the kind
+            self.reading = Reading(None, str(error))
+            return None
+        negated = self._condition.negated
+        self.reading = Reading(None, f"there is no {kind.kind} {self._condition.name.partition('/')[2]}")
+        for state in states:
+            self.reading = read(self._condition, state)
+            self._has_compared |= not self.reading.is_vacuous
+            if negated and not self._has_compared:
+                self.reading = self.reading._replace(has=None)
+            if self.reading.has is (not negated):
+                break
+        return self.reading.has
+
+    async def _states(self, client: Client, kind: Kind) -> list[Object]:
+        namespace, fields = (self._namespace or "default") if kind.namespaced else "", f"metadata.name={self._name}"
+        listed = await client.list(kind.key, namespace, fields=fields)
+        since, self.revision = self.revision, revision_of(listed)
+        newest, passed = max(map(revision_of, listed["items"]), default=0), []
+        if 0 < since < newest:
+            watch = client.watch(kind.key, namespace, resource_version=str(since), fields=fields)
+            try:
+                async with asyncio.timeout(_REPLAY_TIMEOUT), watch as events:
+                    async for event in events:
+                        if revision_of(event["object"]) >= newest:
+                            break
+                        passed += [event["object"]] if event["type"] != "BOOKMARK" else []
+            except (StatusError, TimeoutError):
+                self._has_gap = True
+        return [*passed, *listed["items"]]

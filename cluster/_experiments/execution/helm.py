@@ -1,0 +1,67 @@
+"""Installs a scenario's charts with the user's own helm, so that hooks, `lookup` and the folder crds work as usual."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import math
+import os
+import shutil
+from contextlib import suppress
+from pathlib import Path
+
+from cluster._base.errors import StatusError, UsageError
+from cluster._experiments.scenario.model import Chart, Scenario
+
+_MARGIN = 30.0
+"""Seconds beyond a chart's limit after which helm is killed. Its own timeout is for each step, and gives the reason."""
+_MOST_SAID = 2000
+
+
+def refuse_impossible(scenario: Scenario) -> None:
+    """Raises UsageError if helm or a file of a chart is missing."""
+    folder = Path(scenario.folder)
+    for chart in scenario.shape.charts:
+        if shutil.which("helm") is None:
+            remedy = "install helm, or name manifests that you have rendered under cluster.objects"
+            raise UsageError("a chart needs helm, which is not on the PATH", place=chart.place, remedy=remedy)
+        is_local = chart.chart.startswith((".", "/")) or "/" not in chart.chart  # REPOSITORY/NAME has one
+        for name in (*[chart.chart] * is_local, *chart.files):
+            if not (folder / name).exists():
+                remedy = f"a path from the scenario's folder, {folder}"
+                raise UsageError(f"there is no file or folder {name!r}", place=chart.place, remedy=remedy)
+
+
+def command(chart: Chart) -> list[str]:
+    """Returns helm's command, which reads the inline values from its standard input."""
+    options = [f"--namespace={chart.namespace}", "--create-namespace", f"--timeout={math.ceil(chart.within)}s"]
+    options += ["--wait"] * chart.wait + [f"--version={chart.version}"] * bool(chart.version)
+    options += [f"--values={name}" for name in (*chart.files, "-")]
+    return ["helm", "upgrade", "--install", *options, "--", chart.release, chart.chart]
+
+
+def _environment(kubeconfig: Path) -> dict[str, str]:
+    if not kubeconfig.is_file():  # helm would then ask whatever listens on localhost:8080
+        raise StatusError("NotFound", f"helm needs {kubeconfig}, which is missing")
+    # These variables would lead helm to another cluster, in spite of the kubeconfig.
+    env = {name: value for name, value in os.environ.items() if not name.startswith("HELM_KUBE")}
+    return env | {"KUBECONFIG": str(kubeconfig.absolute())}
+
+
+async def install(chart: Chart, folder: str, kubeconfig: Path) -> None:
+    """Raises StatusError with helm's own words if it fails, and TimeoutError if it does not end."""
+    pipe, env = asyncio.subprocess.PIPE, _environment(kubeconfig)
+    helm = await asyncio.create_subprocess_exec(
+        *command(chart), stdin=pipe, stdout=asyncio.subprocess.DEVNULL, stderr=pipe, cwd=folder or None, env=env
+    )
+    try:
+        _, errors = await asyncio.wait_for(helm.communicate(json.dumps(chart.values).encode()), chart.within + _MARGIN)
+    except TimeoutError:
+        raise TimeoutError(f"{chart.place}: helm did not install {chart.release} within {chart.within:g} s") from None
+    finally:
+        with suppress(ProcessLookupError):
+            helm.kill()
+        await helm.wait()
+    if helm.returncode:
+        said = " ".join(errors.decode(errors="replace")[-_MOST_SAID:].split())
+        raise StatusError("BadRequest", f"{chart.place}: helm could not install {chart.release}: {said}")

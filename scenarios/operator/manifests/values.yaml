@@ -1,0 +1,3 @@
+replicas: 2
+leaseSeconds: 6
+failurePolicy: Fail
