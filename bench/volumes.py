@@ -1,6 +1,6 @@
 """Compares a tracked volume with a plain folder under PostgreSQL, Redis, cached reads and large writes.
 
-One pod runs this machine's programs, and has both on the same disk: an emptyDir with the medium Memory is a folder
+One pod runs this machine's programs, and has both on the same disk: its /dev/shm is a folder
 that no file server stands before. `--only` takes postgres, redis, read and write.
 """
 
@@ -26,7 +26,7 @@ from cluster._world.proc.volumes.servers import unavailable
 
 _PARTS = ("postgres", "redis", "read", "write")
 _POD = "disk"
-_TRACKED, _PLAIN = "/tracked", "/plain"
+_TRACKED, _PLAIN = "/tracked", "/dev/shm"
 _READ_MB, _WRITTEN_MB, _REQUESTS = 256, 1024, 20_000
 
 
@@ -104,8 +104,8 @@ def _servers_peak() -> float:
 
 
 async def _deploy() -> None:
-    mounts = [{"name": each[1:], "mountPath": each} for each in (_TRACKED, _PLAIN)]
-    volumes = [{"name": _TRACKED[1:], "emptyDir": {}}, {"name": _PLAIN[1:], "emptyDir": {"medium": "Memory"}}]
+    mounts = [{"name": _TRACKED[1:], "mountPath": _TRACKED}]
+    volumes = [{"name": _TRACKED[1:], "emptyDir": {}}]
     container = {"name": "main", "image": "capstan-bench:absent", "command": ["sleep", "86400"], "volumeMounts": mounts}
     # PostgreSQL refuses root, and wants a user that has a name.
     spec = {"containers": [container], "volumes": volumes, "securityContext": {"runAsUser": 65534}}

@@ -22,7 +22,7 @@ from nodes._kubelet.pod_dns import hostname_environment, resolver_environment
 from nodes._kubelet.podstate import LEAST_GRACE
 from nodes._kubelet.probes import with_address
 from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec, RuntimeFailure, Volume
-from nodes._kubelet.volumes import mounts_of, volumes_of, with_read_only_claims
+from nodes._kubelet.volumes import image_sources, mounts_of, volumes_of, with_read_only_claims
 
 CONFIG_ERROR = "CreateContainerConfigError"
 HOME = "default"
@@ -41,7 +41,9 @@ async def start_container(
     container waits. `volumes`: those of the pod that are mounted; None: read them now."""
     is_idle = container.get("image") == idling.IMAGE
     if not is_idle:
-        await _pull(context, pod, container)
+        await _pull(context, pod, container.get("image", ""), container.get("imagePullPolicy"))
+    for source in image_sources(pod, container):
+        await _pull(context, pod, source.get("reference", ""), source.get("pullPolicy"))
     try:
         if volumes is None:
             volumes = await _read_volumes(context, pod, container)
@@ -73,10 +75,9 @@ async def start_container(
     return started
 
 
-async def _pull(context: KubeletContext, pod: Object, container: Object) -> None:
-    image = container.get("image", "")
+async def _pull(context: KubeletContext, pod: Object, image: str, policy: str | None) -> None:
     try:
-        policy, secrets = container.get("imagePullPolicy") or "IfNotPresent", await _pull_secrets(context, pod)
+        policy, secrets = policy or "IfNotPresent", await _pull_secrets(context, pod)
         # A runtime of the user's may be older than the third argument.
         pull = context.runtime.pull
         pulled = await (pull(image, policy, secrets) if secrets else pull(image, policy))
@@ -142,6 +143,8 @@ async def _spec(
     for name in names:
         if name not in volumes:
             raise MissingReference(f'cannot find volume "{name}" to mount into container "{container["name"]}"')
+    # The runtime `container` sets HOSTNAME itself, and lets the image override it.
+    hostname = {} if context.config.runtime == "container" else hostname_environment(pod)
     return ContainerSpec(
         key_of(pod, container["name"], attempt),
         namespace,
@@ -149,7 +152,7 @@ async def _spec(
         container.get("image", ""),
         tuple(expand(word, env) for word in container.get("command") or ()),
         tuple(expand(word, env) for word in container.get("args") or ()),
-        {**resolver_environment(pod, context.config.cluster_dns), **hostname_environment(pod), **env},
+        {**resolver_environment(pod, context.config.cluster_dns), **hostname, **env},
         container.get("workingDir") or "",
         ip,
         quantity.resources((container.get("resources") or {}).get("limits")),

@@ -40,16 +40,10 @@ def isolation_of(pod: Object, container: Object, node: str, cluster_dns: str) ->
         stop_signal=(container.get("lifecycle") or {}).get("stopSignal") or "",
         message_path=container.get("terminationMessagePath") or "",
         message_from_log=container.get("terminationMessagePolicy") == "FallbackToLogsOnError",
-        sysctls=tuple(
-            (each["name"], each.get("value", "")) for each in security.get("sysctls") or () if is_of_network(each)
-        ),
+        sysctls=tuple((each["name"], each.get("value", "")) for each in security.get("sysctls") or ()),
         host_ports=() if spec.get("hostNetwork") else _host_ports(spec),
         privileged=bool(own.get("privileged")),
     )
-
-
-def is_of_network(sysctl: Object) -> bool:
-    return str(sysctl.get("name")).startswith(("net.", "net/"))
 
 
 def _host_ports(spec: Object) -> tuple[tuple[str, int, int], ...]:

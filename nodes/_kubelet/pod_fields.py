@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from typing import Any
 
 import cluster._kubernetes.api.core.kinds  # noqa: F401 - declares the pod's schema
+from cluster._kubernetes.api.core.sysctls import is_of_network
 from cluster._kubernetes.api.schema import REGISTRY, ListOf, Struct, Type
 from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
-from nodes._kubelet.isolation import is_of_network
 from nodes._kubelet.observed_state import Object
 
 EVENT_REASON = "FieldsNotApplied"
@@ -30,6 +30,7 @@ DONE: Mapping[str, str] = {
     "schedulingGates imagePullSecrets",
     "LocalObjectReference": "name",
     "PodOS": "name",
+    "Sysctl": "name value",
     "PodSchedulingGate": "name",
     "PodReadinessGate": "conditionType",
     "HostAlias": "ip hostnames",
@@ -77,8 +78,9 @@ DONE: Mapping[str, str] = {
     "TopologySpreadConstraint": "maxSkew topologyKey whenUnsatisfiable labelSelector minDomains nodeAffinityPolicy "
     "nodeTaintsPolicy matchLabelKeys",
     "VolumeMount": "name mountPath readOnly subPath subPathExpr",
-    "Volume": "name emptyDir hostPath configMap secret downwardAPI projected persistentVolumeClaim ephemeral",
-    "EmptyDirVolumeSource": "sizeLimit",
+    "Volume": "name emptyDir hostPath configMap secret downwardAPI projected persistentVolumeClaim ephemeral image",
+    "EmptyDirVolumeSource": "sizeLimit mode",
+    "ImageVolumeSource": "reference pullPolicy",
     "HostPathVolumeSource": "path type",
     "ConfigMapVolumeSource": "name defaultMode items optional",
     "SecretVolumeSource": "secretName defaultMode items optional",
@@ -96,7 +98,7 @@ DONE: Mapping[str, str] = {
 """By struct, the fields that are done with any value, unless the field that holds the struct is a gap."""
 
 REFUSED: Mapping[str, str] = {
-    "Volume": "nfs csi iscsi rbd cephfs glusterfs fc gitRepo image flexVolume awsElasticBlockStore azureDisk azureFile "
+    "Volume": "nfs csi iscsi rbd cephfs glusterfs fc gitRepo flexVolume awsElasticBlockStore azureDisk azureFile "
     "gcePersistentDisk vsphereVolume cinder flocker quobyte photonPersistentDisk portworxVolume scaleIO storageos",
 }
 """A pod that mounts such a volume does not start, and the Event FailedMount says why."""
@@ -153,7 +155,7 @@ BOTH, PROCESS, CONTAINER = ("container", "process"), ("process",), ("container",
 class Gap:
     """Fields, each as Struct.field, that `runtimes` do not apply. `when` narrows that down, for the manual.
     `asks_privately` takes the place of `asks` on the pod network `private`. With `by_entry` it is asked about each
-    entry of a list, since that network applies some of them."""
+    entry of a list, since some of them are applied."""
 
     fields: str
     runtimes: tuple[str, ...]
@@ -255,10 +257,11 @@ GAPS = (
     Gap(_security("seLinuxOptions") + " PodSecurityContext.seLinuxChangePolicy", BOTH, _NO_PROFILES),
     Gap(
         "PodSecurityContext.sysctls",
-        BOTH,
-        "the kernel's parameters are the machine's, except for those of the network with `--pod-network private`",
-        when="except for the network's on the pod network `private`",
-        asks_privately=lambda sysctl, spec: not is_of_network(sysctl),
+        CONTAINER,
+        "the network's parameters are the machine's, except with `--pod-network private`",
+        lambda sysctl, spec: is_of_network(sysctl["name"]),
+        "for the network's on the pod network `loopback`",
+        lambda sysctl, spec: False,
         by_entry=True,
     ),
     Gap("PodSpec.hostPID PodSpec.hostIPC", CONTAINER, "a pod always has its own processes and IPC"),
@@ -266,9 +269,11 @@ GAPS = (
     Gap("VolumeMount.recursiveReadOnly", BOTH, _PLAIN_MOUNTS, _other_than("Disabled", "IfPossible"), "for Enabled"),
     Gap("VolumeMount.bindMountOptions", BOTH, _PLAIN_MOUNTS),
     Gap(
-        "EmptyDirVolumeSource.medium EmptyDirVolumeSource.mode",
-        BOTH,
-        "an emptyDir is an ordinary folder on disk, which a reboot empties if the medium is Memory",
+        "EmptyDirVolumeSource.medium",
+        CONTAINER,
+        "there are no huge pages",
+        _other_than("Memory"),
+        "unless it is Memory",
     ),
     Gap("VolumeProjection.podCertificate VolumeProjection.clusterTrustBundle", BOTH, "no certificate file appears"),
     Gap(
@@ -298,6 +303,12 @@ GAPS = (
         PROCESS,
         "the variable HOSTNAME is set, but the host name stays the machine's",
         when="except on the variable HOSTNAME and on DNS",
+    ),
+    Gap("PodSecurityContext.sysctls", PROCESS, "the kernel's parameters are the machine's"),
+    Gap(
+        "EmptyDirVolumeSource.medium",
+        PROCESS,
+        "an emptyDir is an ordinary folder on disk, which a reboot empties if the medium is Memory",
     ),
     Gap("PodSpec.hostAliases", PROCESS, "/etc/hosts is the machine's"),
     Gap(
@@ -347,7 +358,7 @@ def _in_gap(gap: Gap, value: Any, path: str, spec: Object, private: bool) -> lis
     """Returns the paths of what is not applied of one field, each with the reason."""
     asks = (private and gap.asks_privately) or gap.asks
     is_granted = private and gap.why == _ONLY_OWN_NETWORK and _root_of_own_network(spec)
-    parts = {f"{path}[{at}]": each for at, each in enumerate(value)} if private and gap.by_entry else {path: value}
+    parts = {f"{path}[{at}]": each for at, each in enumerate(value)} if gap.by_entry else {path: value}
     return [(at, _BEYOND_OWN_NETWORK if is_granted else gap.why) for at, part in parts.items() if asks(part, spec)]
 
 

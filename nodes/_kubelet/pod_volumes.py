@@ -77,7 +77,7 @@ class PodVolumes:
             self._tasks.pop().cancel()
         self.first_attempt = False
         self._context.disks.release(self._worker.uid)
-        if self._worker.facts.evicted:
+        if self._worker.facts.evicted or any(each.in_memory for each in self.mounted.values()):
             self._context.spawn(self._free_space())
 
     async def _keep_mounted(self) -> None:
@@ -203,6 +203,7 @@ class PodVolumes:
 
     async def _free_space(self) -> None:
         for declared in mounted_volumes(self._worker.pod):
-            if declared.get("emptyDir") is not None:
+            source = declared.get("emptyDir")
+            if source is not None and (self._worker.facts.evicted or source.get("medium") == "Memory"):
                 with suppress(RuntimeFailure):  # what is left goes with the pod
                     await self._context.volume_store.erase(self._worker.uid, Volume(declared["name"]))

@@ -33,7 +33,7 @@ class Volume:
     """The contents of a volume. `files`: relative path to content, with the permissions of `modes` or else `mode`;
     None: a folder. That is the pod's own, unless it is a `disk` that travels (its handle), a `host_path` of the machine
     (with Kubernetes' `host_type`), or only the node's folder for a `claim`. A `capacity` limits its bytes. One that
-    is `in_memory` is on no disk."""
+    is `in_memory` is on no disk. One with an `image` has the files of that image."""
 
     name: str
     files: Mapping[str, bytes] | None = None
@@ -45,6 +45,9 @@ class Volume:
     host_type: str = ""
     capacity: int = 0
     in_memory: bool = False
+    image: str = ""
+    folder_mode: int = 0o777
+    """The permissions with which an emptyDir begins."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +84,7 @@ class Isolation:
     message_from_log: bool = False
     more_servers: tuple[str, ...] = ()
     sysctls: tuple[tuple[str, str], ...] = ()
-    """The pod's parameters of the network, each with its value."""
+    """The pod's kernel parameters, each with its value."""
     host_ports: tuple[tuple[str, int, int], ...] = ()
     """The ports of the node that lead to the pod, each as a protocol, the node's port and the pod's."""
     privileged: bool = False

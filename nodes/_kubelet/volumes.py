@@ -1,6 +1,7 @@
 """A pod's volumes as files, and where a container mounts them.
 
-emptyDir, hostPath, configMap, secret, downwardAPI, projected (tokens too) and claims. Others raise MissingReference.
+It knows emptyDir, hostPath, image, configMap, secret, downwardAPI, projected (tokens too) and claims. Others raise
+MissingReference.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from cluster._kubernetes.api import meta, quantity
+from cluster._kubernetes.api import meta, quantity, views
 from cluster._kubernetes.api.core.volume_validation import sources
 from cluster._kubernetes.api.core.volume_views import PROVISIONED_BY, attachable_name, claims_of, reachable_from
 from cluster._kubernetes.api.variables import names_in
@@ -103,7 +104,9 @@ def volume_of(pod: Object, volume: Mapping[str, Any], around: EnvironmentSources
             return Volume(name, claim=claim_folder(pod, use.claim))
     kind = next((word for word, value in volume.items() if word != "name" and value is not None), "emptyDir")
     if kind == "emptyDir":
-        return Volume(name, in_memory=_is_in_memory(volume))
+        return _empty_dir(pod, name, volume.get(kind) or {}, around)
+    if kind == "image":
+        return Volume(name, image=volume[kind].get("reference") or "")
     if kind == "hostPath":
         return _on_host(Volume(name), volume[kind])
     if kind not in (*FILE_SOURCES, "projected"):
@@ -123,8 +126,29 @@ def volume_of(pod: Object, volume: Mapping[str, Any], around: EnvironmentSources
     return Volume(name, files, mode=0o644 if mode is None else int(mode), modes=modes)
 
 
-def _is_in_memory(volume: Mapping[str, Any]) -> bool:
-    return bool((volume.get("emptyDir") or {}).get("medium") == "Memory")
+def _empty_dir(pod: Object, name: str, source: Mapping[str, Any], around: EnvironmentSources) -> Volume:
+    volume = Volume(name) if source.get("mode") is None else Volume(name, folder_mode=source["mode"])
+    if source.get("medium") != "Memory":
+        return volume
+    limits = quantity.bytes_of(source.get("sizeLimit") or "0"), _memory_limit(pod), around.allocatable.get("memory", 0)
+    return replace(volume, in_memory=True, capacity=min(filter(None, limits), default=0))
+
+
+def _memory_limit(pod: Object) -> int:
+    """Returns the bytes that the pod as a whole may use, or 0 if one of its containers may use any amount."""
+
+    def is_limited(holder: Mapping[str, Any]) -> bool:
+        return "memory" in ((holder.get("resources") or {}).get("limits") or ())
+
+    has_limit = is_limited(pod["spec"]) or all(map(is_limited, (*views.init_containers(pod), *views.containers(pod))))
+    return views.pod_limits(pod).get("memory", 0) if has_limit else 0
+
+
+def image_sources(pod: Object, container: Object) -> list[Object]:
+    """Returns the field `image` of each image volume that the container mounts."""
+    names = {mount["name"] for mount in container.get("volumeMounts") or ()}
+    declared = pod["spec"].get("volumes") or ()
+    return [volume["image"] for volume in declared if volume["name"] in names and volume.get("image") is not None]
 
 
 def on_disk(volume: Volume, persistent: Object, node: Object) -> Volume:

@@ -102,13 +102,15 @@ class ContainerFiles:
             return []
 
     def sources(self, spec: ContainerSpec) -> Iterator[tuple[Mount, Path]]:
-        """Sets up the volumes, and yields each mount with what it shows; outer mounts come first. Raises OSError."""
+        """Sets up the volumes, and yields each mount with what it shows; outer mounts come first. Those of images
+        are left out. Raises OSError."""
         volumes = {volume.name: volume for volume in spec.volumes}
         for volume in spec.volumes:
             if volume.files is not None or not self._volumes.place(spec.key.pod, volume).exists():
                 self._volumes.set_up(spec.key.pod, volume)
         for mount in sorted(spec.mounts, key=lambda mount: len(path_inside(Path(), mount.path).parts)):
-            yield mount, self._source(spec.key, volumes.get(mount.volume) or Volume(mount.volume), mount)
+            if not (volume := volumes.get(mount.volume) or Volume(mount.volume)).image:
+                yield mount, self._source(spec.key, volume, mount)
 
     def folder_of(self, pod: str, volume: Volume) -> str:
         return os.path.realpath(self._volumes.place(pod, volume))

@@ -20,6 +20,7 @@ from cluster._base.address_plan import AddressPlan, is_private
 from cluster._base.addresses import MACHINE_NAME
 from cluster._containers.images.catalogue import CATALOGUE, PATH
 from cluster._containers.images.registry import StoredImage
+from cluster._kubernetes.api.core.sysctls import is_of_ipc, is_of_network
 from cluster._world.proc.layout import NETNS_SOCKET
 from cluster._world.proc.leftovers import LAYER, PAUSE_FOLDER, WORK
 from cluster._world.proc.machine_resolver import machine_resolver
@@ -37,7 +38,9 @@ from nodes._kubelet.runtime import Container, ContainerKey, ContainerSpec, Isola
 from nodes._runtime.container_files import target_of
 from nodes._runtime.exit_messages import MESSAGE, termination_message
 from nodes._runtime.forked import RESOLVER, ForkedRuntime, Plan, console_words
+from nodes._runtime.hosts_file import pod_hosts_text
 from nodes._runtime.image_pull import unpack
+from nodes._runtime.image_volumes import image_binds, own_volumes
 from nodes._runtime.images import ImageProgram, built_program, id_of_running, program
 from nodes._runtime.kept import Kept
 from nodes._runtime.network_probes import SocketPipe
@@ -108,7 +111,8 @@ class ContainerRuntime(ForkedRuntime):
     def _network(self, spec: ContainerSpec) -> PodNetwork | None:
         if self._netns is None:
             return None
-        ports, sysctls = tuple(HostPort(*each) for each in spec.isolation.host_ports), spec.isolation.sysctls
+        ports = tuple(HostPort(*each) for each in spec.isolation.host_ports)
+        sysctls = tuple(each for each in spec.isolation.sysctls if is_of_network(each[0]))
         return PodNetwork(str(self._netns), spec.key.pod, self._machine, spec.ip, self._node_ip, sysctls, ports)
 
     async def _sandbox(
@@ -125,6 +129,7 @@ class ContainerRuntime(ForkedRuntime):
             capabilities=_capabilities(isolation, own_network=self._netns is not None and spec.ip != self._node_ip),
             network=self._network(spec),
             read_only=isolation.read_only_root,
+            sysctls=tuple(each for each in isolation.sysctls if is_of_ipc(each[0])),
         )
         _check_hostname(sandbox.hostname)
         if built is not None and real:
@@ -135,7 +140,9 @@ class ContainerRuntime(ForkedRuntime):
         try:
             await asyncio.to_thread(_make_layer, folder, None if real else built)
             own, sources = self._own_files(spec, sandbox.hostname), list(self._files.sources(spec))
-            return replace(sandbox, binds=(*own, *_binds(spec, sources))), self._files.on_disks(spec, sources)
+            binds = (*own, *_binds(spec, sources), *image_binds(spec, self._built))
+            sandbox = replace(sandbox, binds=binds, own_volumes=own_volumes(built, binds))
+            return sandbox, self._files.on_disks(spec, sources)
         except OSError as error:
             raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
 
@@ -145,11 +152,11 @@ class ContainerRuntime(ForkedRuntime):
         hostname = {"HOSTNAME": spec.isolation.hostname or spec.pod_name}
         if built is not None and built.layers:
             config = built.config
-            argv = (*spec.command, *spec.args) if spec.command else (*config.entrypoint, *(spec.args or config.cmd))
+            argv = config.command_line(spec.command, spec.args)
             if not argv:
                 raise RuntimeFailure("CreateContainerError", "no command specified: neither image nor manifest has one")
             given = {name: value for name, value in spec.env.items() if name not in RESOLVER.values()}
-            return ImageProgram(argv), {"PATH": PATH, **config.env, **hostname, **given, **marks}
+            return ImageProgram(argv), {"PATH": PATH, **hostname, **config.env, **given, **marks}
         # With HOME at the root, a volume at /data is still `data` and $HOME/data, as under the runtime `process`.
         own = {**self._own_variables(spec), **hostname, "HOME": "/"}
         ours = {**marks, "CAPSTAN_POD_IP": spec.ip, CONTAINED: "1"}
@@ -177,7 +184,7 @@ class ContainerRuntime(ForkedRuntime):
         plan = AddressPlan.around(self._node_ip or "127.0.0.1")
         texts = {
             "/etc/hostname": f"{hostname}\n",
-            "/etc/hosts": _hosts(isolation, hostname, spec.ip, plan),
+            "/etc/hosts": _hosts(spec, hostname, self._node_ip, plan),
             "/etc/resolv.conf": _resolver(isolation, plan),
         }
         binds = []
@@ -304,11 +311,9 @@ def _signal_number(name: str) -> int:
         raise RuntimeFailure("CreateContainerError", f"the stop signal {name!r} is unknown") from None
 
 
-def _hosts(isolation: Isolation, hostname: str, ip: str, plan: AddressPlan) -> str:
-    own = isolation.hosts or (("", (hostname,)),)
-    lines = [("127.0.0.1", ("localhost",)), ("::1", ("localhost", "ip6-localhost", "ip6-loopback")), *own]
-    lines.append((plan.as_pods_reach("127.0.0.1"), (MACHINE,)))
-    return "".join("\t".join((address or ip, *names)) + "\n" for address, names in lines)
+def _hosts(spec: ContainerSpec, hostname: str, node_ip: str, plan: AddressPlan) -> str:
+    own = [(address or spec.ip, names) for address, names in spec.isolation.hosts or (("", (hostname,)),)]
+    return pod_hosts_text((*own, (plan.as_pods_reach("127.0.0.1"), (MACHINE,))), host_network=spec.ip == node_ip)
 
 
 def _resolver(isolation: Isolation, plan: AddressPlan) -> str:

@@ -76,10 +76,9 @@ def built_program(image: StoredImage, command: Sequence[str], args: Sequence[str
     """Returns what runs for an image on a built-in base. If its files are below `home`, a word that names one of them
     by its full path gets that prefix."""
     config = image.config
-    line = [*command, *args] if command else [*config.entrypoint, *(args or config.cmd)]
     line = [
         f"{home}{word}" if home and word.startswith("/") and os.path.isfile(f"{image.files}{word}") else word
-        for word in line
+        for word in config.command_line(command, args)
     ]
     only_options = not line or line[0].startswith("-")
     chosen = program(config.base, (), line) if only_options else program(config.base, line, ())

@@ -39,6 +39,8 @@ class ProcessRuntime(ForkedRuntime):
 
     async def _plan(self, spec: ContainerSpec, built: StoredImage | None) -> Plan:
         home, name_server = self._files.home(spec.key), spec.env.get("CAPSTAN_NAMESERVER", "")
+        if name := next((volume.name for volume in spec.volumes if volume.image), ""):
+            raise _needs_containers(f'the image volume "{name}"')
         chosen, spec = self._program(spec, built)
         work = self._files.prepare(spec)
         if built is not None:
@@ -72,8 +74,7 @@ class ProcessRuntime(ForkedRuntime):
             refuse_machine_paths(spec, chosen.argv, spec.env)
             return chosen, spec
         if built.layers:
-            text = f'image "{spec.image}" needs the runtime `container`, and this cluster has `process`'
-            raise RuntimeFailure("CreateContainerError", f"{text}; `capstan doctor` says why, and what to do")
+            raise _needs_containers(f'image "{spec.image}"')
         home = self._files.home(spec.key)
         chosen = built_program(built, spec.command, spec.args, home)
         given = [word for word in chosen.argv if not word.startswith(f"{home}/")]  # those are the image's files
@@ -108,6 +109,11 @@ class ProcessRuntime(ForkedRuntime):
 
     def _exit_message(self, container: Container) -> str:
         return failure_hint(self._files, container)
+
+
+def _needs_containers(what: str) -> RuntimeFailure:
+    text = f"{what} needs the runtime `container`, and this cluster has `process`"
+    return RuntimeFailure("CreateContainerError", f"{text}; `capstan doctor` says why, and what to do")
 
 
 def _rlimits(limits: Mapping[str, int]) -> dict[int, tuple[int, int]]:

@@ -13,13 +13,17 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import os
+import stat
 from contextlib import suppress
 from pathlib import Path, PurePosixPath
 from urllib.parse import quote
 
+from cluster._containers.images.stack import Stack
 from cluster._world.proc.remove_tree import remove_tree
+from cluster._world.proc.volumes.memory import files_of
 from cluster._world.wire import pack
 from nodes._kubelet.runtime import RuntimeFailure, Volume
+from nodes._runtime.hosts_file import hosts_text
 
 VOLUMES, HOST, DISKS = ".volumes", ".host", ".disks"
 UNSYNCED = ".unsynced"
@@ -64,21 +68,27 @@ class VolumeFolders:
                 earlier.symlink_to(place)  # for pods that have it mounted
             if volume.host_path:
                 self._set_up_host_path(place, volume)
-            elif volume.files is None:
-                place.mkdir(parents=True, exist_ok=True)
-            else:
+            elif volume.files is not None:
                 _write_files(place, volume)
+            elif volume.claim or volume.disk:
+                place.mkdir(parents=True, exist_ok=True)
+            elif not volume.image and not place.is_dir():
+                place.mkdir(parents=True)
+                place.chmod(volume.folder_mode)
         except OSError as error:
             raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename or place}") from error
 
     def read(self, pod: str, volume: Volume, path: str, limit: int) -> bytes | None:
-        place = self.place(pod, volume).resolve()
-        file = Path(os.path.realpath(path_inside(place, path)))
+        place = Path(files_of(str(self.place(pod, volume))))
+        file = path_inside(place, path)
         try:
-            if not file.is_relative_to(place) or not file.is_file():
+            found = Stack([place]).find(path)  # no link leads it out of the volume
+            if found is None or not stat.S_ISREG(found.status.st_mode):
                 return None
-            with file.open("rb") as opened:
+            with open(found.source, "rb") as opened:
                 return opened.read(limit)
+        except NotADirectoryError:
+            return None
         except OSError as error:
             raise RuntimeFailure("CreateContainerConfigError", f"{error.strerror}: {file}") from error
 
@@ -95,6 +105,8 @@ class VolumeFolders:
         host, type = self._root / HOST, volume.host_type
         for name in USUAL_FOLDERS:
             (host / name).mkdir(parents=True, exist_ok=True)
+        with suppress(FileExistsError), (host / "etc/hosts").open("x") as hosts:
+            hosts.write(hosts_text())
         if not Path(os.path.realpath(place)).is_relative_to(host.resolve()):
             raise RuntimeFailure("CreateContainerError", f"a link leads {volume.host_path} out of {host}")
         if not place.exists():

@@ -2,14 +2,19 @@
 
 import itertools
 import os
+import signal
 import socket
+from pathlib import Path
 
 import pytest
 
+from cluster._containers.images.load import load
+from cluster._containers.images.registry import REGISTRY, Registry
 from cluster._world.interface import eventually
-from cluster._world.proc.sandbox import support
+from cluster._world.proc.sandbox import namespaces, support
 from nodes._kubelet.runtime import ContainerKey, ContainerSpec, Isolation, Mount, RuntimeFailure, Volume
 from nodes._runtime.container_runtime import ContainerRuntime
+from nodes._runtime.volume_folders import VolumeFolders
 from tests import debian_images
 from tests.proc import test_containers
 from tests.proc.harness import PATIENCE
@@ -284,5 +289,126 @@ def test_a_container_that_runs_once_ends_if_it_cannot_start(play):
         assert ended.message.startswith('exec: "/bin/migrat": no such file or directory')
         await bench.runtime.close()
         assert await bench.boot() == [ended]
+
+    play(scenario)
+
+
+def mounting(volume, *sub_paths):
+    """Returns the fields of a spec that has the volume at /v, and each of these parts of it below /parts."""
+    parts = (Mount(volume.name, f"/parts/{each}", each) for each in sub_paths)
+    return {"volumes": (volume,), "mounts": (Mount(volume.name, "/v"), *parts)}
+
+
+async def beside(bench, key, name, script, **more):
+    """Returns the words that a script prints in another container of the same pod."""
+    other = ContainerKey(key.pod, name, 0)
+    await bench.runtime.start(ContainerSpec(other, "default", "pod", "busybox", ("sh", "-c", script), ip=IP, **more))
+    await bench.ended(other)
+    return (await bench.log(other)).split()
+
+
+MEMORY = Volume("memory", in_memory=True, capacity=1 << 20)
+
+
+def memory_server(bench, key):
+    return Path(*(bench.root / key.pod / ".volumes/memory.tmpfs").readlink().parts[:3])
+
+
+def test_a_tmpfs_outlives_containers_and_the_kubelet_and_goes_with_its_pod(play, tmp_path):
+    async def scenario(bench):
+        script = f"stat -f -c %T /v; echo kept > /v/f; ln -s {tmp_path} /v/out; head -c 2000000 /dev/zero > /v/big"
+        ended, log = await bench.run("pod", REAL, "sh", "-c", script, **mounting(MEMORY))
+        assert (log.split()[0], ended.exit_code) == ("tmpfs", 1)
+        await bench.runtime.close()
+        await bench.boot()
+        key, script = ended.key, "cat /parts/f; stat -f -c %a /v; touch /parts/new/g; ls /v/new"
+        assert await beside(bench, key, "next", script, **mounting(MEMORY, "f", "new")) == ["kept", "0", "g"]
+        assert VolumeFolders(str(bench.root)).read(key.pod, Volume("memory"), "f", 9) == b"kept\n"
+        with pytest.raises(RuntimeFailure, match="a link leads the subPath out of the volume"):
+            await beside(bench, key, "astray", "true", **mounting(MEMORY, "out"))
+        mounts = memory_server(bench, key) / "mounts"
+        assert key.pod in mounts.read_text()
+        await bench.runtime.remove_pod(key.pod)
+        assert key.pod not in mounts.read_text()
+
+    play(scenario)
+
+
+def test_no_container_keeps_a_tmpfs_whose_server_was_killed(play):
+    async def scenario(bench):
+        key = await bench.start("pod", "busybox", "sleep", "1000", **mounting(MEMORY))
+        await beside(bench, key, "writer", "touch /v/f", **mounting(MEMORY))
+        assert (await bench.runtime.execute(key, ("ls", "/v"), PATIENCE)).stdout == b"f\n"
+        os.kill(int(memory_server(bench, key).name), signal.SIGKILL)
+        assert (await bench.ended(key)).exit_code == 137
+        assert await beside(bench, key, "next", "ls /v; stat -f -c %T /v", **mounting(MEMORY)) == ["tmpfs"]
+
+    play(scenario)
+
+
+def test_an_empty_dir_has_its_mode(prints):
+    volumes = (Volume("disk"), MEMORY, Volume("own", in_memory=True, folder_mode=0o1750))
+    mounts = tuple(Mount(each.name, f"/{each.name}") for each in volumes)
+    assert prints(REAL, "stat -c %a /disk /memory /own", volumes=volumes, mounts=mounts) == "777\n777\n1750\n"
+
+
+def test_a_sysctl_of_ipc_holds_in_its_pod_and_not_on_the_machine(prints):
+    file = Path("/proc/sys/kernel/msgmax")
+    before = file.read_text()
+    try:
+        assert prints(REAL, f"cat {file}", isolation=Isolation(sysctls=(("kernel.msgmax", "4321"),))) == "4321\n"
+    except RuntimeFailure as failure:
+        if "only the machine's root" not in failure.message:
+            raise
+        debian_images.missing("linux-image of a newer release")
+    assert file.read_text() == before
+
+
+@pytest.mark.parametrize("name", ["vm.no_such", "fs/mqueue/../no_such"])
+def test_a_sysctl_outside_of_ipc_is_never_written(name):
+    with pytest.raises(OSError, match="no such parameter of its own"):
+        namespaces.set_ipc_sysctls([(name, "1")])
+
+
+def test_the_hosts_file_is_the_kubelets_unless_the_nodes_is_mounted(prints):
+    assert prints(REAL, "head -n 1 /etc/hosts") == "# Kubernetes-managed hosts file.\n"
+    more = {"volumes": (Volume("v", host_path="/etc/hosts", host_type="File"),), "mounts": (Mount("v", "/etc/hosts"),)}
+    assert prints(REAL, "head -n 1 /etc/hosts", **more) == "127.0.0.1\tlocalhost\n"
+
+
+async def pull_new(bench, name, layers, **config):
+    (archive := bench.tree / "image.tar").write_bytes(debian_images.docker_archive(name, layers, **config))
+    load(Registry(bench.tree / ".capstan" / REGISTRY), archive)
+    await bench.runtime.pull(name)
+
+
+@BOTH
+def test_an_image_volume_shows_its_layers_read_only(play, image):
+    async def scenario(bench):
+        lower = debian_images.Layer().file("etc/a", "A\n").file("etc/gone").symlink("link", "/etc")
+        await pull_new(bench, "files:1", [lower, debian_images.Layer().file("etc/.wh.gone").file("etc/b")])
+        volume, script = Volume("v", image="files:1"), "cat /v/etc/a; ls /parts/link; touch /v/f 2>&1"
+        _, log = await bench.run("pod", image, "sh", "-c", script, **mounting(volume, "link"))
+        assert (log.split()[:4], "Read-only" in log) == (["A", "a", "b", "touch:"], True)
+        with pytest.raises(RuntimeFailure, match='lacks the subPath "etc/gone"'):
+            await bench.run("part", image, "true", **mounting(volume, "etc/gone"))
+        with pytest.raises(RuntimeFailure, match="needs its files; load, pull or build"):
+            await bench.run("absent", image, "true", **mounting(Volume("v", image="nginx")))
+
+    play(scenario)
+
+
+def test_an_images_configuration_is_read_as_containerd_reads_it(play):
+    async def scenario(bench):
+        busybox = debian_images.program("busybox", "busybox-static").read_bytes()
+        layer = debian_images.Layer().file("bin/sh", busybox, 0o755).file("seeded/f", "seed\n")
+        script = "read s < /seeded/f; echo $HOSTNAME $s; "
+        script += "for f in /g /seeded/g /v/g /v/in/g; do (: > $f) 2>/dev/null && echo $f; done"
+        config = {"Entrypoint": [""], "Cmd": ["sh", "-c", script], "Env": ["HOSTNAME=own"]}
+        await pull_new(bench, "odd:1", [layer], Volumes={"seeded": {}, "/v/": {}, "/v/in": {}}, **config)
+        ended, log = await bench.run("pod", "odd:1", isolation=Isolation(read_only_root=True), **mounting(Volume("v")))
+        assert log.split() == ["own", "seed", "/seeded/g", "/v/g", "/v/in/g"]
+        volume = bench.root / ended.key.pod / ".volumes/v"
+        assert list(volume.rglob("g")) == [volume / "g"]
 
     play(scenario)

@@ -30,7 +30,7 @@ from cluster._containers.images.streams import CHUNK, BadImage, Decompressed, Di
 
 _OPTION = re.compile(r"--([\w-]+)(?:=(\S*))?\s+")
 _SHELL = ("/bin/sh", "-c")
-_IGNORED_BY_KUBERNETES = ("VOLUME", "HEALTHCHECK", "MAINTAINER")
+_IGNORED_BY_KUBERNETES = ("HEALTHCHECK", "MAINTAINER")
 
 
 def split_options(text: str, allowed: tuple[str, ...]) -> tuple[dict[str, str], str]:
@@ -64,6 +64,7 @@ class LayerBuilder(Builder):
             "USER": self._user,
             "SHELL": self._set_shell,
             "STOPSIGNAL": self._stop_signal,
+            "VOLUME": self._volume,
         }
         if word in _IGNORED_BY_KUBERNETES:
             return
@@ -130,6 +131,13 @@ class LayerBuilder(Builder):
         if not name.isdecimal() and f"SIG{base}" not in signal.Signals.__members__:
             raise UsageError(f"{name!r} is no signal", remedy="a name such as SIGQUIT, or a number")
         self.config = replace(self.config, stop_signal=name)
+
+    def _volume(self, text: str) -> None:
+        listed = json_words(text)
+        paths = self._words(text) if listed is None else [" ".join(self._words(each)) for each in listed]
+        if not paths or not all(paths):
+            raise UsageError("a path is empty", remedy="VOLUME /data")
+        self.config = replace(self.config, volumes=tuple(sorted({*self.config.volumes, *paths})))
 
     def _set_shell(self, text: str) -> None:
         if not (words := json_words(text)):

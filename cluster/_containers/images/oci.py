@@ -193,5 +193,6 @@ def configuration_of(data: bytes, digest: str, layers: int) -> Configuration:
         labels={name: str(value) for name, value in member(run, "Labels", dict).items()},
         user=member(run, "User", str),
         stop_signal=member(run, "StopSignal", str),
+        volumes=tuple(sorted(member(run, "Volumes", dict))),
     )
     return Configuration(digest_of(data), diff_ids, config)

@@ -42,7 +42,7 @@ from cluster._world.proc.remove_tree import remove_tree
 REGISTRY = IMAGES
 """Its folder, beside those of the clusters."""
 _FORMAT = 1
-_OF_REAL_IMAGES = ("layers", "user", "stop_signal")
+_OF_REAL_IMAGES = ("layers", "user", "stop_signal", "volumes")
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +62,12 @@ class ImageConfig:
     """Names of the unpacked layers of a real image, the lowest first. An image on a built-in base has none."""
     user: str = ""
     stop_signal: str = ""
+    volumes: tuple[str, ...] = ()
+
+    def command_line(self, command: Sequence[str], args: Sequence[str]) -> tuple[str, ...]:
+        """Returns what a container with this `command` and these `args` runs. The entry point [""] stands for none."""
+        entrypoint = () if self.entrypoint == ("",) else self.entrypoint
+        return (*command, *args) if command else (*entrypoint, *(args or self.cmd))
 
 
 @dataclass(frozen=True, slots=True)

@@ -159,3 +159,15 @@ def test_without_service_links_the_apiserver_is_still_named() -> None:
 def test_annotations_are_quoted() -> None:
     annotated = {"metadata": {"name": "p", "annotations": {"a": 'x "y"\nz'}}}
     assert field_value(annotated, "metadata.annotations", AROUND) == r'a="x \"y\"\nz"'
+
+
+@pytest.mark.parametrize(
+    ("size", "limits", "expected"),
+    [("1Mi", ["2Mi"], 1), ("9Mi", ["2Mi", "3Mi"], 5), ("0", ["2Mi", ""], 1024), ("9Gi", [""], 1024)],
+)
+def test_a_volume_in_memory_has_the_least_of_its_own_its_pods_and_its_nodes_limit(size, limits, expected):
+    containers = [{"resources": {"limits": {"memory": each} if each else {}}} for each in limits]
+    spec = {"containers": containers, "volumes": [{"name": "v", "emptyDir": {"medium": "Memory", "sizeLimit": size}}]}
+    around = EnvironmentSources(allocatable={"memory": 1 << 30})
+    [volume] = volumes_of({"metadata": {"name": "p"}, "spec": spec}, {"volumeMounts": [{"name": "v"}]}, around)
+    assert volume.capacity == expected << 20

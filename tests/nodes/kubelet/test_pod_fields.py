@@ -125,7 +125,9 @@ def test_defaults_and_what_admission_adds_are_no_reason_to_warn(runtime):
         ({}, {"hostUsers": False}, "hostUsers", "process"),
         ({}, {"hostPID": True}, "hostPID", "container"),
         ({"volumeMounts": [{"name": "v", "mountPath": "/v"}]}, {}, "containers[0].volumeMounts", "process"),
-        ({}, {"volumes": [{"emptyDir": {"medium": "Memory"}}]}, "volumes[0].emptyDir.medium", "container process"),
+        ({}, {"volumes": [{"emptyDir": {"medium": "Memory"}}]}, "volumes[0].emptyDir.medium", "process"),
+        ({}, {"volumes": [{"emptyDir": {"medium": "HugePages"}}]}, "volumes[0].emptyDir.medium", "container process"),
+        ({}, {"securityContext": {"sysctls": [{"name": "kernel.sem"}]}}, "securityContext.sysctls", "process"),
         ({}, {"dnsPolicy": "None", "dnsConfig": {"nameservers": ["127.0.0.9"]}}, "", ""),
         ({}, {"dnsConfig": {"nameservers": ["127.0.0.9"]}}, "dnsConfig.nameservers", "process"),
     ],
@@ -151,7 +153,7 @@ ADD = "containers[0].securityContext.capabilities.add"
         ({"securityContext": NET_ADMIN}, {"hostNetwork": True}, ADD),
         ({"securityContext": {"capabilities": {"add": ["SYS_ADMIN"]}}}, {}, ADD),
         ({}, {"securityContext": {"sysctls": [{"name": "net.core.somaxconn", "value": "9"}]}}, ""),
-        ({}, {"securityContext": {"sysctls": [{"name": "net.a"}, {"name": "kernel.b"}]}}, "securityContext.sysctls[1]"),
+        ({}, {"securityContext": {"sysctls": [{"name": "net.a"}, {"name": "kernel.sem"}]}}, ""),
     ],
 )
 def test_a_private_network_applies_more(container, spec, path):

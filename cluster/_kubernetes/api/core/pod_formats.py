@@ -62,7 +62,7 @@ def _search_domain(text: str) -> str | None:
 def _sysctl_name(text: str) -> str | None:
     if len(text) <= 253 and _SYSCTL.fullmatch(text):
         return None
-    return "must have at most 253 characters, and lower case parts with '.' or '/' between them (e.g. 'kernel.shmmax')"
+    return "must have at most 253 characters, and lower case parts with '.' or '/' between them"
 
 
 def _iscsi_name(text: str) -> str | None:

@@ -355,8 +355,9 @@ PodSecurityContext
   seLinuxChangePolicy            MountOption|Recursive
                                                        How volumes get their SELinux label. Has no effect in this
                                                        cluster.
-  sysctls                        [Sysctl]              Kernel parameters for the pod. Has no effect in this cluster
-                                                       except for the network's on the pod network `private`.
+  sysctls                        [Sysctl]              Kernel parameters for the pod. Has no effect with the runtime
+                                                       `container` for the network's on the pod network `loopback`. Has
+                                                       no effect with the runtime `process`.
   seccompProfile                 Profile               Restricts the system calls. Has no effect in this cluster unless
                                                        it is Unconfined.
   appArmorProfile                Profile               The AppArmor profile. Has no effect in this cluster unless it is
@@ -482,7 +483,7 @@ Volume
   glusterfs                      GlusterfsVolumeSource  A Gluster volume. Not supported by this cluster.
   fc                             FCVolumeSource        A Fibre Channel disk. Not supported by this cluster.
   gitRepo                        GitRepoVolumeSource   A clone of a Git repository. Not supported by this cluster.
-  image                          ImageVolumeSource     The files of an image. Not supported by this cluster.
+  image                          ImageVolumeSource     The files of an image, which are read-only.
   flexVolume                     FlexVolumeSource      A volume of a FlexVolume driver. Not supported by this cluster.
   awsElasticBlockStore           AWSElasticBlockStoreVolumeSource  An AWS disk. Not supported by this cluster.
   azureDisk                      AzureDiskVolumeSource  An Azure disk. Not supported by this cluster.
@@ -499,9 +500,10 @@ Volume
   storageos                      StorageOSVolumeSource  A StorageOS volume. Not supported by this cluster.
 EmptyDirVolumeSource
   medium                         text                  Memory keeps the files in memory instead of on disk. Has no
-                                                       effect in this cluster.
+                                                       effect with the runtime `container` unless it is Memory. Has no
+                                                       effect with the runtime `process`.
   sizeLimit                      signed-quantity       The most that the directory may hold.
-  mode                           int32(0..1023)        Permissions of the directory. Has no effect in this cluster.
+  mode                           int32(0..1023)        Permissions of the directory, by default 0777.
 HostPathVolumeSource
   path!                          path-without-backsteps  The path on the node.
   type                           BlockDevice|CharDevice|Directory|DirectoryOrCreate|File|FileOrCreate|Socket| = ""

@@ -178,11 +178,8 @@ def _namespace_of_new_user() -> int:
 def _set(settings: Mapping[str, str]) -> None:
     """Writes sysctls of the namespace in which this process is. Those of IPv6 are missing on some machines."""
     for name, value in settings.items():
-        path = "/proc/sys/" + (name if "/" in name.partition(".")[0] else name.translate({46: 47, 47: 46}))
-        if name in _NO_IPV6 and not os.path.exists(path):
-            continue
-        with kernel.doing(f"set the sysctl {name} to {value!r}"), open(path, "r+b", 0) as file:
-            file.write(value.encode())
+        if name not in _NO_IPV6 or os.path.exists(kernel.sysctl_path(name)):
+            kernel.set_sysctl(name, value)
 
 
 def _split_datagrams(name: str) -> None:

@@ -4,7 +4,7 @@
     launch        forks a program: on the machine, in a new container, or in one that runs
     namespaces    makes and joins namespaces, and gives the program its user
     rootfs        mounts a container's root, its devices and its volumes
-    served        fetches a volume from its file server
+    served        fetches a volume from the server that has it
     machine_root  the root of a built-in image: the machine's files, which it cannot change
     identity      lets a program that seems to be root change its user
     support       says whether this machine allows all that

@@ -56,6 +56,17 @@ def idle_child(kinds: int) -> Iterator[int]:
         os.kill(pid, signal.SIGKILL)
 
 
+def sysctl_path(name: str) -> str:
+    """Returns the file of a kernel parameter, whose parts are separated by the first dot or slash in its name."""
+    return "/proc/sys/" + (name if "/" in name.partition(".")[0] else name.translate(str.maketrans("./", "/.")))
+
+
+def set_sysctl(name: str, value: str) -> None:
+    """Writes a kernel parameter. The caller must be in a namespace of its own that has this parameter."""
+    with doing(f"set the sysctl {name} to {value!r}"), open(sysctl_path(name), "r+b", 0) as file:
+        file.write(value.encode())
+
+
 def make_mounts_private() -> None:
     syscall(_MOUNT, 0, b"/", 0, _MS_REC | _MS_PRIVATE, 0)
 

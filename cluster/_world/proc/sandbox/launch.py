@@ -233,6 +233,7 @@ class _Child:
         else:
             user, system = enter_pod(sandbox.network) if sandbox.network else (-1, -1)
             namespaces.create(sandbox.hostname, place.neighbour, share_pids=place.share_pids, user=user)
+            namespaces.set_ipc_sysctls(sandbox.sysctls)
             kernel.unshare(kernel.NEW_MOUNTS)  # one may mount only in a mount namespace of one's own
             terminals = rootfs.new_terminals()
         console = self._open_console(terminals) if keeper is not None and keeper.console else ()
@@ -263,7 +264,7 @@ class _Child:
 
     def _intercept(self, capabilities: Collection[str], place: Place | None) -> None:
         listener, text, required = None, seccomp.unavailable(), place is not None
-        is_served = place is not None and any(bind.served for bind in place.sandbox.binds)
+        is_served = place is not None and any(bind.is_tracked for bind in place.sandbox.binds)
         if self._program.intercept and not text:
             try:
                 more = (*identity.CALLS * required, *(SYNC, SYNCFS) * is_served)

@@ -5,8 +5,9 @@ from __future__ import annotations
 import errno
 import fcntl
 import os
+import re
 import socket
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from contextlib import suppress
 from pathlib import Path
 
@@ -14,6 +15,7 @@ from cluster._world.proc.sandbox import kernel
 from cluster._world.proc.sandbox.spec import GRANTABLE
 
 _NS_GET_USERNS, _NS_GET_PARENT = 0xB701, 0xB702
+_OF_IPC = re.compile(r"/proc/sys/(kernel/(shm\w*|msg\w*|sem)|fs/mqueue/\w+)")
 
 
 def create(hostname: str, neighbour: int = 0, *, share_pids: bool = False, user: int = -1) -> None:
@@ -37,6 +39,18 @@ def create(hostname: str, neighbour: int = 0, *, share_pids: bool = False, user:
             kernel.unshare(kernel.NEW_IPC)
         kernel.unshare(kernel.NEW_UTS | (0 if share_pids else kernel.NEW_PIDS))
         socket.sethostname(hostname)
+
+
+def set_ipc_sysctls(settings: Iterable[tuple[str, str]]) -> None:
+    """Writes parameters of the IPC namespace into which `create` has moved this process."""
+    for name, value in settings:
+        if not _OF_IPC.fullmatch(kernel.sysctl_path(name)):  # if root runs the cluster, it would change the machine
+            raise OSError(errno.EINVAL, "a pod has no such parameter of its own", f"cannot set the sysctl {name}")
+        try:
+            kernel.set_sysctl(name, value)
+        except PermissionError as error:
+            why = "this kernel lets only the machine's root do that; use a newer one, or remove the sysctl"
+            raise OSError(error.errno, why, error.filename) from None
 
 
 def join(pid: int, *, network: bool = False, nested: bool = True) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 import os
 import stat
+import tempfile
 from collections.abc import Sequence
 from contextlib import suppress
 
@@ -47,13 +48,14 @@ def enter_root(sandbox: Sandbox, cwd: str, terminals: int, own_system: int = -1)
     if own_system >= 0:
         groups = [_take(Bind(CGROUPS, CGROUPS), read_only=True)] if os.path.isdir(CGROUPS) else []
         system = [(own_system, "/sys"), *groups]
-    binds = [_take(bind) for bind in sorted(sandbox.binds, key=lambda bind: bind.target.rstrip("/").count("/"))]
+    binds = [_take_image(bind, sandbox.work) if bind.layers else _take(bind) for bind in sandbox.binds]
     with kernel.doing("mount /proc"):
         system += [(kernel.new_mount("proc"), "/proc"), (kernel.new_mount("tmpfs", mode="755", size="64m"), "/dev")]
     own = _stack(sandbox) if sandbox.layers else build_machine_root(sandbox, cwd)
     with kernel.doing("change the root"):
         kernel.change_root(sandbox.upper)
     roots = [os.open(path, os.O_PATH) for path in own]
+    binds = sorted((*map(_take_own, sandbox.own_volumes), *binds), key=lambda each: each[1].rstrip("/").count("/"))
     _mount_all([*system, *devices, (terminals, "/dev/pts")])
     for name, target in LINKS.items():
         os.symlink(target, f"/dev/{name}")
@@ -87,6 +89,24 @@ def _take(bind: Bind, *, read_only: bool = False) -> tuple[int, str]:
         if bind.served is not None:
             return fetch_tree(bind.served), bind.target
         return kernel.clone_tree(bind.source, read_only=read_only), bind.target
+
+
+def _take_image(bind: Bind, scratch: str) -> tuple[int, str]:
+    """Stacks an image below an empty layer, which takes the mount points of volumes inside this one."""
+    with kernel.doing(f"mount an image at {bind.target}"):
+        upper, work = (tempfile.mkdtemp(dir=scratch) for _ in range(2))
+        os.chmod(upper, 0o755)
+        mount_overlay(bind.layers[::-1], upper, work)
+        tree = kernel.clone_tree(f"{upper}/{bind.source}")
+        kernel.unmount(upper)
+        return tree, bind.target
+
+
+def _take_own(path: str) -> tuple[int, str]:
+    with kernel.doing(f"make the image's volume {path}"):
+        if not os.path.exists(path):
+            os.makedirs(os.path.realpath(path))
+        return kernel.clone_tree(path), path
 
 
 def _mount_all(trees: Sequence[tuple[int, str]], seal: frozenset[str] | set[str] = frozenset()) -> list[int]:

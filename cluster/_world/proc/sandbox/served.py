@@ -1,4 +1,6 @@
-"""A starting container gets a volume from a file server as a mount that is passed over a socket."""
+"""A starting container gets a volume from its server as a mount that is passed over a socket.
+
+A server that has no mount for it may answer with the reason."""
 
 from __future__ import annotations
 
@@ -20,10 +22,12 @@ def listen_in(folder: str) -> socket.socket:
 def fetch_tree(served: Served) -> int:
     """Returns the descriptor of a mount that is not attached yet."""
     with _at(served.folder, socket.socket.connect) as sock:
-        sock.send(pack([served.source, served.pod, served.container]))
-        for tree in socket.recv_fds(sock, 1, 1)[1]:
-            return tree
-    raise OSError(errno.EIO, "the volume's file server gave no mount")
+        about = (served.tmpfs.volume, served.tmpfs.size) if served.tmpfs else (served.pod, served.container)
+        sock.send(pack([served.source, *about]))
+        reason, trees, _, _ = socket.recv_fds(sock, 4096, 1)
+    if not trees:
+        raise OSError(errno.EIO, reason.decode(errors="replace") or "the volume's file server gave no mount")
+    return trees[0]
 
 
 def _at(folder: str, use: Callable[[socket.socket, str], None]) -> socket.socket:

@@ -21,23 +21,40 @@ SHARED_MEMORY = "/dev/shm"
 
 
 @dataclass(frozen=True, slots=True)
+class Tmpfs:
+    """A file system in memory that takes the place of the folder `volume`. A `size` of 0 sets no limit of its own."""
+
+    volume: str
+    size: int
+
+
+@dataclass(frozen=True, slots=True)
 class Served:
-    """The file server that listens in `folder` has a volume's `source`, and gives it to this container."""
+    """The server that listens in `folder` has a volume's `source`, and gives it to this container. That is a file
+    server, unless the source lies in a `tmpfs`."""
 
     folder: str
     source: bytes
     pod: str
     container: str
+    tmpfs: Tmpfs | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Bind:
-    """A file or folder of the machine that appears at `target` in the container. The fork server sets `served`."""
+    """A file or folder of the machine that appears at `target` in the container. The fork server sets `served`.
+
+    With `layers`, the lowest first, `source` is a path without links in the image that they make."""
 
     source: str
     target: str
     read_only: bool = False
     served: Served | None = None
+    layers: tuple[str, ...] = ()
+
+    @property
+    def is_tracked(self) -> bool:
+        return self.served is not None and self.served.tmpfs is None
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +76,10 @@ class Sandbox:
     capabilities: tuple[str, ...] = tuple(CAPABILITIES)
     read_only: bool = False
     network: PodNetwork | None = None
+    sysctls: tuple[tuple[str, str], ...] = ()
+    """The parameters of its pod's IPC namespace, each with its value."""
+    own_volumes: tuple[str, ...] = ()
+    """The paths of its root that are mounts of their own, and so stay writable: the VOLUMEs of its image."""
 
     @property
     def rules_network(self) -> bool:
@@ -72,4 +93,6 @@ class Sandbox:
         """Reads what `dataclasses.asdict` has made. Raises KeyError or TypeError if the data is malformed."""
         fields: dict[str, Any] = {name: tuple(v) if isinstance(v, list) else v for name, v in data.items()}
         network = PodNetwork.from_data(data["network"]) if data.get("network") else None
-        return cls(**{**fields, "binds": tuple(Bind(**bind) for bind in data["binds"]), "network": network})
+        binds = tuple(Bind(**{**bind, "layers": tuple(bind.get("layers", ()))}) for bind in data["binds"])
+        sysctls = tuple(map(tuple, data.get("sysctls", ())))
+        return cls(**{**fields, "binds": binds, "network": network, "sysctls": sysctls})

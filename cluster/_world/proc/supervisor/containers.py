@@ -90,7 +90,7 @@ class ContainerProcess:
 
     @property
     def tracked(self) -> list[str]:
-        return [bind.target for bind in self.sandbox.binds if bind.served] if self.sandbox else []
+        return [bind.target for bind in self.sandbox.binds if bind.is_tracked] if self.sandbox else []
 
     def processes(self) -> list[int]:
         """Returns the pids of all its processes. Without a PID namespace, those whose parents have ended are
@@ -241,7 +241,7 @@ class Containers:
         return None
 
     def _with_volumes(self, start: StartRequest) -> StartRequest:
-        """Returns the request with the servers from which the container gets its tracked volumes."""
+        """Returns the request with the servers from which the container gets tracked volumes and those in memory."""
         pod, name = start.names
         volumes = tuple(replace(each, pod=pod, container=name, machine=start.machine) for each in start.volumes)
         served = self.volumes.attach(start.id, volumes, has_namespaces=start.sandbox is not None)

@@ -17,5 +17,6 @@ power cut loses anything: whatever else ends, the folder has all that programs h
     space       how full a volume is
     faults      what the rules in force do to one call
     memory      empties the volumes in memory when their machine goes off
+    memory_server  the process that holds their file systems
     damage      flips, truncates, tears and removes files
 """

@@ -1,4 +1,7 @@
-"""A volume in memory is an ordinary folder, which this module empties when its machine loses power or reboots."""
+"""Finds the files of a volume in memory, and removes them when its machine loses power or reboots.
+
+They lie in a tmpfs of `memory_server.py`. For containers without namespaces they lie in the volume's folder.
+"""
 
 from __future__ import annotations
 
@@ -10,6 +13,15 @@ from pathlib import Path
 from cluster._world.power import FileLoss
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.volumes.mounted import as_text
+
+TMPFS_LINK = ".tmpfs"
+"""A link with this ending, beside a volume's folder, leads to its tmpfs. No volume has a dot in its name."""
+
+
+def files_of(folder: str) -> str:
+    """Returns the path to the files of the volume with this folder. It may lead into another mount namespace, so it
+    must not be resolved."""
+    return f"{folder}{TMPFS_LINK}" if os.path.isdir(f"{folder}{TMPFS_LINK}") else folder
 
 
 def empty(folder: str) -> list[FileLoss]:

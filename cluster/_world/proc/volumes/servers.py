@@ -21,15 +21,16 @@ from cluster._world.faults import POD, Rule, to_data
 from cluster._world.power import CrashProgress, FileLoss, PowerCut, Spared, VolumeLoss
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.sandbox.served import listen_in
-from cluster._world.proc.sandbox.spec import Served
+from cluster._world.proc.sandbox.spec import Served, Tmpfs
 from cluster._world.proc.supervisor.control_protocol import Message, SelectorConnection
 from cluster._world.proc.supervisor.os_process import default_signals, set_process_name
 from cluster._world.proc.syscalls import close_all_but
 from cluster._world.proc.trial import try_in_child
-from cluster._world.proc.volumes.memory import empty
+from cluster._world.proc.volumes.memory import empty, files_of
 from cluster._world.proc.volumes.mounted import MountedVolume, as_text
 
 Counter = Callable[[str, str, str, int, int], None]
+_Serve = Callable[[str, socket.socket, socket.socket], None]
 _MOST_FILES = 20
 _IDLE = 330.0
 """Seconds after its last container at which a disk has nothing unsynced any more, and needs no server."""
@@ -96,6 +97,8 @@ class VolumeServers:
         self.pids: set[int] = set()
         self._selector, self._count, self._on_loss, self._tracks = selector, count, on_loss, tracks
         self._disks: dict[str, _Disk] = {}
+        self._memory_servers: dict[str, _Process] = {}
+        """By their scratch folders, of which each cluster has one."""
         self._rules: list[VolumeFault] = []
         self._version = 0
         self._numbers = itertools.count(1)
@@ -111,11 +114,15 @@ class VolumeServers:
         for disk in self._disks.values():
             if disk.process:
                 disk.process.link.close()
+        for process in self._memory_servers.values():
+            process.link.close()
 
     def retire_all(self) -> None:
         """Lets each server end with its last container."""
         for disk in self._disks.values():
             self._retire(disk)
+        while self._memory_servers:
+            self._memory_servers.popitem()[1].link.end()
 
     # ── containers ───────────────────────────────────────────────────────────────────────────────────────────
 
@@ -138,9 +145,12 @@ class VolumeServers:
             others = [each for each in disk.mounts.get(volume.source, ()) if each.label in running]
             others = [each for each in others if (each.label, each.target) != (volume.label, volume.target)]
             self._set_mounts(disk, volume.source, [*others, volume])
+            asked = volume.on_disk(volume.source), volume.pod, volume.container
             if disk.obstacle is None:
-                folder = self._process(disk).folder
-                served[volume.target] = Served(folder, volume.on_disk(volume.source), volume.pod, volume.container)
+                served[volume.target] = Served(self._process(disk).folder, *asked)
+            elif volume.in_memory and has_namespaces:
+                tmpfs = Tmpfs(volume.volume, volume.capacity)
+                served[volume.target] = Served(self._memory_server(disk.scratch).folder, *asked, tmpfs)
             self._note_unreached(disk, [volume], self._rules)
         return served
 
@@ -236,7 +246,7 @@ class VolumeServers:
         losses: list[VolumeLoss] = []
         for disk in self._disks.values():
             if own := [each for each in disk.volumes() if each.in_memory and each.machine == machine]:
-                files = empty(disk.path)
+                files = empty(files_of(disk.path))
                 losses += (_loss_in(each, files) for each in own)
         return losses
 
@@ -287,21 +297,39 @@ class VolumeServers:
     def _process(self, disk: _Disk) -> _Process:
         if disk.process is not None:
             return disk.process
-        if disk.scratch not in self._cleared:  # of a cluster that was killed
-            remove_tree(Path(disk.scratch))
-            self._cleared.add(disk.scratch)
-        os.makedirs(folder := f"{disk.scratch}/{next(self._numbers)}")
-        ours, theirs = socket.socketpair()
-        with theirs, listen_in(folder) as listener:
-            if not (pid := os.fork()):
-                _become_server(disk.path, folder, theirs, listener)
-        link = SelectorConnection(self._selector, ours, lambda _, m: self._hear(process, m), lambda _: ended())
-        disk.process = process = _Process(pid, folder, link)
-        ended = partial(self._on_end, disk, process)
-        self.pids.add(pid)
+        disk.process = process = self._fork(disk.scratch, partial(_serve_disk, disk.path), partial(self._on_end, disk))
         for source, mounts in list(disk.mounts.items()):
             self._set_mounts(disk, source, mounts)
         self._send_rules(process, disk)
+        return process
+
+    def _memory_server(self, scratch: str) -> _Process:
+        if scratch not in self._memory_servers:
+            self._memory_servers[scratch] = self._fork(scratch, _serve_memory, partial(self._on_memory_lost, scratch))
+        return self._memory_servers[scratch]
+
+    def _on_memory_lost(self, scratch: str, process: _Process) -> None:
+        """Ends the containers that have the old file systems, which they could not share with later ones."""
+        if self._memory_servers.pop(scratch, None) is None:
+            return
+        remove_tree(Path(process.folder))
+        for disk in self._disks.values():
+            if disk.scratch == scratch and any(each.in_memory for each in disk.volumes()):
+                self._retire(disk)
+                self._on_loss(list(disk.users))
+
+    def _fork(self, scratch: str, serve: _Serve, on_end: Callable[[_Process], None]) -> _Process:
+        if scratch not in self._cleared:  # of a cluster that was killed
+            remove_tree(Path(scratch))
+            self._cleared.add(scratch)
+        os.makedirs(folder := f"{scratch}/{next(self._numbers)}")
+        ours, theirs = socket.socketpair()
+        with theirs, listen_in(folder) as listener:
+            if not (pid := os.fork()):
+                _become_server(serve, folder, theirs, listener)
+        link = SelectorConnection(self._selector, ours, lambda _, m: self._hear(process, m), lambda _: on_end(process))
+        process: _Process = _Process(pid, folder, link)
+        self.pids.add(pid)
         return process
 
     def _hear(self, process: _Process, message: Message) -> None:
@@ -373,21 +401,35 @@ def _loss_in(volume: MountedVolume, files: Iterable[FileLoss]) -> VolumeLoss:
     return VolumeLoss(volume.pod, volume.target, sum(f.bytes for f in named), sum(f.names for f in named), tuple(worst))
 
 
-def _become_server(disk: str, folder: str, link: socket.socket, listener: socket.socket) -> None:
-    """Turns a forked child into a file server. It does not die with its parent, because the containers that do still
-    have pages to write."""
-    try:
-        from cluster._world.proc.volumes import server  # a cluster without volumes does without this import
+def _serve_disk(disk: str, folder: str, link: socket.socket, listener: socket.socket) -> None:
+    from cluster._world.proc.volumes import server  # a cluster without volumes does without this import
 
+    set_process_name("volume-server")
+    if has_tmpfs := files_of(disk) != disk:
+        os.chdir(files_of(disk))  # from a user namespace of its own it could not follow that link
+    with suppress(OSError):  # without namespaces it can still damage files
+        server.enter_namespaces()
+    os.umask(0)
+    if not has_tmpfs:
+        os.chdir(disk)
+    server.Server(folder, link, listener).run()
+
+
+def _serve_memory(folder: str, link: socket.socket, listener: socket.socket) -> None:
+    from cluster._world.proc.volumes import memory_server
+
+    set_process_name("memory-server")
+    memory_server.serve(folder, link, listener)
+
+
+def _become_server(serve: _Serve, folder: str, link: socket.socket, listener: socket.socket) -> None:
+    """Turns a forked child into a server. It does not die with its parent, because the containers that do still have
+    pages to write."""
+    try:
         os.setsid()
         default_signals()
-        set_process_name("volume-server")
         close_all_but([link.fileno(), listener.fileno()])
-        with suppress(OSError):  # without namespaces it can still damage files
-            server.enter_namespaces()
-        os.umask(0)
-        os.chdir(disk)
-        server.Server(folder, link, listener).run()
+        serve(folder, link, listener)
     except BaseException:
         traceback.print_exc()
     finally:
