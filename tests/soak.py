@@ -38,6 +38,12 @@ proc/test_upstream.py members_of_etcd_are_hosts
 # Power cuts on real databases. A short sweep over the program that renames a file stays.
 proc/volumes/test_real_programs.py only_the_unsafe_setting
 
+# Experiments on an operator. The webhook that is cut off stays, and the simulator has the holders of Leases.
+proc/test_operator_scenarios.py a_second_replica
+proc/test_operator_scenarios.py nothing_is_reconciled
+proc/test_operator_scenarios.py a_webhook_that_is_cut_off private
+proc/test_operator_scenarios.py a_webhook_that_fails_open
+
 # Hunts on real containers. One run of a hunt in Redis stays.
 proc/test_shelf.py a_weak_setting
 proc/test_shelf.py a_safe_setting
