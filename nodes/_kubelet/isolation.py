@@ -46,7 +46,10 @@ def isolation_of(pod: Object, container: Object, node: str, cluster_dns: str) ->
     )
 
 
-def _host_ports(spec: Object) -> tuple[tuple[str, int, int], ...]:
+def _host_ports(spec: Object) -> tuple[tuple[str, int, int, str], ...]:
     containers = (*(spec.get("initContainers") or ()), *(spec.get("containers") or ()))
     ports = (port for each in containers for port in each.get("ports") or () if port.get("hostPort"))
-    return tuple((port.get("protocol") or "TCP", port["hostPort"], port["containerPort"]) for port in ports)
+    return tuple(
+        (port.get("protocol") or "TCP", port["hostPort"], port["containerPort"], port.get("hostIP") or "")
+        for port in ports
+    )

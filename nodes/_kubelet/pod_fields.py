@@ -179,7 +179,7 @@ _BEYOND_OWN_NETWORK = (
     "beyond the pod's own network: `privileged` or NET_ADMIN does let root change that network, for example with "
     "iptables, but gives no rights on the machine"
 )
-_NO_HOST_PORT = "the scheduler reserves the node's port, but only `--pod-network private` forwards it, on all addresses"
+_NO_HOST_PORT = "the scheduler reserves the node's port, but only `--pod-network private` forwards it, for IPv4"
 _ONE_OWNER = "all files belong to one user and one group"
 _NO_PROFILES = "no security profile is loaded"
 _PLAIN_MOUNTS = "volumes are mounted without options"
@@ -217,8 +217,8 @@ GAPS = (
         BOTH,
         _NO_HOST_PORT,
         _opens_host_port,
-        "without hostNetwork",
-        lambda ip, spec: ip != "0.0.0.0" and _opens_host_port(ip, spec),
+        "without hostNetwork, for IPv6 or on the pod network `loopback`",
+        lambda ip, spec: ":" in ip and _opens_host_port(ip, spec),
     ),
     Gap("ContainerPort.protocol", BOTH, "only TCP and UDP are carried", _other_than("TCP", "UDP"), "for SCTP"),
     Gap("SecurityContext.privileged", BOTH, _ONLY_OWN_NETWORK, when="beyond the pod's own network"),

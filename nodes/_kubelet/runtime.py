@@ -85,8 +85,8 @@ class Isolation:
     more_servers: tuple[str, ...] = ()
     sysctls: tuple[tuple[str, str], ...] = ()
     """The pod's kernel parameters, each with its value."""
-    host_ports: tuple[tuple[str, int, int], ...] = ()
-    """The ports of the node that lead to the pod, each as a protocol, the node's port and the pod's."""
+    host_ports: tuple[tuple[str, int, int] | tuple[str, int, int, str], ...] = ()
+    """The ports of the node that lead to the pod, each as a protocol, the node's port, the pod's and the hostIP."""
     privileged: bool = False
 
 

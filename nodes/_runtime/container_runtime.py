@@ -12,8 +12,10 @@ import os
 import resource
 import signal
 import sys
+from collections.abc import Iterator
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import astuple, replace
+from ipaddress import IPv4Address
 from pathlib import Path
 
 from cluster._base.address_plan import AddressPlan, is_private
@@ -25,7 +27,7 @@ from cluster._world.proc.layout import NETNS_SOCKET
 from cluster._world.proc.leftovers import LAYER, PAUSE_FOLDER, WORK
 from cluster._world.proc.machine_resolver import machine_resolver
 from cluster._world.proc.netns import client as netns
-from cluster._world.proc.netns.client import HostPort, PodNetwork
+from cluster._world.proc.netns.client import LOCALHOST_PREFIX, HostPort, PodNetwork
 from cluster._world.proc.network.interceptor import Origin
 from cluster._world.proc.network.ports import CONTAINED
 from cluster._world.proc.remove_tree import remove_tree
@@ -99,9 +101,21 @@ class ContainerRuntime(ForkedRuntime):
         return Plan(chosen, request, kept)
 
     def _origin(self, spec: ContainerSpec) -> Origin | None:
-        ports = spec.isolation.host_ports if self._netns else ()
+        ports = tuple(map(astuple, self._host_ports(spec))) if self._netns else ()
         pod = self._pod_in_world(spec)
         return Origin(spec.ip, self._machine, pod, contained=True, host_ports=ports) if spec.ip else None
+
+    def _host_ports(self, spec: ContainerSpec) -> Iterator[HostPort]:
+        """Yields the ports to forward. As in Kubernetes, nothing arrives for a hostIP that the node does not have."""
+        for port in (HostPort(*each) for each in spec.isolation.host_ports):
+            if port.localhost in ("", "0.0.0.0", self._node_ip):
+                yield replace(port, localhost="")
+            elif port.localhost.startswith(LOCALHOST_PREFIX):
+                try:
+                    IPv4Address(port.localhost)
+                except ValueError:
+                    raise RuntimeFailure(CONFIG_ERROR, f"the hostIP {port.localhost!r} is no IP address") from None
+                yield port
 
     @property
     def _netns(self) -> Path | None:
@@ -111,7 +125,7 @@ class ContainerRuntime(ForkedRuntime):
     def _network(self, spec: ContainerSpec) -> PodNetwork | None:
         if self._netns is None:
             return None
-        ports = tuple(HostPort(*each) for each in spec.isolation.host_ports)
+        ports = tuple(self._host_ports(spec))
         sysctls = tuple(each for each in spec.isolation.sysctls if is_of_network(each[0]))
         return PodNetwork(str(self._netns), spec.key.pod, self._machine, spec.ip, self._node_ip, sysctls, ports)
 

@@ -52,8 +52,8 @@ def script(name, text, **fields):
     return {"name": name, "image": "busybox", "command": ["sh", "-c", text], **fields}
 
 
-def host_port(port):
-    return {"ports": [{"containerPort": 80, "hostPort": port, "protocol": each} for each in ("TCP", "UDP")]}
+def host_port(port, protocols=("TCP", "UDP"), **more):
+    return {"ports": [{"containerPort": 80, "hostPort": port, "protocol": each, **more} for each in protocols]}
 
 
 @pytest.fixture(scope="module")
@@ -229,6 +229,27 @@ def test_a_host_port_leads_to_its_pod_and_is_free_after_it(cluster):
         successor.bind(("", 9001))
         successor.listen()
         assert cluster.do("c", "connect", NODES[0], 9001) == "open"
+
+
+def test_pods_share_a_host_port_by_address_and_protocol(cluster):
+    ports = {name: host_port(9003, [name.upper()], hostIP=NODES[0]) for name in ("tcp", "udp")}
+    ports |= {"local": host_port(9003, hostIP="127.0.0.1"), "astray": host_port(9003, hostIP=NODES[1])}
+    with having(cluster, agent("host", hostNetwork=True), *(agent(name, container=ports[name]) for name in ports)):
+        answers = [cluster.do("host", how, ip, 9003) for ip in (NODES[0], "127.0.0.1") for how in ("ask", "udp")]
+        assert [each.split()[0] for each in answers] == ["tcp", "udp", "local", "local"]
+        assert {cluster.do("a", "connect", ip, 9003) for ip in ("127.0.0.1", NODES[1])} == {"ConnectionRefusedError"}
+
+
+def test_the_local_host_port_of_a_finished_pod_does_not_lead_to_the_machine(cluster):
+    with socket.create_server(("127.0.0.1", 0)) as own, having(cluster, agent("host", hostNetwork=True)):
+        port = own.getsockname()[1]
+        ending = script("main", "true", **host_port(port, hostIP="127.0.0.1"))
+        cluster.apply(agent("done", containers=[ending], restartPolicy="Never"))
+        try:
+            cluster.shows("Completed", "get", "pod", "done")
+            assert cluster.do("host", "connect", "127.0.0.1", port) == "ConnectionRefusedError"
+        finally:
+            cluster.run("delete", "pod", "done")
 
 
 def test_ping_obeys_faults_and_policies(cluster):

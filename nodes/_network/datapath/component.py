@@ -328,16 +328,21 @@ class DataPath:
             answer()
         self._first_queries.routes_changed()
 
-    def _forward_host_ports(self, pod: End, ports: Iterable[tuple[str, int, int]]) -> None:
+    def _forward_host_ports(self, pod: End, ports: Iterable[tuple[str, int, int, str]]) -> None:
         """Takes the ports of the pod that now has this address, in place of those of the last one."""
-        known = self._router.host_ports
+        known, local = self._router.host_ports, self._router.localhost_ports
+        for key in [key for key, (end, _) in local.items() if end.ip == pod.ip]:
+            del local[key]
         changed = [address for address, (end, _) in known.items() if end.ip == pod.ip]
         for address in changed:
             del known[address]
-        for protocol, port, target in ports:
+        for protocol, port, target, localhost in ports:
             node = AddressPlan.around(pod.ip).machine_ip(split(pod.machine)[1])
-            changed.append(ServiceAddress(node, port, protocol))
-            known[changed[-1]] = pod, target
+            if localhost:
+                local[node, ServiceAddress(localhost, port, protocol)] = pod, target
+            else:
+                changed.append(ServiceAddress(node, port, protocol))
+                known[changed[-1]] = pod, target
         self._publish(changed)
 
     def _note_unreached(self, why: str) -> None:

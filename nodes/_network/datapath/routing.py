@@ -19,6 +19,7 @@ from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from, sp
 from cluster._kubernetes.api.network_policy import Decision, Direction, Peer, PolicySet
 from cluster._world.faults import OUTSIDE, POD, Link, Rule
 from cluster._world.host import Bus
+from cluster._world.proc.netns.client import LOCALHOST_PREFIX
 from cluster._world.protocol_rules import PROTOCOL_RULES
 from nodes._network.datapath.contacts import ContactBook, Way
 from nodes._proxy.balance import EndpointBalancer
@@ -120,6 +121,8 @@ class Router:
         """The hosts that have an address of their own, by that address."""
         self.host_ports: dict[ServiceAddress, tuple[End, int]] = {}
         """The pod and its port, by the port of its node that leads there."""
+        self.localhost_ports: dict[tuple[str, ServiceAddress], tuple[End, int]] = {}
+        """The same for the ports of a node's localhost, each with the address of that node."""
         self.balancers: dict[ServiceAddress, LoadBalancer] = {}
         self.awaited: set[str] = set()
         """Nodes whose proxies have yet to tell this process their policies. Nothing reaches or leaves their pods."""
@@ -200,6 +203,8 @@ class Router:
         """`peek`: the choice of an endpoint has no effect on later ones, and is no contact."""
         if source.confined and not self.is_own_server(source, to.ip):
             return NoRoute(f"{to.ip} is no pod or worker of this cluster", True)
+        if to.ip.startswith(LOCALHOST_PREFIX) and is_private(source.ip) and source.ip in self.machines:
+            return self._to_localhost(source, to)
         if is_private(source.ip) and (not is_private(to.ip) or is_users_machine(to.ip)) and self.leaves(to):
             return Route((source, End(to.ip, OUTSIDE)), source, to.port, to.protocol, leaves=True)
         found = self._route(source, to, now, peek)
@@ -215,6 +220,13 @@ class Router:
         cluster, machine = split(self.end(ip).machine)
         is_near = cluster == split(source.machine)[0] and is_private(ip) == is_private(source.ip)
         return is_near and machine.startswith("worker-")
+
+    def _to_localhost(self, node: End, to: ServiceAddress) -> Route | NoRoute:
+        """Leads to the pod with this hostPort. While that does not run, the machine's localhost must not answer."""
+        if (node.ip, to) not in self.localhost_ports:
+            return NoRoute(f"no running pod of {node.machine} has the hostPort {to.ip}:{to.port}", True)
+        pod, port = self.localhost_ports[node.ip, to]
+        return Route((node, pod), node, port, to.protocol)
 
     def note_contact(self, source: End, to: ServiceAddress, found: Route | NoRoute, now: float) -> None:
         if isinstance(found, Route):

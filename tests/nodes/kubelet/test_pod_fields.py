@@ -146,7 +146,8 @@ ADD = "containers[0].securityContext.capabilities.add"
     ("container", "spec", "path"),
     [
         ({"ports": [{"containerPort": 1, "hostPort": 1, "hostIP": "0.0.0.0"}]}, {}, ""),
-        ({"ports": [{"containerPort": 1, "hostPort": 1, "hostIP": "127.0.0.1"}]}, {}, "containers[0].ports[0].hostIP"),
+        ({"ports": [{"containerPort": 1, "hostPort": 1, "hostIP": "127.0.0.1"}]}, {}, ""),
+        ({"ports": [{"containerPort": 1, "hostPort": 1, "hostIP": "::1"}]}, {}, "containers[0].ports[0].hostIP"),
         ({"securityContext": NET_ADMIN}, {}, ""),
         ({"securityContext": {**NET_ADMIN, "runAsUser": 0}}, {"securityContext": {"runAsUser": 5}}, ""),
         ({"securityContext": NET_ADMIN}, {"securityContext": {"runAsGroup": 5}}, ADD),

@@ -192,7 +192,8 @@ ContainerPort
                                                        node. Has no effect in this cluster on the pod network `loopback`
                                                        without hostNetwork.
   hostIP                         text                  The address of the node to use with hostPort. Has no effect in
-                                                       this cluster without hostNetwork.
+                                                       this cluster without hostNetwork, for IPv6 or on the pod network
+                                                       `loopback`.
 ContainerResizePolicy
   resourceName!                  cpu|memory at ../..   Either cpu or memory.
   restartPolicy!                 NotRequired|RestartContainer at ../..

@@ -24,17 +24,21 @@ from cluster._base.address_plan import is_private, to_loopback
 from cluster._world.wire import pack, unpack
 
 MOST_SOCKETS = 64
+LOCALHOST_PREFIX = "127.0."
+"""Addresses that begin so are a node's localhost. The rest of 127/8 is the machine's."""
 PATIENCE = 30.0
 """Seconds to wait for an answer. Requests queue while hundreds of pods start."""
 
 
 @dataclass(frozen=True, slots=True)
 class HostPort:
-    """A port of a node that leads to the port `target` of one of its pods."""
+    """A port of a node that leads to the port `target` of one of its pods. It is on the node's own address, unless
+    `localhost` has an address of the node's localhost."""
 
     protocol: str
     port: int
     target: int
+    localhost: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,7 +15,7 @@ import socket
 import struct
 from collections.abc import Mapping
 from contextlib import closing, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import count
 
 from cluster._base.address_plan import ROUTER
@@ -108,8 +108,8 @@ class Fabric:
             node.netlink.add_address(index, gateway)
             _set(dict(pod.sysctls))
             self._route_range(node, pod.node_ip, network)
-            for port in {each.port for each in pod.host_ports}:
-                node.netlink.add_rule(_own_ports(pod.node_ip, (port, port)))
+            for rule in _host_port_rules(pod):
+                node.netlink.add_rule(rule)
             return fd, fcntl.ioctl(fd, _NS_GET_USERNS)
         except OSError:
             os.close(fd)
@@ -118,8 +118,8 @@ class Fabric:
     def remove_pod(self, pod: PodNetwork) -> None:
         """Removes what does not go with the pod's namespace. The kernel removes that when its last connection has
         ended, so the peers still learn of the end."""
-        for port in {each.port for each in pod.host_ports}:
-            self.node(pod.node_ip).netlink.remove_rule(_own_ports(pod.node_ip, (port, port)))
+        for rule in _host_port_rules(pod):
+            self.node(pod.node_ip).netlink.remove_rule(rule)
 
     def _route_range(self, node: Node, node_ip: str, network: str) -> None:
         if network in node.pod_ranges:
@@ -135,6 +135,16 @@ class Fabric:
 def _own_ports(ip: str, ports: tuple[int, int]) -> PolicyRule:
     """Returns the rule by which a node's own programs reach those of its ports that the data path serves."""
     return PolicyRule(20, _DETOUR, came_in="lo", target=ip, ports=ports)
+
+
+def _host_port_rules(pod: PodNetwork) -> set[PolicyRule]:
+    rules = set()
+    for each in pod.host_ports:
+        rule = _own_ports(each.localhost or pod.node_ip, (each.port, each.port))
+        if each.localhost:  # it has to come before the rule that keeps localhost in the node
+            rule = replace(rule, priority=9, protocol=getattr(socket, f"IPPROTO_{each.protocol}"))
+        rules.add(rule)
+    return rules
 
 
 def _join(outer: Netlink, index: int, gateway: str, inner: Netlink, fd: int, cidr: str) -> int:

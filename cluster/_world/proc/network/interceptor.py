@@ -56,7 +56,7 @@ class Origin:
     """Where a program is. `pod`: "namespace/name", or "" for a program of the machine itself. `unreached`: why its
     calls are not intercepted. `contained`: it runs in the namespaces of a container, without any privilege here.
     `workload`: that of a run, if the program is one of its clients. `host_ports`: those of its node that lead to
-    the pod, each as a protocol, the node's port and the pod's."""
+    the pod, each as the fields of a `HostPort`."""
 
     ip: str
     machine: str
