@@ -49,6 +49,7 @@ MACHINE_LOCALHOST = "127.255.0.1"
 MACHINE_NAME = "host.capstan.internal"
 """The name by which pods know the user's machine."""
 API_PORT, ETCD_CLIENT_PORT, ETCD_PEER_PORT = 6443, 2379, 2380
+KUBELET_PORT = 10250
 _HOSTS_WITH_ADDRESSES = ("store", "apiserver", "controller-manager", "scheduler")
 
 
