@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from cluster._base.addresses import KUBELET_PORT
 from cluster._kubernetes.api import meta, quantity
 from cluster._kubernetes.api.meta import Object
 from nodes._kubelet.config import Config
@@ -121,7 +122,7 @@ def node_status(config: Config, node: Object, machine: Machine, now: float) -> O
             "systemUUID": config.node,
             "bootID": machine.boot_id,
         },
-        "daemonEndpoints": {"kubeletEndpoint": {"Port": 10250}},
+        "daemonEndpoints": {"kubeletEndpoint": {"Port": KUBELET_PORT}},
         "images": [{"names": [name], "sizeBytes": size} for name, size in machine.images],
     }
 
