@@ -93,10 +93,10 @@ class PodWorker:
                     self.facts = self.facts.put(name, replace(facts, start_failure=None))
             if self._context.config.packed:
                 share_parts(self._status, pod.get("status") or {})
-            before = self._view()
+            before = self.view()
             self.pod = self._resizer.observe(pod)
             self._status_manager.observe(pod)
-            if self._resizer.settled and _unversioned(self._view()) == _unversioned(before):
+            if self._resizer.settled and _unversioned(self.view()) == _unversioned(before):
                 return  # the echo of our own status
         self.schedule_sync()
 
@@ -159,7 +159,7 @@ class PodWorker:
             return
         now = self._context.instant()
         self._resizer.sync()
-        pod = self._view()
+        pod = self.view()
         if is_ending(pod, self.facts, now):
             if self.facts.ending_since == NEVER:
                 self.facts = replace(self.facts, ending_since=now.mono)
@@ -173,7 +173,7 @@ class PodWorker:
         retry = self._context.config.timing.pod_sync if self._resizer.deferred else NEVER
         self._schedule_wake(min(outcome.wake_at - now.mono, retry))
 
-    def _view(self) -> Object:
+    def view(self) -> Object:
         """The pod with our latest status, whether or not the apiserver has it yet. A terminal phase that others have
         written (an eviction) stays."""
         theirs = self.pod.get("status") or {}
