@@ -33,6 +33,24 @@ def user_info(user: UserInfo) -> dict[str, Any]:
 _ATTRIBUTES = ("verb", "group", "resource", "subresource", "namespace", "name")
 
 
+async def answer_review(
+    info: ReviewInfo,
+    body: Any,
+    user: UserInfo,
+    auth: Authenticator | None,
+    authorizers: Sequence[Authorizer],
+    timeout: float,
+) -> Object:
+    """Returns a review of any kind with its status. A refusal counts only if the roles are as new as the store's."""
+    if info.kind.kind == "TokenReview":
+        return await answer_token_review(body, auth, timeout)
+    found = answer_access_review(info, body, user, authorizers)
+    if auth is None or found["status"].get("allowed") is not False:
+        return found
+    await auth.wait_until_fresh()
+    return answer_access_review(info, body, user, authorizers)
+
+
 def answer_access_review(info: ReviewInfo, body: Any, user: UserInfo, authorizers: Sequence[Authorizer]) -> Object:
     """The review in `body` with its status. BadRequest or Invalid."""
     kind = info.kind
