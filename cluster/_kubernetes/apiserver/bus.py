@@ -1,8 +1,8 @@
 """Requests over the bus: which there are, and how the pipeline reads them.
 
 Served are KIND.VERB for every kind ("pod.create", "deployment.update-scale", "pod.watch"), custom.VERB for kinds that
-are defined at run time, object.VERB for all kinds at once, podmetrics.VERB, nodemetrics.VERB, apiserver.ready and
-apiserver.progress. The body is a map of arguments.
+are defined at run time, object.VERB for all kinds at once, podmetrics.VERB, nodemetrics.VERB, tokenreview.create,
+subjectaccessreview.create, apiserver.ready and apiserver.progress. The body is a map of arguments.
 """
 
 from __future__ import annotations
@@ -24,7 +24,9 @@ from cluster._kubernetes.apiserver.call import SHARE, Call
 from cluster._kubernetes.apiserver.flowcontrol import too_many_requests
 from cluster._kubernetes.apiserver.pipeline import ApiRequest
 from cluster._kubernetes.apiserver.registry.reads import WatchSink
-from cluster._kubernetes.apiserver.rest.review_kinds import METRIC_KINDS, ReviewKind
+from cluster._kubernetes.apiserver.rest.request_info import ReviewInfo
+from cluster._kubernetes.apiserver.rest.review_kinds import METRIC_KINDS, REVIEW_KINDS, ReviewKind
+from cluster._kubernetes.apiserver.rest.reviews import answer_review
 from cluster._kubernetes.apiserver.turnstile import Turnstile
 from cluster._world.rpc import Request, Sender
 from cluster._world.stream import ItemBundler
@@ -155,6 +157,9 @@ class BusHandlers:
         for verb in CUSTOM_VERBS:
             rpc.serve(f"custom.{verb}", partial(self._serve, ANY_KIND, partial(self._custom, verb)))
         rpc.serve_stream("custom.watch", self._watch_custom)
+        for review in REVIEW_KINDS:
+            if review.kind in ("TokenReview", "SubjectAccessReview"):
+                rpc.serve(f"{review.kind.lower()}.create", partial(self._serve, review, self._review))
         for metrics in METRIC_KINDS:
             for verb in metrics.verbs:
                 rpc.serve(f"{metrics.kind.lower()}.{verb}", partial(self._serve, metrics, partial(self._metrics, verb)))
@@ -189,6 +194,12 @@ class BusHandlers:
         if handler is None:
             raise StatusError("NotFound", UNKNOWN)
         return await handler(kind, call)
+
+    async def _review(self, kind: ReviewKind, call: Call) -> Any:
+        """Returns only the status, so that no audit log gets the token."""
+        body, user = {"spec": call.args.any("spec")}, user_of_host(call.client)
+        auth, authorizers = self._server.auth, self._server.pipeline.authorizers
+        return (await answer_review(ReviewInfo(kind), body, user, auth, authorizers, call.time_left()))["status"]
 
     async def _metrics(self, verb: str, kind: ReviewKind, call: Call) -> Any:
         api, resource, args = self._server.metrics_api, kind.kind.removesuffix("Metrics"), call.args
