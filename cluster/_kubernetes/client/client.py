@@ -287,6 +287,11 @@ class Client:
         """A TokenRequest with the token of a ServiceAccount in its status. `spec`: as in the API."""
         return await self._write("ServiceAccount", "token", namespace=namespace, name=account, object={"spec": spec})
 
+    async def review(self, kind: str, spec: Object) -> Object:
+        """Returns the status of a TokenReview or a SubjectAccessReview."""
+        status: Object = await self._call(f"{kind.lower()}.create", {"spec": spec}, read=True)
+        return status
+
     async def evict(self, namespace: str, pod: str, *, grace: int | None = None) -> Object:
         """Evicts the pod (PodDisruptionBudgets apply); returns it as `delete` does."""
         return await self._write("Pod", "evict", namespace=namespace, name=pod, grace=grace)
