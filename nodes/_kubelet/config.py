@@ -46,6 +46,8 @@ class Config:
     report_delay: float = 0.0
     """Seconds for which an Event waits for further ones, and the status of a starting pod for that of a running one."""
     allowed_unsafe_sysctls: str = UNSAFE_SYSCTLS
+    pki: str = ""
+    """The folder of the cluster's certificates. With it the kubelet serves HTTPS."""
 
     def __post_init__(self) -> None:
         if not self.version:
