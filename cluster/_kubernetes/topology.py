@@ -271,6 +271,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
             "encryption": {"file": f"{pki}/encryption.yaml"},
             "access": {"signing_key": f"{pki}/sa.key", "token_file": f"{pki}/tokens.csv"},
             "disable_admission": ("NoCloudHint",) if spec.cloud else (),
+            "pki": pki,
             "advertise": spec.addresses.machine_ip(BALANCER),
             "audit": None if folders.audit is None else dict(folders.audit),
             "https": {
@@ -283,6 +284,8 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
         }
         if spec.addresses.private:
             server["private_network"] = (folders.container_socket, spec.addresses.machine_ip(machine))
+        else:
+            server["container_socket"] = folders.container_socket
         manager["identity"] = {
             "ca_cert": f"{pki}/ca.crt",
             "ca_key": f"{pki}/ca.key",

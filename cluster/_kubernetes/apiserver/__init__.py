@@ -11,4 +11,5 @@ A `create pod` passes these modules:
     storage/cacher                the store's watch returns the event: `watch_cache`, then `broadcaster` to all watches
 
 `component` wires the parts together, `config` has the settings, `bootstrap` creates the first objects.
+`outbound` has its own calls into the cluster, and `aggregation` follows the APIServices.
 """

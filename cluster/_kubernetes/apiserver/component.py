@@ -13,6 +13,7 @@ from cluster._kubernetes.api.conversion import served_versions
 from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.meta import new_uid, parse_time
 from cluster._kubernetes.apiserver.admission.controller import AdmissionController
+from cluster._kubernetes.apiserver.aggregation.aggregator import Aggregator
 from cluster._kubernetes.apiserver.apiextensions.crd_controller import CrdController
 from cluster._kubernetes.apiserver.apiextensions.served_kinds import CustomKinds, with_version_conversion
 from cluster._kubernetes.apiserver.arguments import Arguments
@@ -114,6 +115,7 @@ class Apiserver:
             host, self.cache, self.cacher, self.verbs, timing.request_timeout, parse_ahead
         )
         self.all_kinds = AllKinds(self.cache, self.broadcaster, self.cacher, self.verbs, self.custom_kinds.kind)
+        self.aggregator = Aggregator(self)
 
     def _set_up_rbac(self, storage: ObjectStorage) -> None:
         # Imports what signs and verifies tokens, which an apiserver without RBAC does not need.
@@ -148,6 +150,8 @@ class Apiserver:
             tasks = [group.create_task(work) for work in background]
             if self.audit is not None:
                 tasks.append(group.create_task(self.audit.run()))
+            if self._transport is not None and self.config.pki:
+                tasks.append(group.create_task(self.aggregator.publish_authorities(self._transport.read_certificate)))
             if self.config.https is not None:
                 tasks.append(group.create_task(self._watch_store_health()))
                 await self._serve_https(self.config.https)
@@ -162,6 +166,7 @@ class Apiserver:
         if self.bootstrap_roles is not None:
             await self.bootstrap_roles.run()
         self.pipeline.roles_ready.set()
+        await self.aggregator.run()
 
     async def _watch_store_health(self) -> None:
         await self.wait_until_ready()

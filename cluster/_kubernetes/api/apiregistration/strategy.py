@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from cluster._kubernetes.api.meta import Object, dict_or_empty, set_condition
 
+LOCAL = ("True", "Local", "Local APIServices are always available")
+
 
 def prepare(obj: Object, now: str) -> None:
-    state = ("True", "Local", "Local APIServices are always available")
-    if dict_or_empty(obj.get("spec")).get("service"):
-        state = ("False", "NotAggregated", "this cluster forwards no requests to other API servers")
-    obj["status"] = {"conditions": set_condition((), "Available", *state, now)}
+    """One with a Service gets its condition when an apiserver has checked that Service."""
+    is_local = not dict_or_empty(obj.get("spec")).get("service")
+    obj["status"] = {"conditions": set_condition((), "Available", *LOCAL, now)} if is_local else {}

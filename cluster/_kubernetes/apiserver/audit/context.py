@@ -68,15 +68,15 @@ class AuditContext:
         """The request is over. `code`: HTTP's."""
         self._write(policy.COMPLETE, code)
 
-    def track_stream(self, run: Callable[P, Awaitable[None]]) -> Callable[P, Awaitable[None]]:
+    def track_stream(self, run: Callable[P, Awaitable[None]], code: int = 200) -> Callable[P, Awaitable[None]]:
         """`run`, whose beginning and end are recorded."""
 
         async def recorded(*args: P.args, **kwargs: P.kwargs) -> None:
-            self._write(policy.STARTED, 200)
+            self._write(policy.STARTED, code)
             try:
                 await run(*args, **kwargs)
             finally:
-                self._write(policy.COMPLETE, 200)
+                self._write(policy.COMPLETE, code)
 
         return recorded
 

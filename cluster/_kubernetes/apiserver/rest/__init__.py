@@ -9,4 +9,5 @@ nothing that the bus would not decide.
     reviews                         TokenReview, SubjectAccessReview and the like
     serialization/                  bodies and Accept headers; objects, lists, tables and events as bytes
     streaming/                      watch, logs, exec, attach, port-forward
+    forwarding/                     the subresource `proxy`, and aggregated APIs
 """

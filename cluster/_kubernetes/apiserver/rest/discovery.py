@@ -14,6 +14,7 @@ from cluster._kubernetes.api.conversion import served_versions, storage_version
 from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.schema import REGISTRY
+from cluster._kubernetes.apiserver.aggregation.discovery import RemoteApi
 from cluster._kubernetes.apiserver.apiextensions.served_kinds import CustomKinds
 from cluster._kubernetes.apiserver.rest import openapi
 from cluster._kubernetes.apiserver.rest.request_info import BUILT_IN_KINDS, NOT_FOUND_MESSAGE, NonResourceInfo
@@ -48,6 +49,8 @@ def subresources(kind: DiscoverableKind) -> Sequence[tuple[str, tuple[str, str, 
             ("attach", ("", "v1", "PodAttachOptions"), ("create", "get")),
             ("portforward", ("", "v1", "PodPortForwardOptions"), ("create", "get")),
         ]
+    if not kind.group and kind.kind in ("Pod", "Service", "Node"):
+        found.append(("proxy", ("", "v1", f"{kind.kind}ProxyOptions"), ("create", "delete", "get", "patch", "update")))
     if kind.kind == "Namespace":
         found.append(("finalize", own, ("update",)))
     if kind.kind == "ServiceAccount":
@@ -67,15 +70,28 @@ def kinds_by_group_version(
     return found
 
 
+def _with_remote(
+    kinds: Iterable[DiscoverableKind], remote: Sequence[RemoteApi]
+) -> dict[str, dict[str, list[DiscoverableKind]]]:
+    """Adds the forwarded group versions, without kinds. Their groups come last, and they come first in their groups."""
+    found = kinds_by_group_version(kinds)
+    forwarded: dict[str, dict[str, list[DiscoverableKind]]] = {}
+    for api in remote:
+        forwarded.setdefault(api.group, {})[api.version] = []
+    return found | {group: versions | found.get(group, {}) for group, versions in forwarded.items()}
+
+
 # ── aggregated ───────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def aggregated_discovery(core: bool, version: str, kinds: Iterable[DiscoverableKind] = BUILT_IN_DISCOVERY) -> Object:
+def aggregated_discovery(
+    core: bool, version: str, kinds: Iterable[DiscoverableKind] = BUILT_IN_DISCOVERY, remote: Sequence[RemoteApi] = ()
+) -> Object:
     """APIGroupDiscoveryList of /api (`core`) or /apis, in `version` ("v2" or "v2beta1")."""
-    items = []
-    for group, versions in kinds_by_group_version(kinds).items():
+    items, forwarded = [], {(each.group, each.version): each.entry() for each in remote}
+    for group, versions in _with_remote(kinds, remote).items():
         if (group == "") is core:
-            rows = [_aggregated_version(group, v, entries) for v, entries in versions.items()]
+            rows = [forwarded.get((group, v)) or _aggregated_version(group, v, own) for v, own in versions.items()]
             items.append({"metadata": {"name": group, "creationTimestamp": None} if group else {}, "versions": rows})
     api = f"apidiscovery.k8s.io/{version}"
     return {"kind": "APIGroupDiscoveryList", "apiVersion": api, "metadata": {}, "items": items}
@@ -113,11 +129,14 @@ def _gvk(gvk: tuple[str, str, str]) -> Object:
 
 
 def legacy_discovery(
-    info: NonResourceInfo, address: str, kinds: Iterable[DiscoverableKind] = BUILT_IN_DISCOVERY
+    info: NonResourceInfo,
+    address: str,
+    kinds: Iterable[DiscoverableKind] = BUILT_IN_DISCOVERY,
+    remote: Sequence[RemoteApi] = (),
 ) -> Object:
     """APIVersions, APIGroupList, APIGroup or APIResourceList. `address`: of this server, which APIVersions contains.
     NotFound for a group or version that is not served."""
-    found = kinds_by_group_version(kinds)
+    found = _with_remote(kinds, remote)
     if info.name == "versions":
         clients = [{"clientCIDR": "0.0.0.0/0", "serverAddress": address}]
         return {"kind": "APIVersions", "versions": sorted(found[""]), "serverAddressByClientCIDRs": clients}
@@ -134,10 +153,14 @@ def legacy_discovery(
     return _api_resource_list(info, versions[info.version])
 
 
-def root_paths(nonresource_paths: Iterable[str], kinds: Iterable[DiscoverableKind] = BUILT_IN_DISCOVERY) -> Object:
+def root_paths(
+    nonresource_paths: Iterable[str],
+    kinds: Iterable[DiscoverableKind] = BUILT_IN_DISCOVERY,
+    remote: Sequence[RemoteApi] = (),
+) -> Object:
     """RootPaths: the document at "/"."""
     found = {"/api", "/apis", *nonresource_paths}
-    for group, versions in kinds_by_group_version(kinds).items():
+    for group, versions in _with_remote(kinds, remote).items():
         place = f"/apis/{group}" if group else "/api"
         found.update([place, *(f"{place}/{version}" for version in versions)])
     return {"paths": sorted(found)}

@@ -32,11 +32,15 @@ from cluster._kubernetes.apiserver.registry.strategy import CREATED_BY_UPDATE
 from cluster._kubernetes.apiserver.rest import requests, review_envelope, reviews
 from cluster._kubernetes.apiserver.rest import status as rest_status
 from cluster._kubernetes.apiserver.rest.discovery import KindCatalog
+from cluster._kubernetes.apiserver.rest.forwarding.aggregated import AggregatedRequest
+from cluster._kubernetes.apiserver.rest.forwarding.proxy import ProxyRequest
+from cluster._kubernetes.apiserver.rest.forwarding.proxy_targets import parse_proxy_path
 from cluster._kubernetes.apiserver.rest.http_messages import (
     HttpAnswer,
     HttpRequest,
     HttpResponse,
     StreamingResponse,
+    audit_record,
     error_response,
     warning_headers,
 )
@@ -85,15 +89,24 @@ class Handlers:
         self._server = server
         self.catalog = KindCatalog(server.custom_kinds)
         self.nonresource = NonResourceHandler(self.catalog, address, server.readiness_checks, server.auth)
+        self.nonresource.remote_apis = server.aggregator.remote_apis
 
     async def handle(self, http: HttpRequest) -> HttpAnswer:
         """Never raises StatusError: that is a Status."""
-        request = RestRequest(self._server, self, http)
+        request: RestRequest | ProxyRequest | AggregatedRequest
+        if "/proxy" in http.path and (proxied := parse_proxy_path(http.path)):
+            request = ProxyRequest(self._server, http, proxied)
+        elif api_service := self._server.aggregator.api_service_for(http.path):
+            request = AggregatedRequest(self._server, http, api_service)
+        else:
+            request = RestRequest(self._server, self, http)
         answer: HttpAnswer
         try:
             answer = await self._server.pipeline.serve(request)
         except StatusError as error:
             answer = error_response(error)
+            if not isinstance(request, RestRequest):
+                request.discard()
             if request.warnings:
                 answer.headers = {**answer.headers, **warning_headers(request.warnings)}
         if isinstance(answer, HttpResponse) and request.audit.id:
@@ -134,18 +147,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             self.headers = strip_bearer_protocol(http.headers)
 
     def describe(self) -> AuditRecord:
-        http, info = self._http, self._info
-        try:
-            attributes = self.attributes()
-        except StatusError:  # the request cannot be read, and is refused for it
-            attributes = Attributes(http.method.lower(), path=http.path)
-        version = info.kind.version if isinstance(info, _OF_A_KIND) else ""
-        verb, group, resource, subresource, namespace, name, _, _ = attributes
-        record = AuditRecord(
-            http.uri or http.path, verb, self.user, group, version, resource, subresource, namespace, name
-        )
-        record.agent, record.source = http.headers.get("user-agent", ""), http.client_address
-        return record
+        version = self._info.kind.version if isinstance(self._info, _OF_A_KIND) else ""
+        return audit_record(self._http, self.user, self.attributes, version)
 
     def seats(self) -> int:
         """A list takes as many seats as it is long."""
@@ -203,6 +206,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         http, content_type = self._http, self._http.headers.get("content-type", "")
         operation = requests.parse_operation(http.method, info, http.query, self._body, content_type)
         self.audit.set_request_object(self._body)
+        if operation.verb in CONNECT_SUBRESOURCES:
+            operation.args["options"] = dispatch.connect_options(operation.verb, self._stream_request())
         if "fieldManager" in operation.args:
             operation.args["fieldManager"] = operation.args["fieldManager"] or self._field_manager()
             if self._duplicates:

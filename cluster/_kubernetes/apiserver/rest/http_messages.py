@@ -7,7 +7,8 @@ from dataclasses import dataclass, field
 from typing import Protocol
 
 from cluster._base.errors import StatusError
-from cluster._kubernetes.apiserver.auth.attributes import ANONYMOUS, UserInfo
+from cluster._kubernetes.apiserver.audit.policy import AuditRecord
+from cluster._kubernetes.apiserver.auth.attributes import ANONYMOUS, Attributes, UserInfo
 from cluster._kubernetes.apiserver.rest import status as rest_status
 from cluster._kubernetes.apiserver.rest.request_info import RequestInfo
 from cluster._kubernetes.apiserver.rest.serialization import responses
@@ -47,6 +48,17 @@ class HttpResponse:
     headers: Mapping[str, str] = field(default_factory=dict)
     chunks: Iterator[bytes] | None = None
     """The rest of a long body, produced while it is sent, so that other requests are served in between."""
+
+
+def audit_record(http: HttpRequest, user: UserInfo, attributes: Callable[[], Attributes], version: str) -> AuditRecord:
+    try:
+        found = attributes()
+    except StatusError:  # the request cannot be read, and is refused for it
+        found = Attributes(http.method.lower(), path=http.path)
+    verb, group, resource, subresource, namespace, name, _, _ = found
+    record = AuditRecord(http.uri or http.path, verb, user, group, version, resource, subresource, namespace, name)
+    record.agent, record.source = http.headers.get("user-agent", ""), http.client_address
+    return record
 
 
 def error_response(error: StatusError) -> HttpResponse:
@@ -113,4 +125,14 @@ class ByteTunnel:
     run: Callable[[ByteConnection], Awaitable[None]]
 
 
-HttpAnswer = HttpResponse | StreamingResponse | ChannelSession | ByteTunnel
+@dataclass(frozen=True, slots=True)
+class ForwardedResponse:
+    """Another server's response. `run(client)` sends its body, or with the status 101 copies bytes both ways. It raises
+    CallFailed or TimeoutError if the body breaks off."""
+
+    status: int
+    headers: Sequence[tuple[str, str]]
+    run: Callable[[ByteConnection], Awaitable[None]]
+
+
+HttpAnswer = HttpResponse | StreamingResponse | ChannelSession | ByteTunnel | ForwardedResponse

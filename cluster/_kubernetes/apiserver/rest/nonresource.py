@@ -8,6 +8,7 @@ from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.version import MAJOR, MINOR, RELEASE
+from cluster._kubernetes.apiserver.aggregation.discovery import RemoteApi
 from cluster._kubernetes.apiserver.auth.authenticator import Authenticator
 from cluster._kubernetes.apiserver.rest import discovery, openapi, requests
 from cluster._kubernetes.apiserver.rest.discovery import KindCatalog
@@ -94,6 +95,7 @@ class NonResourceHandler:
         self._auth = auth
         self.metrics: Callable[[], bytes] = bytes
         """Makes the text of /metrics."""
+        self.remote_apis: Callable[[], Sequence[RemoteApi]] = tuple
 
     def handle(self, info: NonResourceInfo, http: HttpRequest) -> HttpResponse:
         if http.method not in ("GET", "HEAD"):
@@ -103,17 +105,21 @@ class NonResourceHandler:
             version = negotiation.discovery_version(accept)
             if version:
                 media = f"{JSON};g=apidiscovery.k8s.io;v={version};as=APIGroupDiscoveryList"
-                found = discovery.aggregated_discovery(info.name == "versions", version, self._catalog.kinds())
+                found = discovery.aggregated_discovery(
+                    info.name == "versions", version, self._catalog.kinds(), self.remote_apis()
+                )
                 return HttpResponse(200, responses.json_bytes(found), media, {"Vary": "Accept"})
         if not info.name.startswith("/"):
             form = negotiation.negotiate_media_type(accept)
-            found = discovery.legacy_discovery(info, self._address, self._catalog.kinds())
+            found = discovery.legacy_discovery(info, self._address, self._catalog.kinds(), self.remote_apis())
             return HttpResponse(200, responses.encode_document(form, found), form.content_type, {"Vary": "Accept"})
         if info.name == "/":
             documents = (
                 NONRESOURCE_PATHS if self._auth is None else (*NONRESOURCE_PATHS, OPENID_CONFIGURATION_PATH, JWKS_PATH)
             )
-            return HttpResponse(200, responses.json_bytes(discovery.root_paths(documents, self._catalog.kinds())))
+            return HttpResponse(
+                200, responses.json_bytes(discovery.root_paths(documents, self._catalog.kinds(), self.remote_apis()))
+            )
         if info.name == "/version":
             return HttpResponse(200, responses.json_bytes(VERSION))
         if info.name == "/openapi/v2" and openapi.OPENAPI_V2_ACCEPT in accept:

@@ -9,17 +9,20 @@ from collections.abc import Mapping
 
 from cluster._kubernetes.api.selectors import parse_field_selector
 from cluster._kubernetes.apiserver.auth.attributes import Attributes
+from cluster._kubernetes.apiserver.errors import bad_request
 from cluster._kubernetes.apiserver.rest.request_info import (
     MetricsInfo,
     NonResourceInfo,
     RequestInfo,
     ResourceInfo,
     ReviewInfo,
+    unquote_segment,
 )
 from cluster._kubernetes.apiserver.rest.requests import parse_bool_parameter
 from cluster._kubernetes.apiserver.rest.review_kinds import BINDING
 
 CONNECT_SUBRESOURCES = ("exec", "attach", "portforward")
+_VERBS = {"GET": "get", "HEAD": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
 
 
 def attributes_of(method: str, info: RequestInfo, path: str = "", query: Mapping[str, str] | None = None) -> Attributes:
@@ -45,6 +48,27 @@ def attributes_of(method: str, info: RequestInfo, path: str = "", query: Mapping
     return Attributes(verb, info.kind.group, info.kind.plural, info.subresource, namespace, name, node=node)
 
 
+def attributes_of_any_group(method: str, path: str, query: Mapping[str, str]) -> Attributes:
+    """Does what `attributes_of` does for a path below /apis/GROUP/VERSION, whose kinds need not be known."""
+    _, group, _, *words = map(unquote_segment, path.strip("/").split("/"))
+    if not all(words):  # the other server might skip the empty part, and serve what was not authorized
+        raise bad_request("the path has an empty part")
+    if not words:
+        return attributes_of(method, NonResourceInfo(path), path)
+    verb, namespace = _VERBS.get(method, ""), ""
+    if verb == "get" and words[0] == "watch" and words[1:]:
+        verb, words = "watch", words[1:]
+    if words[0] == "namespaces" and words[1:]:
+        namespace, words = words[1], words[2:] or words
+    resource, name, subresource = (*words, "", "")[:3]
+    if verb == "get" and not name:
+        verb = "watch" if parse_bool_parameter(query, "watch") else "list"
+        name = parse_field_selector(query.get("fieldSelector", "")).exact("metadata.name") or ""
+    elif verb == "delete" and not name:
+        verb = "deletecollection"
+    return Attributes(verb, group, resource, subresource, namespace, name)
+
+
 def _verb(method: str, info: ResourceInfo, query: Mapping[str, str]) -> str:
     if method == "GET" and not info.subresource:
         if info.watch or parse_bool_parameter(query, "watch"):
@@ -54,4 +78,4 @@ def _verb(method: str, info: ResourceInfo, query: Mapping[str, str]) -> str:
         return "create"  # a WebSocket begins with a GET, but a right to read must not run commands
     if method == "DELETE":
         return "delete" if info.name else "deletecollection"
-    return {"POST": "create", "PUT": "update", "PATCH": "patch"}.get(method, "get")
+    return _VERBS.get(method, "get")

@@ -91,7 +91,7 @@ def parse_path(path: str, kinds: KindLookup = BUILT_IN_KINDS) -> RequestInfo:
     path, BadRequest for one with "." or ".." in it."""
     words = path.strip("/").split("/")
     if "%" in path or "." in words or ".." in words or not path.isprintable():
-        words = [_unquote_segment(word) for word in words]
+        words = [unquote_segment(word) for word in words]
     if not all(words) and len(words) > 1:
         raise StatusError("NotFound", NOT_FOUND_MESSAGE)
     if words[0] == "api":
@@ -107,7 +107,7 @@ def parse_path(path: str, kinds: KindLookup = BUILT_IN_KINDS) -> RequestInfo:
     return NonResourceInfo("/" + "/".join(words))
 
 
-def _unquote_segment(part: str) -> str:
+def unquote_segment(part: str) -> str:
     word = unquote(part, errors="replace")
     if word in (".", "..") or "/" in word or "\0" in word or "\ufffd" in word:
         raise StatusError("BadRequest", f"the path has a part {part[:64]!r}, which is not the name of a resource")

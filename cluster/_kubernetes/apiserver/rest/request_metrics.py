@@ -15,8 +15,9 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 from cluster._base.errors import StatusError
 from cluster._kubernetes.apiserver.rest.handlers import Handlers
 from cluster._kubernetes.apiserver.rest.http_messages import (
-    ByteTunnel,
     ChannelSession,
+    ForwardedResponse,
+    HttpAnswer,
     HttpRequest,
     HttpResponse,
     StreamingResponse,
@@ -120,7 +121,7 @@ class InstrumentedHandlers:
         self._metrics = metrics
         self._labels: dict[tuple[object, ...], Labels] = {}
 
-    async def handle(self, http: HttpRequest) -> HttpResponse | StreamingResponse | ChannelSession | ByteTunnel:
+    async def handle(self, http: HttpRequest) -> HttpAnswer:
         metrics, loop = self._metrics, asyncio.get_running_loop()
         kind = "readOnly" if http.method in READS else "mutating"
         started = loop.time()
@@ -133,6 +134,9 @@ class InstrumentedHandlers:
         if isinstance(answer, HttpResponse):
             metrics.observe_response(labels, answer.status, loop.time() - started)
             return answer
+        if isinstance(answer, ForwardedResponse):
+            metrics.count_response(labels, answer.status)
+            return replace(answer, run=self._count_long_running(labels, answer.run))
         metrics.count_response(labels, 200 if isinstance(answer, StreamingResponse) else 101)
         if isinstance(answer, StreamingResponse):
             return replace(answer, run=self._count_long_running(labels, answer.run))

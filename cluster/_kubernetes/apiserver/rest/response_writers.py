@@ -10,9 +10,12 @@ from contextlib import suppress
 from aiohttp import WSCloseCode, WSMsgType, web
 
 from cluster._base.errors import StatusError
+from cluster._kubernetes.apiserver.outbound.backends import CallFailed
+from cluster._kubernetes.apiserver.outbound.messages import SWITCHING_PROTOCOLS
 from cluster._kubernetes.apiserver.rest.http_messages import (
     ByteTunnel,
     ChannelSession,
+    ForwardedResponse,
     HttpResponse,
     StreamingResponse,
     error_response,
@@ -83,11 +86,14 @@ def _enable_keepalive(request: web.BaseRequest) -> None:
             end.setsockopt(socket.IPPROTO_TCP, option, value)
 
 
-async def abandon(source: StreamingResponse) -> None:
+async def abandon(source: StreamingResponse | ForwardedResponse) -> None:
     """A stream gives back what it holds, such as its place among the user's watches, only if it has begun."""
     with suppress(TimeoutError):
         async with asyncio.timeout(0):
-            await source.run(lambda data: None)
+            if isinstance(source, StreamingResponse):
+                await source.run(lambda data: None)
+            else:
+                await _forward(source, _RawBytes(None))
 
 
 async def write_stream(request: web.BaseRequest, source: StreamingResponse, track: TrackTask) -> web.StreamResponse:
@@ -122,6 +128,66 @@ async def write_stream(request: web.BaseRequest, source: StreamingResponse, trac
         with suppress(asyncio.CancelledError):
             await work
     return response
+
+
+async def write_forwarded(request: web.BaseRequest, source: ForwardedResponse, track: TrackTask) -> web.StreamResponse:
+    """Writes another server's response as it arrives, and reads it only as fast as the client does."""
+    response = web.StreamResponse(status=source.status, headers=list(source.headers))
+    client = _RawBytes(response)
+    if source.status == SWITCHING_PROTOCOLS:
+        client.take_over(request)
+        response.force_close()
+    try:
+        await response.prepare(request)
+    except ConnectionError:
+        await abandon(source)
+        return response
+    _enable_keepalive(request)
+    work = asyncio.ensure_future(_forward(source, client))
+    try:
+        await asyncio.sleep(0)  # work that is cancelled before its first step would not close the server's connection
+        await asyncio.wait((track(work),))
+    finally:
+        work.cancel()
+    if work.cancelled() or not client.is_complete:
+        _abort_connection(request)  # or the client would take a part of the body for the whole
+    return response
+
+
+async def _forward(source: ForwardedResponse, client: _RawBytes) -> None:
+    with suppress(CallFailed, ConnectionError, TimeoutError):
+        await source.run(client)
+        client.is_complete = True
+
+
+class _RawBytes:
+    """A `ByteConnection` over the body of a response, which is None if the client has left."""
+
+    def __init__(self, response: web.StreamResponse | None) -> None:
+        self.is_complete = False
+        self._response = response
+        self._received = asyncio.StreamReader()
+
+    def take_over(self, request: web.BaseRequest) -> None:
+        """Has aiohttp feed it the client's bytes, in the place of a WebSocket's parser."""
+        if request.transport is not None:
+            self._received.set_transport(request.transport)
+        request.protocol.set_parser(self)  # type: ignore[arg-type]
+
+    def feed_data(self, data: bytes) -> tuple[bool, bytes]:
+        self._received.feed_data(data)
+        return False, b""
+
+    def feed_eof(self) -> None:
+        self._received.feed_eof()
+
+    async def receive(self) -> bytes | None:
+        return await self._received.read(websocket.MAX_PAYLOAD) or None
+
+    async def send(self, data: bytes) -> None:
+        if self._response is not None:
+            async with asyncio.timeout(WRITE_TIMEOUT):
+                await self._response.write(data)
 
 
 async def _accept_websocket(request: web.BaseRequest, protocol: str | None) -> web.WebSocketResponse:

@@ -18,11 +18,13 @@ from cluster._kubernetes.apiserver.auth.attributes import ANONYMOUS
 from cluster._kubernetes.apiserver.auth.authentication import user_from_certificate
 from cluster._kubernetes.apiserver.component import Apiserver
 from cluster._kubernetes.apiserver.config import HttpsConfig
+from cluster._kubernetes.apiserver.outbound.messages import SWITCHING_PROTOCOLS
 from cluster._kubernetes.apiserver.rest import response_writers
 from cluster._kubernetes.apiserver.rest.handlers import Handlers
 from cluster._kubernetes.apiserver.rest.http_messages import (
     ByteTunnel,
     ChannelSession,
+    ForwardedResponse,
     HttpRequest,
     HttpResponse,
     error_response,
@@ -287,6 +289,10 @@ class HttpsServer:
             return response_writers.build_response(answer, request)
         if isinstance(answer, ChannelSession | ByteTunnel):
             return await response_writers.serve_websocket(request, answer, self._track_task)
+        if isinstance(answer, ForwardedResponse):
+            # A tunnel ends by itself, once the last bytes of a client that has left have been passed on.
+            track = self._track_task if answer.status == SWITCHING_PROTOCOLS else partial(self._track_stream, request)
+            return await response_writers.write_forwarded(request, answer, track)
         if answer.protocol is not None:
             return await response_writers.write_stream_to_websocket(
                 request, answer, partial(self._track_stream, request)

@@ -16,7 +16,13 @@ from aiohttp.http import SERVER_SOFTWARE
 from aiohttp.log import server_logger
 
 from cluster._kubernetes.apiserver.auth.authentication import user_from_certificate
-from cluster._kubernetes.apiserver.rest.http_messages import HttpAnswer, HttpRequest, HttpResponse, StreamingResponse
+from cluster._kubernetes.apiserver.rest.http_messages import (
+    ForwardedResponse,
+    HttpAnswer,
+    HttpRequest,
+    HttpResponse,
+    StreamingResponse,
+)
 from cluster._kubernetes.apiserver.rest.response_writers import abandon
 from cluster._kubernetes.apiserver.rest.simple_http import MAX_BODY, MAX_HEAD, read_request, write_response
 
@@ -183,7 +189,7 @@ class SimpleConnection(asyncio.Protocol):
 
 async def discard(outcome: Outcome | None) -> None:
     """Releases what an outcome holds if its client has left before it could be sent."""
-    if isinstance(outcome, StreamingResponse):
+    if isinstance(outcome, StreamingResponse | ForwardedResponse):
         await abandon(outcome)
     elif isinstance(outcome, Exception):
         server_logger.error("Error handling request", exc_info=outcome)

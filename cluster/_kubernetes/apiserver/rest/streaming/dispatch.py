@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from cluster._kubernetes.apiserver import errors
 from cluster._kubernetes.apiserver.rest.http_messages import ByteTunnel, ChannelSession, StreamingResponse
+from cluster._kubernetes.apiserver.rest.requests import parse_bool_parameter
 from cluster._kubernetes.apiserver.rest.streaming import exec as streaming_exec
 from cluster._kubernetes.apiserver.rest.streaming import logs, port_forward, websocket
 from cluster._world.rpc import Rpc
@@ -46,6 +48,19 @@ class StreamRequest:
         return self._headers.get("upgrade", "").lower() == "websocket"
 
 
+def connect_options(verb: str, request: StreamRequest) -> Object:
+    """Returns the object that admission sees of an exec, an attach or a port-forward. Raises BadRequest."""
+    found: Object
+    if verb == "portforward":
+        ports = request.values.get("ports")
+        found = {"kind": "PodPortForwardOptions", "ports": ports and port_forward.ports_of(ports)}
+    else:
+        found = {"kind": f"Pod{verb.title()}Options", "container": request.query.get("container")}
+        found |= {name: parse_bool_parameter(request.query, name) for name in ("stdin", "stdout", "stderr", "tty")}
+        found |= {"command": list(request.values.get("command", ()))} if verb == "exec" else {}
+    return {"apiVersion": "v1", **{name: value for name, value in found.items() if value}}
+
+
 async def open_stream(
     verb: str, rpc: Rpc, pod: Object, request: StreamRequest
 ) -> StreamingResponse | ChannelSession | ByteTunnel:
@@ -67,4 +82,5 @@ async def open_stream(
     argv = request.values.get("command", ()) if verb == "exec" else ()
     if verb == "exec" and not argv:
         raise errors.bad_request("you must specify at least one command for the container")
-    return ChannelSession(protocol, streaming_exec.ExecSession(rpc, pod, request.query, argv, name).run)
+    session = streaming_exec.ExecSession(rpc, pod, request.query, argv, name)
+    return ChannelSession(protocol, partial(session.run, protocol=protocol))

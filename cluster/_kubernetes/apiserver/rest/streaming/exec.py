@@ -13,7 +13,6 @@ from cluster._kubernetes.apiserver.errors import bad_request
 from cluster._kubernetes.apiserver.rest import status as rest_status
 from cluster._kubernetes.apiserver.rest.http_messages import ChannelConnection
 from cluster._kubernetes.apiserver.rest.requests import parse_bool_parameter
-from cluster._kubernetes.apiserver.rest.serialization import responses
 from cluster._kubernetes.apiserver.rest.streaming import websocket
 from cluster._kubernetes.apiserver.rest.streaming.logs import container_of, kubelet_of
 from cluster._world.rpc import Rpc
@@ -50,16 +49,16 @@ class ExecSession:
         }
         self._stream = rpc.stream(self._kubelet, "kubelet.session", body)
 
-    async def run(self, client: ChannelConnection) -> None:
-        """Until the command ends or the client disconnects; the last message is a Status."""
+    async def run(self, client: ChannelConnection, protocol: str = websocket.CHANNEL_V5) -> None:
+        """Until the command ends or the client disconnects; the last message says how it has ended."""
         input_task = asyncio.ensure_future(self._forward_input(client))
         output_task = asyncio.ensure_future(self._forward_output(client))
         try:
             await asyncio.wait((input_task, output_task), return_when=asyncio.FIRST_COMPLETED)
             if not output_task.done() and not self._client_left(input_task):
                 await output_task
-            if output_task.done():
-                await client.send(websocket.STATUS, responses.json_bytes(output_task.result()))
+            if output_task.done() and (last := websocket.status_message(output_task.result(), protocol)):
+                await client.send(websocket.STATUS, last)
         finally:
             for task in (input_task, output_task):
                 task.cancel()

@@ -17,6 +17,7 @@ from typing import Any
 
 from cluster._kubernetes.apiserver.errors import bad_request
 from cluster._kubernetes.apiserver.rest.serialization.negotiation import JSON
+from cluster._kubernetes.apiserver.rest.serialization.responses import json_bytes
 
 STDIN, STDOUT, STDERR, STATUS, RESIZE, CLOSE = 0, 1, 2, 3, 4, 255
 CHANNEL_V5, CHANNEL_V4, CHANNEL_BASE64 = "v5.channel.k8s.io", "v4.channel.k8s.io", "base64.channel.k8s.io"
@@ -79,6 +80,13 @@ def parse_terminal_size(data: bytes) -> tuple[int, int] | None:
         return int(size["Width"]), int(size["Height"])
     except (ValueError, KeyError, TypeError):
         return None
+
+
+def status_message(status: dict[str, Any], protocol: str) -> bytes:
+    """Returns the last message of a session. Before version 4 it is the text of an error, and a success has none."""
+    if protocol.startswith(("v4.", "v5.")):
+        return json_bytes(status)
+    return str(status.get("message", "")).encode()
 
 
 def exit_status(code: int) -> dict[str, Any]:

@@ -1,0 +1,56 @@
+"""Passes the requests for an APIService's group version on to its server, in the name of their users."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cluster._kubernetes.api.meta import Object
+from cluster._kubernetes.apiserver.aggregation import api_services
+from cluster._kubernetes.apiserver.aggregation.identity import identity_headers
+from cluster._kubernetes.apiserver.auth.attributes import Attributes
+from cluster._kubernetes.apiserver.call import Call
+from cluster._kubernetes.apiserver.outbound.backends import CallFailed
+from cluster._kubernetes.apiserver.outbound.messages import header
+from cluster._kubernetes.apiserver.rest.forwarding.headers import response_headers
+from cluster._kubernetes.apiserver.rest.forwarding.request import ForwardedRequest, unavailable
+from cluster._kubernetes.apiserver.rest.http_messages import HttpAnswer, HttpRequest
+from cluster._kubernetes.apiserver.rest.request_attributes import CONNECT_SUBRESOURCES, attributes_of_any_group
+from cluster._kubernetes.apiserver.rest.requests import parse_timeout
+
+if TYPE_CHECKING:
+    from cluster._kubernetes.apiserver.component import Apiserver
+
+_LONG_RUNNING = (*CONNECT_SUBRESOURCES, "log", "proxy")
+
+
+class AggregatedRequest(ForwardedRequest):
+    def __init__(self, server: Apiserver, http: HttpRequest, api_service: Object) -> None:
+        super().__init__(server, http, api_service["spec"]["version"])
+        self._api_service = api_service
+
+    @property
+    def kind(self) -> str:
+        return self._server.aggregator.kind_of(self._api_service, self.attributes().resource)
+
+    def attributes(self) -> Attributes:
+        return attributes_of_any_group(self._http.method, self._http.path, self._http.query)
+
+    def decode(self) -> Call:
+        return self._new_call(self.attributes().verb, {}, parse_timeout(self._http.query.get("timeout", "")))
+
+    async def handle(self, call: Call | None) -> HttpAnswer:
+        assert call is not None
+        server = self._server
+        if why := api_services.why_unavailable(self._api_service):
+            raise unavailable(f"service unavailable: {why}")
+        try:
+            backend = server.host.rng.choice(api_services.backends_of(self._api_service, server.admission.sources))
+        except CallFailed as error:
+            raise unavailable(f"service unavailable: {error}") from None
+        async with self._forwarded(backend, self._http.path, identity_headers(self.user), call) as response:
+            if 300 <= response.status < 400 and header(response.headers, "location"):
+                # A client would follow it with its credentials (CVE-2022-3172).
+                raise CallFailed("malformed", "the server has answered with a redirect, which is not permitted")
+            goes_on = call.verb == "watch" or self.attributes().subresource in _LONG_RUNNING
+            headers = response_headers(response.status, response.headers)
+            return self._relayed(response, headers, deadline=None if goes_on else call.deadline)
