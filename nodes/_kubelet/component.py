@@ -1,7 +1,7 @@
 """Puts the parts of a kubelet together and runs them.
 
 `nodeagent.py` registers the node and renews its Lease and status; `pods.py` has a `podworker.py` for each pod;
-`server.py` answers logs and exec on the bus; `node_disks.py` reports which disks are in use.
+`server.py` answers logs and exec on the bus; `https` serves metrics; `node_disks.py` reports the disks in use.
 """
 
 from __future__ import annotations
@@ -55,6 +55,11 @@ async def run(host: Host, config: Config) -> None:
         load = simulated_load if config.runtime == "simulated" else no_simulated_load
         StatsProvider(context, pods, load).register(rpc)
         PodMetricsReader(context, pods, load).register(rpc)
+        if config.pki:  # the simulator does without these imports
+            from nodes._kubelet.https.listener import Listener
+            from nodes._kubelet.https.pages import Pages
+
+            group.create_task(Listener(host, config, Pages(context, pods, load)).run())
         informers = InformerSet(client, config.timing)
         if config.packed:
             informers.cache.share_with(_PACK_SHARER)
