@@ -64,6 +64,7 @@ MODULES = (
     "cluster._kubernetes.controllers.manager",
     "cluster._kubernetes.scheduler.component",
     "nodes._kubelet.component",
+    "nodes._kubelet.https.listener",
     "nodes._proxy.component",
     "nodes._proxy.programmer",
     "nodes._network.datapath.component",
@@ -134,7 +135,7 @@ class ClusterPaths:
     containers: str = ""
     container_socket: str = ""
     pki: str = ""
-    """The folder of certificates; with them the apiservers serve HTTPS."""
+    """The folder of certificates; with them the apiservers and kubelets serve HTTPS."""
     audit: Mapping[str, Any] | None = None
     """The policy of the apiservers' audit logs; None: no logs."""
     registry: str = ""
@@ -404,6 +405,8 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
         kubelet["taints"] = (UNINITIALIZED,)
     if real and folders is not None:
         kubelet |= {"root": f"{folders.containers}/{machine}", "container_socket": folders.container_socket}
+    if folders is not None and folders.pki:
+        kubelet["pki"] = folders.pki
     packed = folders is not None and spec.pack > 0
     if packed:
         kubelet["service_links"] = False  # a list of all Services for each start, which no simulated container reads
