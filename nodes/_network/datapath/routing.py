@@ -14,7 +14,7 @@ from typing import Any
 from zlib import crc32
 
 from cluster._base.address_plan import is_private, is_users_machine
-from cluster._base.addresses import API_PORT
+from cluster._base.addresses import API_PORT, KUBELET_PORT
 from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from, split
 from cluster._kubernetes.api.network_policy import Decision, Direction, Peer, PolicySet
 from cluster._world.faults import OUTSIDE, POD, Link, Rule
@@ -251,6 +251,10 @@ class Router:
             return self._to_cluster_ip(source, to, now, peek)
         if source.host and to.port == API_PORT and (machine := split(target.machine)[1]).startswith("master-"):
             target = replace(target, host=in_world(cluster_of(target.machine), machine.replace("master", "apiserver")))
+        if (to.port, to.protocol) == (KUBELET_PORT, "TCP") and to.ip in self.machines:
+            cluster, machine = split(target.machine)
+            if machine.startswith("worker-"):
+                target = replace(target, host=in_world(cluster, machine.replace("worker", "kubelet")))
         if to in self.host_ports:
             pod, port = self.host_ports[to]
             return Route((source, pod), source, port, to.protocol)
