@@ -348,6 +348,11 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
     "cluster._entrances.ui": ("cluster._entrances.admin", "cluster._entrances.gym", *LIBRARY),
     "store": TALK,
     "nodes._kubelet": ("nodes._network", "nodes._runtime", "cluster._containers.simulated", *REACH),
+    "nodes._kubelet.https": (
+        "nodes._kubelet",
+        *(f"cluster._kubernetes.apiserver.auth.{name}" for name in ("attributes", "authentication")),
+        *REACH,
+    ),
     "nodes._runtime": (
         "nodes._network",
         "nodes._kubelet",
@@ -428,6 +433,7 @@ REAL_BY_NATURE = (
     "cluster/_containers/images/load.py",
     "cluster/_containers/images/prune.py",
     "cluster/_containers/images/remote.py",
+    "cluster/_containers/images/transport.py",
     "cluster/_containers/images/stack.py",
     "cluster/_containers/images/build.py",
     "cluster/_containers/images/builder.py",
@@ -447,6 +453,7 @@ REAL_BY_NATURE = (
     "nodes/_addons/ingress/certificates.py",
     "nodes/_addons/ingress/controller.py",
     "nodes/_addons/ingress/forward.py",
+    "nodes/_kubelet/https/listener.py",
     "nodes/_runtime/",
     "nodes/_network/datapath/",
     "store/engines/etcd/channel.py",  # sockets of a real etcd's: for the proc world only
@@ -494,6 +501,7 @@ SHELLS_BY_FOLDER = {
         "component container_lifecycle context node_disks nodeagent pod_metrics pod_volumes pods podworker "
         "port_forward prober resize status_manager"
     ),
+    "nodes/_kubelet/https": "pages",
     "nodes/_proxy": "lab_balancer component health packed programmer",
     "store": "member",
     "store/client": "admin router",
