@@ -13,6 +13,7 @@ from cluster._base.config import PROFILES, ClusterSpec
 from cluster._kubernetes.apiserver.auth.attributes import AUTHENTICATED, UserInfo
 from cluster._kubernetes.apiserver.auth.config import AuthConfig
 from cluster._kubernetes.apiserver.component import Apiserver, Config
+from cluster._kubernetes.apiserver.outbound.webhook_calls import unreachable
 from cluster._kubernetes.apiserver.rest.handlers import Handlers
 from cluster._kubernetes.apiserver.rest.http_messages import HttpRequest, StreamingResponse
 from cluster._kubernetes.pki.token_keys import new_signing_key
@@ -20,10 +21,16 @@ from cluster._kubernetes.topology import master_hosts
 from cluster._world.sim import SimWorld
 from store import member
 from store.config import Config as StoreConfig
+from tests.cluster.kubernetes.apiserver.rest import gadgets
 from tests.differential.cases import Answer
 
 ADMIN = UserInfo("kubernetes-admin", ("system:masters", AUTHENTICATED))
 TIMING = PROFILES["kubernetes"]
+
+
+async def _call_webhook(endpoint, body, seconds):
+    """The simulator has no sockets, so the one webhook of `versions.py` is called directly."""
+    return gadgets.answer(body) if gadgets.GROUP in str(body) else await unreachable(endpoint, body, seconds)
 
 
 class Capstan:
@@ -74,7 +81,7 @@ class Capstan:
         store = ("store-0",)
         self._world.add(store[0], "master-0", partial(member.run, config=StoreConfig(store)))
         config = Config(store, store[0], timing=TIMING, service_cidr=SERVICE_RANGE, access=access, disable_admission=())
-        server = Apiserver(await self._world.join("apiserver-0", "master-0"), config)
+        server = Apiserver(await self._world.join("apiserver-0", "master-0"), config, _call_webhook)
         self._running = asyncio.ensure_future(server.run())
         await server.wait_until_roles_ready()
         self._handlers = Handlers(server, "127.0.0.1:6443")

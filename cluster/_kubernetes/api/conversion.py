@@ -1,15 +1,17 @@
 """Built-in kinds that are served in several versions, and the conversion of their objects.
 
-Objects are stored in the version of their kind and converted when they are read and written in another one. Versions of
-kinds that are defined at run time differ in their apiVersion only and need no conversion.
+Objects are stored in the version of their kind and converted when they are read and written in another one. Custom
+resources are converted by `apiserver/apiextensions/converter.py`.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from typing import Protocol
 
+from cluster._base.errors import StatusError
 from cluster._kubernetes.api.autoscaling import conversion as autoscaling
 from cluster._kubernetes.api.events import conversion as events
 from cluster._kubernetes.api.events import schema as events_schema
@@ -32,6 +34,44 @@ VERSIONS: tuple[Kind, ...] = (
 """The versions besides those of `KINDS`."""
 
 _VIEWS = {(view.kind, view.api_version): view for view in VERSIONS}
+
+
+class Versions(Protocol):
+    """The versions of one kind, for field managers and admission rules that name another one than a request."""
+
+    kinds: Mapping[str, Kind]
+    """The kind in each version, by apiVersion."""
+
+    def struct(self, api_version: str) -> Struct | None:
+        """Returns the fields of a version, or None if the kind does not have it."""
+
+    def convert(self, objects: Sequence[Object], api_version: str) -> list[Object]:
+        """Returns objects of any versions in that one. Raises StatusError."""
+
+
+class _BuiltInVersions:
+    def __init__(self, view: Kind) -> None:
+        self._kind = view.kind
+        self.kinds: Mapping[str, Kind] = {kind.api_version: kind for kind in (KINDS[view.key], view)}
+
+    def struct(self, api_version: str) -> Struct | None:
+        return struct_of(self._kind, api_version)
+
+    def convert(self, objects: Sequence[Object], api_version: str) -> list[Object]:
+        try:
+            return [
+                obj
+                if obj["apiVersion"] == api_version
+                else convert_to(convert_from(self._kind, obj, obj["apiVersion"]), api_version)
+                for obj in objects
+            ]
+        except (TypeError, ValueError, AttributeError, KeyError):  # mutating admission comes before validation
+            raise StatusError(
+                "BadRequest", f"the {self._kind} is malformed, and cannot be shown as {api_version}"
+            ) from None
+
+
+BUILT_IN_VERSIONS: Mapping[str, Versions] = {view.key: _BuiltInVersions(view) for view in VERSIONS}
 
 
 def served_versions(kinds: Iterable[Kind] = KINDS.values()) -> tuple[Kind, ...]:

@@ -90,6 +90,10 @@ class Kind:
         return ("create", "delete", "deletecollection", "get", "list", "patch", "update", "watch")
 
     @property
+    def list_kind(self) -> str:
+        return (self.model.list_kind if self.model else "") or f"{self.kind}List"
+
+    @property
     def group_resource(self) -> str:
         """As messages name it: "deployments.apps", "pods"."""
         return f"{self.plural}.{self.group}" if self.group else self.plural

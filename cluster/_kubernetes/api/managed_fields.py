@@ -9,6 +9,8 @@ The rules are those of Kubernetes' "Server-Side Apply". A manager is the name of
     4. An Update of an object without managedFields tracks nothing. At the first Apply all existing fields belong to the
        manager `before-first-apply`.
     5. The manager `kubectl` takes over the fields that a client-side `kubectl apply` has set, without a conflict.
+    6. The fields of an entry are those of its version, so objects are compared in each version that has an entry. An
+       entry of a version that the kind has lost is dropped.
 
 Objects are compared as Go writes them. A struct that is no pointer is always there, so no update adds or owns it.
 """
@@ -16,13 +18,14 @@ Objects are compared as Go writes them. A struct that is no pointer is always th
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import field_sets
+from cluster._kubernetes.api.conversion import Versions
 from cluster._kubernetes.api.field_errors import MAX_REPORTED
 from cluster._kubernetes.api.field_sets import Fields, compare, field_set, format_path, remove_fields, without_subtrees
 from cluster._kubernetes.api.meta import Object, annotations_of, dict_or_empty
@@ -53,6 +56,8 @@ class Manager:
     subresource: str = ""
     struct: Struct | None = None
     """The schema of the object, which defines what counts as one field."""
+    versions: Versions | None = None
+    """Converts objects for the entries of other versions. Without it, all versions have the same fields."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,6 +161,37 @@ def _changes(struct: Struct | None, old: Object, new: Object) -> field_sets.Chan
     return compare(struct, _compared(old), _compared(new))
 
 
+def _in_version(manager: Manager, version: str, *objects: Object) -> tuple[Struct | None, Sequence[Object]]:
+    if manager.versions is None:
+        return manager.struct, objects
+    return manager.versions.struct(version), manager.versions.convert(objects, version)
+
+
+def _changes_by_version(
+    manager: Manager, entries: Iterable[Entry], old: Object, new: Object
+) -> dict[str, field_sets.Changes]:
+    struct, pair = _in_version(manager, manager.version, old, new)
+    own = _changes(struct, *pair)
+    found = {manager.version: own}
+    for entry in entries:
+        if not own:
+            found[entry.version] = own
+        elif entry.version not in found:
+            struct, pair = _in_version(manager, entry.version, old, new)
+            found[entry.version] = _changes(struct, *pair)
+    return found
+
+
+def _of_known_versions(manager: Manager, entries: list[Entry]) -> list[Entry]:
+    versions = manager.versions
+    return entries if versions is None else [each for each in entries if versions.struct(each.version) is not None]
+
+
+def _after(entry: Entry, changes: field_sets.Changes) -> Entry:
+    """Returns an entry without the fields that another manager has changed or removed."""
+    return replace(entry, fields=without_subtrees(entry.fields - changes.touched, changes.removed))
+
+
 # ── create and update ────────────────────────────────────────────────────────────────────────────────────────
 
 
@@ -191,26 +227,20 @@ def track_update(old: Object, new: Object, manager: Manager) -> Object:
         entries = parse_entries(given or had)
     except ValueError:
         entries, given = parse_entries(had), None
-    changes = _changes(manager.struct, old, new)
+    entries = _of_known_versions(manager, entries)
+    by_version = _changes_by_version(manager, entries, old, new)
+    changes = by_version[manager.version]
     if not changes:
         return with_entries(new, serialize_entries(entries) if given and given != had else had)
     mine = Entry(manager.name, UPDATE, manager.version, manager.time, frozenset(), manager.subresource)
     result = []
     for entry in entries:
-        fields = without_subtrees(entry.fields, changes.removed)
         if entry.key == mine.key:
-            mine = replace(mine if changes.touched else entry, fields=fields)
+            mine = replace(mine if changes.touched else entry, fields=without_subtrees(entry.fields, changes.removed))
         else:
-            result.append(replace(entry, fields=fields - changes.touched))
+            result.append(_after(entry, by_version[entry.version]))
     mine = replace(mine, fields=mine.fields | changes.touched)
     return with_entries(new, serialize_entries([*result, mine]))
-
-
-def entries_for_change(manager: Manager, changes: field_sets.Changes) -> list[Object]:
-    """The entry for a manager that has changed these fields and owned none before."""
-    return serialize_entries(
-        [Entry(manager.name, UPDATE, manager.version, manager.time, frozenset(changes.touched), manager.subresource)]
-    )
 
 
 # ── apply ────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -228,27 +258,52 @@ def server_side_apply(live: Object, config: Object, manager: Manager, *, force: 
     applied = ownable_fields(config)
     struct = manager.struct
     mine = Entry(manager.name, APPLY, manager.version, manager.time, field_set(struct, applied), manager.subresource)
-    entries = _entries_of(live, struct)
+    entries = _of_known_versions(manager, _entries_of(live, struct))
     last = next((entry for entry in entries if entry.key == mine.key), None)
     others = [entry for entry in entries if entry.key != mine.key]
-    before = ownable_fields(live)
-    after = field_sets.merge(struct, before, applied)
+    whole = _with_fields(live, field_sets.merge(struct, ownable_fields(live), applied))
     if last is not None:
-        kept = {path for entry in others for path in entry.fields} | mine.fields
-        after = remove_fields(struct, after, field_sets.orphaned_fields(last.fields, kept))
-    server = {name: value for name, value in live["metadata"].items() if name in _SERVER_FIELDS}
-    whole = {**_blank(live), **after, "metadata": {**server, **after.get("metadata", {})}}
-    changes = _changes(struct, live, whole)
+        whole = _without_abandoned(whole, last, [mine, *others], manager)
+    by_version = _changes_by_version(manager, others, live, whole)
+    changes = by_version[manager.version]
     if not force:
-        check_conflicts(others, changes.touched - _applied_on_the_client(live, manager))
+        free = _applied_on_the_client(live, manager)
+        refuse_conflicts(others, {version: each.touched - free for version, each in by_version.items()})
     if manager.name == _KUBECTL and dict_or_empty(whole["metadata"].get("annotations")).get(_LAST_APPLIED):
         whole = _with_last_applied(whole, config)
     if not changes:
-        if last is not None and last.fields == mine.fields and annotations_of(whole) == annotations_of(live):
+        if (
+            last is not None
+            and (last.version, last.fields) == (mine.version, mine.fields)
+            and annotations_of(whole) == annotations_of(live)
+        ):
             return live
         mine = replace(mine, time=last.time if last else "")  # the time is that of the manager's last change
-    others = [replace(e, fields=without_subtrees(e.fields - changes.touched, changes.removed)) for e in others]
-    return with_entries(whole, serialize_entries([*others, mine]))
+    return with_entries(whole, serialize_entries([*(_after(e, by_version[e.version]) for e in others), mine]))
+
+
+def _with_fields(obj: Object, ownable: Object) -> Object:
+    server = {name: value for name, value in obj["metadata"].items() if name in _SERVER_FIELDS}
+    return {**_blank(obj), **ownable, "metadata": {**server, **ownable.get("metadata", {})}}
+
+
+def _without_abandoned(merged: Object, last: Entry, owners: Sequence[Entry], manager: Manager) -> Object:
+    """Removes the fields of the manager's `last` apply that none of `owners` has. They are removed in the version of
+    that apply, and then each other version puts back what its own entries hold."""
+    kept: dict[str, set[field_sets.Path]] = {}
+    for entry in owners:
+        kept.setdefault(entry.version if manager.versions else last.version, set()).update(entry.fields)
+    gone = field_sets.orphaned_fields(last.fields, kept.pop(last.version, ()))
+    if not gone:
+        return merged
+    struct, (whole,) = _in_version(manager, last.version, merged)
+    pruned = _with_fields(whole, remove_fields(struct, ownable_fields(whole), gone))
+    for version, owned in kept.items():
+        struct, (whole, pruned) = _in_version(manager, version, merged, pruned)
+        changes = compare(struct, ownable_fields(pruned), ownable_fields(whole))
+        gone = changes.touched & field_sets.orphaned_fields(changes.touched, owned)
+        pruned = _with_fields(whole, remove_fields(struct, ownable_fields(whole), gone))
+    return _in_version(manager, manager.version, pruned)[1][0]
 
 
 def _entries_of(live: Object, struct: Struct | None) -> list[Entry]:
@@ -293,8 +348,9 @@ def _with_last_applied(obj: Object, config: Object) -> Object:
     return {**obj, "metadata": {**obj["metadata"], "annotations": annotations}}
 
 
-def check_conflicts(others: Sequence[Entry], touched: set[field_sets.Path]) -> None:
-    lost = [(entry, path) for entry in others for path in sorted(entry.fields & touched)]
+def refuse_conflicts(others: Sequence[Entry], touched: Mapping[str, set[field_sets.Path]]) -> None:
+    """Raises Conflict if any of the entries owns one of the fields that are `touched` in its version."""
+    lost = [(entry, path) for entry in others for path in sorted(entry.fields & touched[entry.version])]
     if not lost:
         return
     causes = [

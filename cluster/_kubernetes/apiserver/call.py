@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
+from cluster._base.errors import StatusError
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.apiserver.arguments import Arguments
 from cluster._kubernetes.apiserver.auth.attributes import UserInfo
@@ -45,6 +46,8 @@ class Call:
     """Bytes of its body, for `Offload`."""
     replaced: dict[str, Any] | None = None
     """The stored object that an update has changed, for the warnings that compare the two."""
+    conversions: dict[bytes, list[dict[str, Any]] | StatusError] | None = None
+    """What conversion webhooks have answered to this request, so that repeated work does not ask them again."""
 
     def warn(self, texts: Iterable[str]) -> None:
         """Each text once, however often the work is repeated."""

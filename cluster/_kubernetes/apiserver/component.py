@@ -14,8 +14,9 @@ from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.meta import new_uid, parse_time
 from cluster._kubernetes.apiserver.admission.controller import AdmissionController
 from cluster._kubernetes.apiserver.aggregation.aggregator import Aggregator
+from cluster._kubernetes.apiserver.apiextensions.converter import Converter
 from cluster._kubernetes.apiserver.apiextensions.crd_controller import CrdController
-from cluster._kubernetes.apiserver.apiextensions.served_kinds import CustomKinds, with_version_conversion
+from cluster._kubernetes.apiserver.apiextensions.served_kinds import CustomKinds
 from cluster._kubernetes.apiserver.arguments import Arguments
 from cluster._kubernetes.apiserver.audit.log import AuditLog
 from cluster._kubernetes.apiserver.audit.policy import parse_policy
@@ -110,6 +111,8 @@ class Apiserver:
         )
         self.evictions = Evictions(host, self.cache, self.cacher, self.verbs)
         self.custom_kinds = CustomKinds(self.cache)
+        converter = Converter(host, self.webhooks, self.offload, self.custom_kinds.kind)
+        self.reads.converter = self.verbs.converter = converter
         parse_ahead = partial(self.custom_kinds.parse_ahead, self.offload)
         self.crd_controller = CrdController(
             host, self.cache, self.cacher, self.verbs, timing.request_timeout, parse_ahead
@@ -234,7 +237,7 @@ class Apiserver:
                 "patch-scale": writes.patch_scale,
             }
         if kind.custom:
-            return {verb: with_version_conversion(kind, handler) for verb, handler in handlers.items()}
+            return handlers
         match kind.kind:
             case "Event":
                 handlers["create"] = partial(create_events, writes.create)

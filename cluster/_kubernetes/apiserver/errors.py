@@ -53,11 +53,12 @@ def unreadable(kind: str, key: str, why: str, others: int = 0) -> StatusError:
     return StatusError("InternalError", f'{kind} "{key}" cannot be read{more}: {why}', definite=True)
 
 
-def page_expired() -> StatusError:
+def page_expired(token: str = "") -> StatusError:
     return StatusError(
         "Expired",
         "The provided continue parameter is too old to display a consistent list result. You can start a new list "
-        "without the continue parameter.",
+        "without the continue parameter, or go on with the token of this answer, among the objects as they are now.",
+        {"continue": token},
     )
 
 

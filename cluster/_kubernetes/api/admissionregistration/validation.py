@@ -40,14 +40,14 @@ def webhooks(obj: Object, errors: Errors) -> None:
             errors.invalid(at(place, "name"), name, wrong)
         elif name and name.count(".") < 2:
             errors.invalid(at(place, "name"), name, "should be a domain with at least three segments separated by dots")
-        _review_versions(hook.get("admissionReviewVersions") or (), at(place, "admissionReviewVersions"), errors)
+        review_versions(hook.get("admissionReviewVersions") or (), at(place, "admissionReviewVersions"), errors)
         if not 1 <= hook.get("timeoutSeconds", 10) <= 30:
             text = "the timeout value must be between 1 and 30 seconds"
             errors.invalid(at(place, "timeoutSeconds"), hook["timeoutSeconds"], text)
-        _client(hook["clientConfig"], at(place, "clientConfig"), errors)
+        client_config(hook["clientConfig"], at(place, "clientConfig"), errors)
 
 
-def _review_versions(versions: Sequence[str], path: Path, errors: Errors) -> None:
+def review_versions(versions: Sequence[str], path: Path, errors: Errors) -> None:
     if not versions:
         errors.required(path, "must specify one of v1, v1beta1")
     elif not {"v1", "v1beta1"} & set(versions):
@@ -59,7 +59,7 @@ def _review_versions(versions: Sequence[str], path: Path, errors: Errors) -> Non
             errors.invalid(at(path, index), version, "duplicate version")
 
 
-def _client(config: Map, path: Path, errors: Errors) -> None:
+def client_config(config: Map, path: Path, errors: Errors) -> None:
     url, service = config.get("url"), config.get("service")
     if (url is None) == (service is None):
         errors.required(path, "exactly one of url or service is required")

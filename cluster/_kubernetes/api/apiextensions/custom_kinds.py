@@ -9,7 +9,7 @@ from typing import Any
 
 from cluster._kubernetes.api import jsonpath
 from cluster._kubernetes.api.apiextensions.structural_schema import StructuralSchema, field_type, parse_schema
-from cluster._kubernetes.api.custom_model import CustomResourceSchema, ScalePaths
+from cluster._kubernetes.api.custom_model import CustomResourceSchema, DefinedVersions, ScalePaths
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.meta import Object, deleting, name_of
 from cluster._kubernetes.api.printers import Printer, creation_timestamp, format_age
@@ -21,15 +21,25 @@ AGE_COLUMN = {"name": "Age", "type": "date", "jsonPath": ".metadata.creationTime
 
 def kinds_of(definition: Object) -> list[Kind]:
     """The kinds of the served versions, the preferred version first (Kubernetes: version priority)."""
-    versions = [version for version in definition["spec"]["versions"] if version["served"]]
-    versions.sort(key=lambda version: version_order(version["name"]))
-    return [kind_of(definition, version) for version in versions]
+    return _parse(definition)[1]
 
 
 def storage_kind(definition: Object) -> Kind:
     """The kind of the version in which objects are stored, even if it is not served."""
-    version = next(version for version in definition["spec"]["versions"] if version["storage"])
-    return kind_of(definition, version)
+    return _parse(definition)[0]
+
+
+def _parse(definition: Object) -> tuple[Kind, list[Kind]]:
+    """Returns the kind of the storage version and those of the served versions, which all know each other."""
+    spec = definition["spec"]
+    conversion = spec.get("conversion") or {}
+    versions = DefinedVersions(conversion["webhook"] if conversion.get("strategy") == "Webhook" else None)
+    pairs = [(version, kind_of(definition, version, versions)) for version in spec["versions"]]
+    versions.kinds.update({kind.api_version: kind for _, kind in pairs})
+    served = sorted(
+        (kind for version, kind in pairs if version["served"]), key=lambda kind: version_order(kind.version)
+    )
+    return next(kind for version, kind in pairs if version["storage"]), served
 
 
 def key_of_kind(definition: Object) -> str:
@@ -51,9 +61,7 @@ class ParsedDefinitions:
         if known is not None and known[0] == source:
             _, stored, served = known
         else:
-            served = kinds_of(definition)
-            same = [kind for kind in served if kind.model is not None and kind.model.storage == kind.version]
-            stored = same[0] if same else storage_kind(definition)
+            stored, served = _parse(definition)
         self._parsed[name_of(definition)] = (source, stored, served)
         return stored, served
 
@@ -69,7 +77,7 @@ def _source(definition: Object) -> object:
     return definition["spec"], (definition.get("status") or {}).get("acceptedNames"), deleting(definition)
 
 
-def kind_of(definition: Object, version: Mapping[str, Any]) -> Kind:
+def kind_of(definition: Object, version: Mapping[str, Any], versions: DefinedVersions | None = None) -> Kind:
     spec = definition["spec"]
     names = (definition.get("status") or {}).get("acceptedNames") or spec["names"]
     parts = version.get("subresources") or {}
@@ -88,12 +96,12 @@ def kind_of(definition: Object, version: Mapping[str, Any]) -> Kind:
         categories=tuple(names.get("categories") or ()),
         printer=_printer(columns),
         custom=True,
-        model=_model(definition, version, columns),
+        model=_model(definition, version, columns, versions or DefinedVersions()),
     )
 
 
 def _model(
-    definition: Object, version: Mapping[str, Any], columns: Sequence[Mapping[str, Any]]
+    definition: Object, version: Mapping[str, Any], columns: Sequence[Mapping[str, Any]], versions: DefinedVersions
 ) -> CustomResourceSchema:
     spec = definition["spec"]
     schema = (version.get("schema") or {}).get("openAPIV3Schema") or {}
@@ -111,6 +119,8 @@ def _model(
         warning=_warning(definition, version),
         terminating=deleting(definition),
         columns=(("Name", "string", "name", NAME_DOC, 0), *(_column(column) for column in columns)),
+        versions=versions,
+        list_kind=spec["names"].get("listKind") or "",
     )
 
 

@@ -59,8 +59,23 @@ SelectableField
   jsonPath                       ruled                 The field, such as .spec.color. Its type is string, integer or
                                                        boolean.
 CustomResourceConversion
-  strategy!                      None|Webhook          Must be None: only apiVersion differs between the versions.
-  webhook                        any                   Not supported by this cluster.
+  strategy!                      None|Webhook          None changes only apiVersion. Webhook calls `webhook`.
+  webhook                        WebhookConversion     The server that converts objects.
+WebhookConversion
+  clientConfig                   ConversionClientConfig  How the webhook is reached.
+  conversionReviewVersions       [ruled]               Versions of ConversionReview that the webhook understands. The
+                                                       first of v1 and v1beta1 in the list is used.
+ConversionClientConfig
+  url                            ruled                 An address such as https://HOST:PORT/PATH. Cannot be combined
+                                                       with `service`.
+  service                        ConversionServiceReference  A Service of the cluster.
+  caBundle                       base64                Certificates of the authorities that may have signed the
+                                                       webhook's certificate, as PEM.
+ConversionServiceReference
+  namespace                      ruled                 The namespace of the Service.
+  name                           ruled                 The name of the Service.
+  path                           ruled                 The path of the request.
+  port                           int32 = 443           The port of the Service.
 CustomResourceDefinitionStatus
   conditions                     [CustomResourceDefinitionCondition] by type repeats
                                                        Whether the names are free, and whether the kind is served.

@@ -188,6 +188,23 @@ def prune(node: StructuralSchema, value: Any, *, root: bool = False) -> Any:
     return value
 
 
+def is_normal(node: StructuralSchema, value: Any, *, root: bool = False) -> bool:
+    """Whether `prune` and `apply_defaults` have nothing to do. Nearly every read ends here, without a copy."""
+    if isinstance(value, list):
+        return node.items is None or all(is_normal(node.items, item) for item in value)
+    if not isinstance(value, dict):
+        return value is not None or node.nullable
+    for name, item in value.items():
+        if (root or node.embedded) and name in _OBJECT_FIELDS:
+            continue
+        inner = node.properties.get(name, node.additional)
+        if not (node.preserve_unknown_fields if inner is None else type(item) is str or is_normal(inner, item)):
+            return False
+    return not node.has_defaults or all(
+        name in value or each.default is MISSING for name, each in node.properties.items()
+    )
+
+
 def unknown_fields(node: StructuralSchema, value: Any, path: str = "", *, root: bool = False) -> list[str]:
     """Paths of the fields that pruning drops: "spec.sise", "spec.parts[0].x"."""
     found: list[str] = []

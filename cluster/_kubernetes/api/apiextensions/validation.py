@@ -10,6 +10,7 @@ from contextlib import suppress
 from typing import Any
 
 from cluster._kubernetes.api import formats, jsonpath
+from cluster._kubernetes.api.admissionregistration.validation import client_config, review_versions
 from cluster._kubernetes.api.field_errors import ROOT, Errors, MapKey, Path, at
 from cluster._kubernetes.api.field_validation import immutable
 from cluster._kubernetes.api.meta import Object
@@ -47,16 +48,32 @@ def definition(obj: Object, errors: Errors) -> None:
     if spec.get("preserveUnknownFields"):
         text = "cannot set to true, set x-kubernetes-preserve-unknown-fields to true in spec.versions[*].schema instead"
         errors.invalid(at(_SPEC, "preserveUnknownFields"), True, text)
-    if spec["conversion"]["strategy"] == "Webhook":
-        errors.unsupported(at(_SPEC, "conversion", "strategy"), "Webhook", ("None",))
-    else:
-        webhook = spec["conversion"].get("webhook") or {}
-        for name, shown in (("clientConfig", "webhookClientConfig"), ("conversionReviewVersions",) * 2):
-            if isinstance(webhook, dict) and webhook.get(name) not in (None, []):
-                errors.forbidden(
-                    at(_SPEC, "conversion", shown), "should not be set when strategy is not set to Webhook"
-                )
+    _conversion(spec["conversion"], at(_SPEC, "conversion"), errors)
     _versions(spec.get("versions") or [], errors)
+
+
+def _conversion(conversion: Object, path: Path, errors: Errors) -> None:
+    """Kubernetes reports these errors at the paths that the fields had in v1beta1."""
+    webhook = conversion.get("webhook") or {}
+    config, versions = webhook.get("clientConfig"), webhook.get("conversionReviewVersions") or None
+    at_config, at_versions = at(path, "webhookClientConfig"), at(path, "conversionReviewVersions")
+    if conversion["strategy"] != "Webhook":
+        for place, value in ((at_config, config), (at_versions, versions)):
+            if value is not None:
+                errors.forbidden(place, "should not be set when strategy is not set to Webhook")
+        return
+    if config is None:
+        errors.required(at_config, "required when strategy is set to Webhook")
+    else:
+        client_config(config, at_config, errors)
+        if config.get("url") is None and (service := config.get("service")) is not None:
+            for name in ("name", "namespace"):
+                if not service.get(name):
+                    errors.required(at(at_config, "service", name))
+            if not 0 < service["port"] < 65536:
+                why = "port is not valid: must be between 1 and 65535, inclusive"
+                errors.invalid(at(at_config, "service", "port"), service["port"], why)
+    review_versions(versions or (), at_versions, errors)
 
 
 def _approved(obj: Object, group: str, errors: Errors) -> None:

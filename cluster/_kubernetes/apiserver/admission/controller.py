@@ -8,7 +8,7 @@ charged for a request that is refused.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -30,6 +30,7 @@ from cluster._kubernetes.apiserver.admission.mutating_policies import BoundPolic
 from cluster._kubernetes.apiserver.admission.quota_accessor import QuotaAccessor
 from cluster._kubernetes.apiserver.admission.review import APISERVER_USER, CONNECT, CREATE, Plugin, Review, Sources
 from cluster._kubernetes.apiserver.admission.webhooks import MUTATING, VALIDATING, Webhook
+from cluster._kubernetes.apiserver.apiextensions.converter import with_conversions
 from cluster._kubernetes.apiserver.auth.attributes import Attributes, UserInfo
 from cluster._kubernetes.apiserver.auth.bus_users import user_of_host
 from cluster._kubernetes.apiserver.call import Call
@@ -124,10 +125,11 @@ class AdmissionController:
         if not self._has_dynamic_admission():
             return
         if self._any(policies.BINDING):
-            policies.validate(review, self._chain.sources)
+            await with_conversions(policies.validate, review, self._chain.sources)
         if self._any(VALIDATING):
-            hooks = [*webhooks.matching_webhooks(review, self._chain.sources, VALIDATING)]
-            answers = await asyncio.gather(*(self._call(hook, review, call) for hook in hooks), return_exceptions=True)
+            hooks = await with_conversions(self._matching_webhooks, review, VALIDATING)
+            pairs = [(hook, await with_conversions(review.in_version, hook.version_for(review))) for hook in hooks]
+            answers = await asyncio.gather(*(self._call(*pair, call) for pair in pairs), return_exceptions=True)
             for answer in answers:
                 if isinstance(answer, BaseException):
                     raise answer
@@ -160,13 +162,14 @@ class AdmissionController:
     async def _mutating(self, review: Review, call: Call) -> None:
         seen: list[tuple[Webhook | BoundPolicy, Object | None]] = []
         changed = False
-        for step in self._mutators(review):
-            if not seen and review.operation == CREATE and review.obj is not None and not review.kind.custom:
-                review.obj = _with_defaults(review.obj)
-            before = review.obj
-            await self._mutate_by(step, review, call)
-            changed |= review.obj is not before
-            seen.append((step, review.obj))
+        for find in (self._matching_policies, self._matching_webhooks):  # webhooks match what the policies have made
+            for step in await with_conversions(find, review):
+                if not seen and review.operation == CREATE and review.obj is not None:
+                    review.obj = _with_defaults(review.kind, review.obj)
+                before = review.obj
+                await self._mutate_by(step, review, call)
+                changed |= review.obj is not before
+                seen.append((step, review.obj))
         if not changed:
             return
         self._chain.mutate(review)
@@ -174,16 +177,21 @@ class AdmissionController:
             if step.reinvocable and review.obj != then:  # changed by others since: it is called once more
                 await self._mutate_by(step, review, call)
 
-    def _mutators(self, review: Review) -> Iterator[Webhook | BoundPolicy]:
-        """Webhooks are matched against what the policies have made of the object."""
-        yield from [*mutating_policies.matching_policies(review, self._chain.sources)]
-        yield from [*webhooks.matching_webhooks(review, self._chain.sources, MUTATING)]
+    def _matching_policies(self, review: Review) -> Sequence[Webhook | BoundPolicy]:
+        return [*mutating_policies.matching_policies(review, self._chain.sources)]
+
+    def _matching_webhooks(self, review: Review, kind: str = MUTATING) -> Sequence[Webhook]:
+        return [*webhooks.matching_webhooks(review, self._chain.sources, kind)]
 
     async def _mutate_by(self, step: Webhook | BoundPolicy, review: Review, call: Call) -> None:
+        shown = await with_conversions(review.in_version, step.version_for(review))
+        before = shown.obj
         if isinstance(step, Webhook):
-            await self._call(step, review, call)
+            await self._call(step, shown, call)
         else:
-            mutating_policies.mutate(step, review, self._chain.sources)
+            mutating_policies.mutate(step, shown, self._chain.sources)
+        if shown is not review and shown.obj is not before:
+            await with_conversions(review.take_object, shown)
 
     async def _call(self, hook: Webhook, review: Review, call: Call) -> None:
         uid, body = webhooks.build_admission_review(review, self._host.rng, hook.review_version)
@@ -219,10 +227,10 @@ class AdmissionController:
         return [stored.obj for stored in self._cache.list(kind, Selection(namespace))]
 
 
-def _with_defaults(obj: Object) -> Object:
+def _with_defaults(kind: Kind, obj: Object) -> Object:
     """As webhooks see it. A malformed object is left to validation."""
     try:
-        return default(obj)
+        return default(obj) if kind.model is None else kind.model.apply_defaults(kind.model.prune(obj))
     except (TypeError, ValueError, AttributeError, KeyError, StatusError):
         return obj
 

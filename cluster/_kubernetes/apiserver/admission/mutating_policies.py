@@ -12,12 +12,13 @@ from typing import Any
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import field_sets, patch, strict_fields
+from cluster._kubernetes.api.conversion import struct_of
+from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.meta import Object, name_of
-from cluster._kubernetes.api.schema import REGISTRY
 from cluster._kubernetes.apiserver.admission import policies
 from cluster._kubernetes.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program
 from cluster._kubernetes.apiserver.admission.review import CREATE, UPDATE, Review, Sources
-from cluster._kubernetes.apiserver.admission.rules import CelVariables, match_conditions_hold
+from cluster._kubernetes.apiserver.admission.rules import CelVariables, match_conditions_hold, matched_version
 from cluster._kubernetes.apiserver.admission.webhooks import replace_object
 
 POLICY, BINDING = "MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding"
@@ -27,6 +28,9 @@ POLICY, BINDING = "MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding"
 class BoundPolicy:
     policy: Object
     binding: Object
+
+    def version_for(self, review: Review) -> Kind | None:
+        return matched_version(self.policy["spec"].get("matchConstraints"), review)
 
     @property
     def reinvocable(self) -> bool:
@@ -70,7 +74,7 @@ def _patched(review: Review, patch_type: str, result: Any) -> Any:
         except StatusError as error:
             raise ValueError(error.message) from None
     elif type(result) is dict:
-        new = field_sets.merge(kind.model.struct if kind.model else REGISTRY.struct(kind.kind), obj, result)
+        new = field_sets.merge(kind.model.struct if kind.model else struct_of(kind.kind, kind.api_version), obj, result)
     else:
         raise ValueError("the expression of an applyConfiguration must return an Object")
     if not kind.custom and (unknown := strict_fields.unknown_fields(new)):

@@ -17,7 +17,7 @@ from cluster._kubernetes.api.meta import Object, labels_of, name_of
 from cluster._kubernetes.api.selectors import from_label_selector
 from cluster._kubernetes.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program
 from cluster._kubernetes.apiserver.admission.review import Review, Sources, maps
-from cluster._kubernetes.apiserver.admission.rules import CelVariables, match_conditions_hold, matches
+from cluster._kubernetes.apiserver.admission.rules import CelVariables, match_conditions_hold, matched_version, matches
 
 POLICY, BINDING = "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"
 OVER_BUDGET = "validation failed due to running out of cost budget, no further validation rules will be run"
@@ -46,7 +46,8 @@ def validate(review: Review, sources: Sources) -> None:
         policy = sources.find(POLICY, str(spec.get("policyName") or ""))
         if policy is None or not applies(policy, spec, facts):
             continue
-        for failure in _failures(policy, binding, facts):
+        version = matched_version((policy.get("spec") or {}).get("matchConstraints"), review)
+        for failure in _failures(policy, binding, facts.in_version(version)):
             if "Deny" in failure.action and denied is None:
                 denied = failure
             if "Warn" in failure.action:

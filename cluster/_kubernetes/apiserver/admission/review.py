@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from cluster._base.errors import StatusError
+from cluster._kubernetes.api.conversion import Versions
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.apiserver import errors
@@ -35,6 +36,21 @@ class Review:
     warnings: list[str] = field(default_factory=list)
     annotations: dict[str, str] = field(default_factory=dict)
     """For the audit log."""
+    request_kind: Kind | None = None
+    """The version that the client has used, where `kind` is that of `obj` and `old`."""
+    versions: Versions | None = None
+
+    def in_version(self, kind: Kind | None) -> Review:
+        """Returns the review as a webhook or policy sees it whose rules name that version."""
+        if kind is None or self.versions is None or kind.api_version == self.kind.api_version:
+            return self
+        converted = self.versions.convert([obj for obj in (self.obj, self.old) if obj], kind.api_version)
+        return replace(self, kind=kind, obj=self.obj and converted[0], old=self.old and converted[-1])
+
+    def take_object(self, other: Review) -> None:
+        """Takes over the object that was changed in the result of `in_version`."""
+        if self.versions is not None and other.obj is not None:
+            self.obj = self.versions.convert([other.obj], self.kind.api_version)[0]
 
     @property
     def current(self) -> Object:

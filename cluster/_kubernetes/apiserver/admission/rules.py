@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.meta import Object, labels_of
 from cluster._kubernetes.api.selectors import from_label_selector
 from cluster._kubernetes.apiserver.admission.cel import BudgetExceeded, CelError, CostBudget, compile_program
@@ -41,6 +42,10 @@ class CelVariables:
         # The object changes on its way through the plugins and webhooks.
         return {**self._made, "object": review.obj}
 
+    def in_version(self, kind: Kind | None) -> CelVariables:
+        review = self.review.in_version(kind)
+        return self if review is self.review else CelVariables(review, self.sources)
+
     def _authorizer(self) -> Any:
         from cluster._kubernetes.apiserver.admission.cel_language.values import Opaque
 
@@ -64,11 +69,13 @@ def admission_request(review: Review) -> Object:
     as_kind = {"group": kind.group, "version": kind.version, "kind": kind.kind}
     if review.operation == CONNECT and review.obj is not None:
         as_kind["kind"] = review.obj["kind"]
+    requested = review.request_kind or kind
+    origin = {"group": requested.group, "version": requested.version}
     found: Object = {
         "kind": as_kind,
         "resource": resource,
-        "requestKind": as_kind,
-        "requestResource": resource,
+        "requestKind": as_kind | origin,
+        "requestResource": resource | origin,
         "name": review.name,
         "operation": review.operation,
         "userInfo": user,
@@ -88,21 +95,30 @@ def matches(constraints: Object | None, facts: CelVariables, *, rules: str = "re
     review, constraints = facts.review, constraints or {}
     if review.kind.key in EXEMPT:
         return False
-    if _any_rule(constraints.get("excludeResourceRules"), review):
+    if matched_version(constraints, review, "excludeResourceRules"):
         return False
-    if not _any_rule(constraints.get(rules), review) and (constraints.get(rules) or rules == "rules"):
+    if not matched_version(constraints, review, rules) and (constraints.get(rules) or rules == "rules"):
         return False
     return _selected(constraints.get("objectSelector"), (review.obj, review.old)) and _in_namespace(
         constraints.get("namespaceSelector"), facts
     )
 
 
-def _any_rule(rules: Any, review: Review) -> bool:
-    return any(_rule(rule, review) for rule in maps(rules))
+def matched_version(constraints: Object | None, review: Review, rules: str = "resourceRules") -> Kind | None:
+    """Returns the request's own version if a rule matches it. Else, unless matchPolicy is Exact, it returns the first
+    other version of the kind that a rule matches."""
+    constraints, requested = constraints or {}, review.request_kind or review.kind
+    listed = maps(constraints.get(rules))
+    if any(_rule(rule, review, requested) for rule in listed):
+        return requested
+    if review.versions is None or constraints.get("matchPolicy") == "Exact":
+        return None
+    kinds = review.versions.kinds.values()
+    others = [kind for kind in kinds if {"status": kind.status, "scale": kind.scale}.get(review.subresource, True)]
+    return next((kind for rule in listed for kind in others if _rule(rule, review, kind)), None)
 
 
-def _rule(rule: Object, review: Review) -> bool:
-    kind = review.kind
+def _rule(rule: Object, review: Review, kind: Kind) -> bool:
     names = rule.get("resourceNames") or ()
     return (
         _has(rule.get("operations"), review.operation)

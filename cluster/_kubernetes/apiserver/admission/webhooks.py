@@ -15,6 +15,7 @@ from random import Random
 from typing import Any
 
 from cluster._base.errors import StatusError
+from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.meta import Object, name_of, new_uid
 from cluster._kubernetes.api.patch import apply
 from cluster._kubernetes.apiserver.admission.cel import CelError, CostBudget
@@ -24,6 +25,7 @@ from cluster._kubernetes.apiserver.admission.rules import (
     CelVariables,
     admission_request,
     match_conditions_hold,
+    matched_version,
     matches,
 )
 from cluster._kubernetes.apiserver.outbound.webhook_calls import WebhookEndpoint, WebhookTarget, endpoint_of
@@ -56,6 +58,9 @@ class Webhook:
     configuration: str
     spec: Object
     mutating: bool
+
+    def version_for(self, review: Review) -> Kind | None:
+        return matched_version(self.spec, review, "rules")
 
     @property
     def name(self) -> str:
@@ -99,7 +104,8 @@ def matching_webhooks(review: Review, sources: Sources, kind: str) -> Iterator[W
             if not matches(spec, facts, rules="rules"):
                 continue
             try:
-                if not match_conditions_hold(spec, facts, CostBudget()):
+                seen = facts.in_version(hook.version_for(review)) if spec.get("matchConditions") else facts
+                if not match_conditions_hold(spec, seen, CostBudget()):
                     continue
             except CelError as error:
                 if hook.ignores_failure:

@@ -51,21 +51,23 @@ class CrdController:
         self._known: dict[str, str] = {}
         """The key of each definition's kind, by the definition's name."""
         self._deleted = ParsedDefinitions()
+        self._emptying: set[str] = set()
         self._wake = asyncio.Event()
 
     async def run(self, broadcaster: WatchBroadcaster) -> None:
         """For ever. `broadcaster`: publishes the changes of definitions."""
         broadcaster.add(CacheWatcher(DEFINITION, Selection(), self._on_events, self._ended, _TYPES))
-        while True:
-            self._wake.clear()
-            await self._cacher.ready()
-            self._end_watches(broadcaster)
-            unfinished = await self._reconcile()
-            try:
-                async with asyncio.timeout(RETRY_INTERVAL if unfinished else None):
-                    await self._wake.wait()
-            except TimeoutError:
-                continue
+        async with asyncio.TaskGroup() as tasks:
+            while True:
+                self._wake.clear()
+                await self._cacher.ready()
+                self._end_watches(broadcaster)
+                unfinished = await self._reconcile(tasks)
+                try:
+                    async with asyncio.timeout(RETRY_INTERVAL if unfinished else None):
+                        await self._wake.wait()
+                except TimeoutError:
+                    continue
 
     def _end_watches(self, broadcaster: WatchBroadcaster) -> None:
         """Of kinds whose definitions are gone."""
@@ -84,21 +86,37 @@ class CrdController:
         """The cache was filled anew, so anything may have changed."""
         self._wake.set()
 
-    async def _reconcile(self) -> bool:
+    async def _reconcile(self, tasks: asyncio.TaskGroup) -> bool:
         """Whether anything is left to do after RETRY_INTERVAL."""
         unfinished = False
         definitions = [stored.obj for stored in self._cache.objects(DEFINITION)]
         for definition in sorted(definitions, key=name_of):
-            try:
-                if deleting(definition):
-                    unfinished = await self._empty(definition) or unfinished
-                else:
-                    await self._accept(definition, definitions)
-            except StatusError as error:
-                if error.reason not in LOST:
-                    self._host.note("definition", {"name": name_of(definition), "error": str(error)})
-                    unfinished = True
+            if not deleting(definition):
+                unfinished |= not await self._attempt(definition, self._accept(definition, definitions))
+            elif CLEANUP in finalizers_of(definition):
+                unfinished = True
+                if name_of(definition) not in self._emptying:
+                    self._emptying.add(name_of(definition))
+                    tasks.create_task(self._empty_aside(definition))
         return unfinished
+
+    async def _attempt(self, definition: Object, work: Awaitable[None]) -> bool:
+        """Returns False if the work has to be repeated."""
+        try:
+            await work
+        except StatusError as error:
+            if error.reason not in LOST:
+                self._host.note("definition", {"name": name_of(definition), "error": str(error)})
+                return False
+        return True
+
+    async def _empty_aside(self, definition: Object) -> None:
+        """Deletions may wait for a webhook that hangs, and must not keep other definitions from being established."""
+        await self._attempt(definition, self._empty(definition))
+        self._emptying.remove(name_of(definition))
+        latest = self._cache.get(DEFINITION, name_of(definition))
+        if latest is None or latest.obj is not definition:  # `_reconcile` has passed over that change
+            self._wake.set()
 
     async def _accept(self, definition: Object, definitions: list[Object]) -> None:
         now = timestamp(self._host.clock.now())
@@ -108,10 +126,8 @@ class CrdController:
         if status != definition.get("status"):
             await self._write(definition, lambda old: {**old, "status": status})
 
-    async def _empty(self, definition: Object) -> bool:
-        """Delete the objects of a deleted definition's kind, then remove its finalizer. True: some objects are left."""
-        if CLEANUP not in finalizers_of(definition):
-            return False
+    async def _empty(self, definition: Object) -> None:
+        """Delete the objects of a deleted definition's kind, then remove its finalizer."""
         now = timestamp(self._host.clock.now())
         kind, _ = self._deleted.kinds(definition)
         await self._cacher.fresh(self._timeout)
@@ -129,10 +145,9 @@ class CrdController:
             status = terminating_status(definition, reason, text, now)
             if status != definition.get("status"):
                 await self._write(definition, lambda old: {**old, "status": status})
-            return True
+            return
         rest = [name for name in finalizers_of(definition) if name != CLEANUP]
         await self._write(definition, lambda old: _with_finalizers(old, rest))
-        return False
 
     async def _delete(self, kind: Kind, obj: Object) -> None:
         try:

@@ -6,7 +6,6 @@ The table is rebuilt on the first use after a definition has changed.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from typing import Any
 
 from cluster._base.errors import StatusError
@@ -15,7 +14,6 @@ from cluster._kubernetes.api.apiextensions.validation import established
 from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.meta import Object, name_of
 from cluster._kubernetes.apiserver.arguments import Arguments
-from cluster._kubernetes.apiserver.call import Call, VerbHandler
 from cluster._kubernetes.apiserver.offload import LARGE, Offload
 from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache
 
@@ -84,7 +82,7 @@ class CustomKinds:
         if found is not None and version and version != found.version:
             found = self.kind_of_resource(found.group, version, found.plural)
         elif found is not None:
-            found = self._of_object(found, args.any("object"))
+            found = self._of_object(found, args.any("patch" if args.any("type") == "apply" else "object"))
         if found is None:
             raise StatusError("NotFound", UNKNOWN)
         return found
@@ -102,28 +100,3 @@ class CustomKinds:
             return kind
         group, _, version = api_version.rpartition("/")
         return (self.kind_of_resource(group, version, kind.plural) if group == kind.group else None) or kind
-
-
-def with_version_conversion(kind: Kind, handler: VerbHandler) -> VerbHandler:
-    """`handler` for requests in the version of `kind`: their objects are converted to the stored version (strategy
-    None), and a deprecated version gives a warning."""
-    model = kind.model
-    if model is None or (model.storage == kind.version and not model.warning):
-        return handler
-    stored = replace(kind, version=model.storage)
-
-    async def converted(_: Kind, call: Call) -> Any:
-        call.warn([model.warning] if model.warning else [])
-        call.args = Arguments(_converted(call.args.body, kind.api_version, stored.api_version))
-        return await handler(stored, call)
-
-    return converted
-
-
-def _converted(body: Mapping[str, Any], given: str, wanted: str) -> dict[str, Any]:
-    result = dict(body)
-    for name in ("object", "patch"):
-        value = result.get(name)
-        if isinstance(value, dict) and value.get("apiVersion") == given:
-            result[name] = {**value, "apiVersion": wanted}
-    return result

@@ -7,20 +7,20 @@ none to any other. Where an object is written in several versions, the fields of
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
 from dataclasses import replace
 from functools import lru_cache
 from typing import Any
 
 import orjson
 
-from cluster._kubernetes.api import conversion, field_sets, managed_fields
+from cluster._base.errors import StatusError
+from cluster._kubernetes.api import conversion, managed_fields
 from cluster._kubernetes.api.apps.strategy import TEMPLATE_GENERATION
 from cluster._kubernetes.api.custom_model import CustomResourceSchema
 from cluster._kubernetes.api.defaults import default
 from cluster._kubernetes.api.field_errors import MAX_REPORTED, ROOT, UNKNOWN_FIELD, Errors, ShapeErrors
 from cluster._kubernetes.api.kinds import KINDS, Kind
-from cluster._kubernetes.api.managed_fields import APPLY, Manager
+from cluster._kubernetes.api.managed_fields import Manager
 from cluster._kubernetes.api.meta import Object, annotations_of, name_of, namespace_of, timestamp
 from cluster._kubernetes.api.schema import REGISTRY, Struct
 from cluster._kubernetes.api.wire.empty_values import without_empty
@@ -29,9 +29,6 @@ from cluster._kubernetes.apiserver.call import Call
 from cluster._kubernetes.apiserver.registry import strategy, subresources
 from cluster._kubernetes.apiserver.registry.strategy import NO_CHANGE, PreparedWrite
 
-OTHER_VERSION_MANAGER = "\0"
-"""Stands for a manager that writes in another version: the managers of this version lose the fields that it changes,
-and it owns none of them here."""
 _FREE_TEXTS = frozenset(("image", "command", "args", "value"))
 _MOST_CACHED_BYTES = 16_000
 _DERIVED = {
@@ -51,91 +48,29 @@ def own_created_object(obj: Object, manager: Manager) -> Object:
 
 
 def update_owners(old: Object, new: Object, manager: Manager) -> Object:
-    """`new` with its owners."""
-    rows = _managed_fields(new) or _managed_fields(old)
-    used = _versions_in_use(new["kind"], rows, manager)
-    if not used:
-        return managed_fields.track_update(old, new, manager)
-    result: list[Object] = []
-    for version in used:
-        mine = [row for row in rows if row["apiVersion"] == version]
-        struct = conversion.struct_of(new["kind"], version)
-        actor = (
-            manager
-            if version == manager.version
-            else replace(manager, name=OTHER_VERSION_MANAGER, version=version, struct=struct)
-        )
-        before = managed_fields.with_entries(conversion.convert_to(old, version), mine)
-        after = managed_fields.with_entries(conversion.convert_to(new, version), mine)
-        if not mine:
-            if actor.name == OTHER_VERSION_MANAGER:
-                continue
-            changed = field_sets.compare(
-                struct, managed_fields.ownable_fields(before), managed_fields.ownable_fields(after)
-            )
-            result += managed_fields.entries_for_change(actor, changed)
-            continue
-        found = _managed_fields(managed_fields.track_update(before, after, actor))
-        result += [row for row in found if row["manager"] != OTHER_VERSION_MANAGER]
-    return managed_fields.with_entries(new, managed_fields.serialize_entries(managed_fields.parse_entries(result)))
+    """Returns `new` with its owners. As in Kubernetes, an update does not fail because the version of another manager
+    cannot be reached: the owners then stay as they were."""
+    try:
+        return managed_fields.track_update(old, new, _with_versions(manager, new))
+    except StatusError:
+        return managed_fields.with_entries(new, _managed_fields(old))
 
 
 def merge_applied_configuration(live: Object, config: Object, manager: Manager, *, force: bool) -> Object:
     """`live` after `manager` has applied `config`, which is in the manager's version. Conflict, as
     `managed_fields.server_side_apply`."""
-    kind, rows = live["kind"], _managed_fields(live)
-    used = _versions_in_use(kind, rows, manager)
-    if not used:
-        return managed_fields.server_side_apply(live, config, manager, force=force)
-    mine = [row for row in rows if row["apiVersion"] == manager.version]
-    shown = managed_fields.with_entries(conversion.convert_to(live, manager.version), mine)
-    if rows and not mine:  # it has owners, though none in this version
-        shown = {**shown, "metadata": {**shown["metadata"], "managedFields": []}}
-    after = managed_fields.server_side_apply(shown, config, manager, force=force)
-    new = conversion.convert_from(kind, after, manager.version)
-    result = _managed_fields(after)
-    for version in used:
-        if version != manager.version:
-            result += _entries_of_other_version(
-                live, new, [row for row in rows if row["apiVersion"] == version], (version, manager, force)
-            )
-    if after is shown and len(result) == len(rows):
-        return live
-    return managed_fields.with_entries(new, managed_fields.serialize_entries(managed_fields.parse_entries(result)))
+    shown = conversion.convert_to(live, manager.version)
+    after = managed_fields.server_side_apply(shown, config, _with_versions(manager, live), force=force)
+    return live if after is shown else conversion.convert_from(live["kind"], after, manager.version)
 
 
-def _entries_of_other_version(
-    live: Object, new: Object, rows: Sequence[Object], how: tuple[str, Manager, bool]
-) -> list[Object]:
-    """The entries of one other version, without the fields that this change takes from them."""
-    version, manager, force = how
-    before, after = conversion.convert_to(live, version), conversion.convert_to(new, version)
-    struct = conversion.struct_of(live["kind"], version)
-    changes = field_sets.compare(struct, managed_fields.ownable_fields(before), managed_fields.ownable_fields(after))
-    entries = [
-        entry
-        for entry in managed_fields.parse_entries(rows)
-        if (entry.manager, entry.operation, entry.subresource) != (manager.name, APPLY, manager.subresource)
-    ]
-    if not force:
-        managed_fields.check_conflicts(entries, changes.touched)
-    kept = [
-        replace(e, fields=field_sets.without_subtrees(e.fields - changes.touched, changes.removed)) for e in entries
-    ]
-    return managed_fields.serialize_entries(kept)
+def _with_versions(manager: Manager, obj: Object) -> Manager:
+    built_in = conversion.BUILT_IN_VERSIONS.get(obj["kind"])
+    return replace(manager, versions=built_in) if built_in and manager.versions is None else manager
 
 
 def _managed_fields(obj: Object) -> list[Any]:
     return list(obj["metadata"].get("managedFields") or ())
-
-
-def _versions_in_use(kind: str, rows: Sequence[Any], manager: Manager) -> list[str]:
-    """The versions that managers of this object have used; [] where all versions have the same fields, or the entries
-    are malformed."""
-    if not all(isinstance(row, dict) and isinstance(row.get("apiVersion"), str) for row in rows):
-        return []
-    found = list(dict.fromkeys([manager.version, *(row["apiVersion"] for row in rows)]))
-    return found if any(conversion.has_conversion(kind, version) for version in found) else []
 
 
 def manager_of_call(kind: Kind, call: Call, now: float, subresource: str = "") -> Manager:

@@ -19,6 +19,8 @@ from cluster._kubernetes.api.meta import Object, name_of
 from cluster._kubernetes.api.selectors import parse_field_selector, parse_label_selector
 from cluster._kubernetes.api.table_convertor import table
 from cluster._kubernetes.apiserver import errors
+from cluster._kubernetes.apiserver.apiextensions.converter import Converter
+from cluster._kubernetes.apiserver.apiextensions.converting_watch import ConvertingWatch, before_conversion
 from cluster._kubernetes.apiserver.arguments import Arguments
 from cluster._kubernetes.apiserver.call import Call
 from cluster._kubernetes.apiserver.registry.subresources import scale_of
@@ -36,7 +38,10 @@ from cluster._kubernetes.apiserver.storage.watch_cache import (
     Selection,
     VersionedObject,
     WatchCache,
+    WatchCacheEvent,
+    cut_page,
     parse_token,
+    stored_key,
     within_bytes,
 )
 from cluster._world.host import Host
@@ -82,6 +87,9 @@ class WatchSink:
     user: str = ""
     changes_only: bool = False
 
+    def begins_with_changes(self, revision: int | None) -> bool:
+        return self.changes_only or (bool(revision) and not self.send_initial_events_end)
+
 
 def initial_events_end(kind: Kind, revision: int) -> Object:
     obj = bookmark_object(kind.kind, revision)
@@ -98,6 +106,7 @@ class ReadVerbs:
         self._cache = cache
         self._broadcaster = broadcaster
         self._cacher = cacher
+        self.converter = Converter(host)
         self.list_computed: ListComputed = _nothing
         """Lists the objects of read-only kinds."""
 
@@ -122,7 +131,7 @@ class ReadVerbs:
             stored = self._cache.get(kind.key, key)
         if stored is None:
             raise errors.not_found(kind, call.args.name())
-        return stored
+        return stored if kind.model is None else (await self.converter.of(kind, call).read([stored]))[0]
 
     async def _compute_objects(self, kind: Kind, call: Call) -> Sequence[VersionedObject]:
         """All objects of a kind that has computed ones, sorted by name."""
@@ -142,7 +151,7 @@ class ReadVerbs:
     async def list(self, kind: Kind, call: Call) -> dict[str, Any]:
         page = await self._page_for_one_message(kind, call)
         return {
-            "kind": kind.kind + "List",
+            "kind": kind.list_kind,
             "apiVersion": kind.api_version,
             "metadata": list_metadata(page),
             "items": [stored.packed() for stored in page.items],
@@ -177,6 +186,8 @@ class ReadVerbs:
         selection = parse_selection(kind, call.args)
         await self._cacher.fresh(call.time_left())
         self._cache.check(kind.key, selection.namespace)
+        if kind.model is not None:
+            return [stored.obj for stored in (await self._custom_page(kind, call, selection)).items]
         return [stored.obj for stored in self._cache.list(kind.key, selection)]
 
     async def watch(self, kind: Kind, args: Arguments, sink: WatchSink) -> None:
@@ -192,6 +203,8 @@ class ReadVerbs:
         computed = await self.list_computed(kind, sink.timeout) if kind.key in PARTLY_COMPUTED else ()
         self._cacher.report_stale_read(sink.user, "watch", kind.key)
         self._check_readable(kind, selection, args)
+        if kind.model is not None:
+            return await self._custom_watch(kind, selection, revision, sink).run(self._broadcaster)
         watcher = CacheWatcher(kind.key, selection, sink.send, end, sink.codec, sink.user)
         # No await from here to `add`: an event in between would be lost.
         events = self._first(kind, selection, revision, sink, computed)
@@ -204,6 +217,21 @@ class ReadVerbs:
             await ended
         finally:
             self._broadcaster.remove(watcher)
+
+    def _custom_watch(self, kind: Kind, selection: Selection, revision: int | None, sink: WatchSink) -> ConvertingWatch:
+        watch = ConvertingWatch(self.converter, kind, selection, sink.send, sink.codec, sink.user)
+        wider, newest = watch.watcher.selection, self._cache.revision
+        if sink.begins_with_changes(revision):
+            watch.begin_with(
+                [each for each in self._cache.since(kind.key, revision or newest) if wider.event_type(each)]
+            )
+        else:
+            objects = self._cache.list(kind.key, wider)
+            watch.begin_with([WatchCacheEvent(kind.key, stored_key(each), 0, None, each) for each in objects])
+        if sink.send_initial_events_end:
+            watch.begin_with([sink.codec.event("BOOKMARK", initial_events_end(kind, newest))])
+        watch.watcher.sent_revision = newest if revision == newest else 0
+        return watch
 
     def _check_readable(self, kind: Kind, selection: Selection, args: Arguments) -> None:
         """InternalError if the answer could lack an object that cannot be decrypted, unless the client accepts that."""
@@ -218,7 +246,7 @@ class ReadVerbs:
         """The first events of a watch: all changes since `revision`, or all objects. Clients take the latter in place
         of a list, so they include the `computed` ones."""
         codec = sink.codec
-        if sink.changes_only or (revision and not sink.send_initial_events_end):
+        if sink.begins_with_changes(revision):
             changes = self._cache.since(kind.key, revision or self._cache.revision)
             if name := selection.fields.exact("metadata.name"):  # each kubelet's watch would match all Nodes' changes
                 changes = [change for change in changes if change.key.endswith(name)]
@@ -260,14 +288,28 @@ class ReadVerbs:
             found = [stored for stored in await self._compute_objects(kind, call) if selection.matches(stored.obj)]
             return ListPage(self._cache.revision, found)
         if token:
-            await self._wait_for_revision(parse_token(token)[0], call)
-        elif revision is None:
+            revision = parse_token(token)[0] or None
+        if revision is None:
             await self._cacher.fresh(call.time_left())
         else:
             await self._wait_for_revision(revision, call)
         self._check_readable(kind, selection, args)
         self._cacher.report_stale_read(call.client, "list", kind.key)
+        if kind.model is not None:
+            return await self._custom_page(kind, call, selection, limit, token)
         return self._cache.page(kind.key, selection, limit, token)
+
+    async def _custom_page(
+        self, kind: Kind, call: Call, selection: Selection, limit: int = 0, token: str = ""
+    ) -> ListPage:
+        """Selectors apply to the objects as the request's version shows them."""
+        wider = before_conversion(kind, selection)
+        is_decided = wider == selection
+        page = self._cache.page(kind.key, wider, limit if is_decided else 0, token)
+        shown = await self.converter.of(kind, call).read(page.items)
+        if is_decided:
+            return page._replace(items=shown)
+        return cut_page(page.revision, [each for each in shown if selection.matches(each.obj)], limit, selection)
 
 
 def parse_selection(kind: Kind, args: Arguments) -> Selection:

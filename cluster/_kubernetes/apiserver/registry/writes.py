@@ -36,6 +36,7 @@ from cluster._kubernetes.apiserver import errors
 from cluster._kubernetes.apiserver.admission import namespacelifecycle
 from cluster._kubernetes.apiserver.admission.controller import AdmissionController
 from cluster._kubernetes.apiserver.admission.review import CONNECT, CREATE, DELETE, UPDATE, Review
+from cluster._kubernetes.apiserver.apiextensions.converter import ConversionPending, Converter, with_conversions
 from cluster._kubernetes.apiserver.arguments import Arguments
 from cluster._kubernetes.apiserver.call import Call
 from cluster._kubernetes.apiserver.offload import Offload
@@ -90,6 +91,7 @@ class WriteVerbs:
         self._allocator = ServiceAllocator(host, cache, cacher, settings[0])
         self._trace = settings[1]
         self._offload = offload or Offload()
+        self.converter = Converter(host)
 
     # ── verbs ────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -128,7 +130,7 @@ class WriteVerbs:
         """The patch is applied to the object's Scale."""
         patch, type, key = call.args.any("patch"), call.args.text("type"), call.args.key(kind)
         if type == "apply":
-            manager = field_manager.manager_of_call(kind, call, self._host.clock.now(), "scale")
+            manager = self._manager(kind, call, "scale")
             scale, force = require_well_formed(kind, patch, typed=False), call.args.flag("force")
             applied = partial(field_manager.apply_scale, kind, scale=scale, manager=manager, force=force)
             return subresources.scale_of(kind, await self._modify(kind, key, call, applied, None, (UPDATE, "scale")))
@@ -227,7 +229,7 @@ class WriteVerbs:
         """`applied`: the manager whose applied configuration `given` is."""
         obj = strategy.prepare_create(kind, given, self._host.clock.now(), self._host.rng)
         within = await self._namespace_revision(kind, obj, call)
-        review = self._admission.review(conversion.storage_version(kind), (CREATE, ""), call, obj)
+        review = self._review(kind, (CREATE, ""), call, obj, None)
         if review is not None:
             await self._admission.mutate(review, call)
             assert review.obj is not None
@@ -245,15 +247,19 @@ class WriteVerbs:
         if review is not None:
             review.obj = obj
             await self._admission.validate(review, call)
+        if kind.model is not None:
+            obj = await self.converter.of(kind, call).to_storage(obj)
         try:
             if not self._admission.quotas.applies_to(review):
-                return await self._write_new(kind, obj, call, within, review)
-            async with self._admission.quotas.lock(review):
-                return await self._write_new(kind, obj, call, within, review)
+                made = await self._write_new(kind, obj, call, within, review)
+            else:
+                async with self._admission.quotas.lock(review):
+                    made = await self._write_new(kind, obj, call, within, review)
         except StatusError as error:
             if error.reason == "AlreadyExists":
                 call.warn(warnings_about(kind.key, obj))
             raise
+        return made if kind.model is None else await self.converter.of(kind, call).read_back(made)
 
     async def _validated(self, kind: Kind, obj: Object, call: Call) -> Object:
         """Returns a new object with its defaults. Raises Invalid for errors that it does not have from its owner."""
@@ -328,13 +334,14 @@ class WriteVerbs:
             try:
                 if current is None:
                     raise errors.not_found(kind, key.rpartition("/")[2])
-                call.replaced = current.obj
                 size = call.size + current.size if validates else 0
-                try:
-                    changed, refusal = await self._offload.run(size, change, current.obj), None
-                except strategy.InvalidUpdate as error:
-                    changed, refusal = PreparedWrite(error.obj), error
-                outcome, charges = await self._admit(kind, operation, call, changed, current.obj, refusal)
+                if kind.model is None:
+                    shown = current.obj
+                    outcome, charges = await self._decide(kind, operation, call, change, shown, size)
+                else:
+                    shown = (await self.converter.of(kind, call).read([current]))[0].obj
+                    outcome, charges = await self._decide(kind, operation, call, change, shown, size)
+                    outcome = await self._as_stored(kind, call, outcome, shown, current.obj)
                 outcome = self._allocator.allocate(kind, outcome, current.obj, taken)
             except StatusError:
                 if live:
@@ -344,12 +351,12 @@ class WriteVerbs:
                 outcome = None
             if outcome is None or outcome.obj is None:
                 if live and current is not None:
-                    return current.obj
+                    return shown
                 current, live = await self._storage.get(kind, key, call.time_left()), True
                 continue
             assert current is not None
             if call.args.flag("dryRun"):
-                return _with_revision(outcome.obj, current.revision)
+                return await self._answer(kind, call, outcome.obj, current.revision)
             write = ObjectWrite(
                 kind,
                 key,
@@ -365,7 +372,7 @@ class WriteVerbs:
                 self._admission.quotas.record_written(charges, written.revision)
                 if self._trace:
                     _note(self._host, write, written.revision, call)
-                return VersionedObject(outcome.obj, written.revision).obj
+                return await self._answer(kind, call, outcome.obj, written.revision)
             call.wrote = False
             if written.quota_changed:
                 await self._admission.quotas.refresh(namespace_of(current.obj), call.time_left())
@@ -373,6 +380,52 @@ class WriteVerbs:
                 self._allocator.exclude_lost_claims(change(current.obj).obj or {}, outcome.obj, written.taken, taken)
             self._host.mark("update-raced")
             current, live = written.current, True
+
+    async def _decide(
+        self, kind: Kind, operation: AdmissionOperation, call: Call, change: PrepareChange, old: Object, size: int
+    ) -> tuple[PreparedWrite, tuple[QuotaUpdate, ...]]:
+        """Prepares a change and passes it through admission."""
+        call.replaced = old
+        while True:
+            try:
+                changed, refusal = await self._offload.run(size, change, old), None
+            except strategy.InvalidUpdate as error:
+                changed, refusal = PreparedWrite(error.obj), error
+            except ConversionPending as pending:
+                await pending.fetch()
+                continue
+            return await self._admit(kind, operation, call, changed, old, refusal)
+
+    async def _as_stored(
+        self, kind: Kind, call: Call, outcome: PreparedWrite, shown: Object, stored: Object
+    ) -> PreparedWrite:
+        """Returns the write of a custom resource in the storage version. Even a request that changes nothing writes an
+        object that is stored in another version or lacks a default, which is how objects are migrated."""
+        if outcome.remove:
+            return outcome
+        new = await self.converter.of(kind, call).to_storage(outcome.obj or shown)
+        return strategy.NO_CHANGE if strategy.equal_as_stored(stored, new) else replace(outcome, obj=new)
+
+    async def _answer(self, kind: Kind, call: Call, written: Object, revision: int) -> Object:
+        obj = VersionedObject(written, revision).obj
+        return obj if kind.model is None else await self.converter.of(kind, call).read_back(obj)
+
+    def _manager(self, kind: Kind, call: Call, subresource: str) -> Manager:
+        manager = field_manager.manager_of_call(kind, call, self._host.clock.now(), subresource)
+        if kind.model is not None:
+            manager.versions = self.converter.of(kind, call)
+        return manager
+
+    def _review(
+        self, kind: Kind, asked: AdmissionOperation, call: Call, new: Object | None, old: Object | None
+    ) -> Review | None:
+        review = self._admission.review(conversion.storage_version(kind), asked, call, new, old)
+        if review is not None:
+            review.request_kind = kind
+            review.versions = (
+                self.converter.of(kind, call) if kind.model else conversion.BUILT_IN_VERSIONS.get(kind.key)
+            )
+        return review
 
     async def _admit(
         self,
@@ -390,7 +443,7 @@ class WriteVerbs:
         if outcome.obj is None:
             return outcome, ()
         new = None if asked[0] == DELETE else outcome.obj
-        review = self._admission.review(conversion.storage_version(kind), asked, call, new, old)
+        review = self._review(kind, asked, call, new, old)
         if review is not None:
             await self._admission.mutate(review, call)
         is_mutated = review is not None and review.obj is not None and review.obj is not outcome.obj
@@ -400,7 +453,7 @@ class WriteVerbs:
             return outcome, ()
         if is_mutated and review.obj is not None:
             if refusal is not None:
-                owners = refusal.with_owners()["metadata"].get("managedFields") or ()
+                owners = (await with_conversions(refusal.with_owners))["metadata"].get("managedFields") or ()
                 review.obj = managed_fields.with_entries(review.obj, owners)
             outcome = subresources.reapply_after_admission(kind, old, review.obj, asked[1]) or outcome
             if outcome.obj is None:
@@ -454,7 +507,7 @@ class WriteVerbs:
         await self._storage.delete_unreadable(kind, key, call.time_left())
 
     def _owning(self, kind: Kind, call: Call, change: PrepareChange, subresource: str) -> PrepareChange:
-        manager = field_manager.manager_of_call(kind, call, self._host.clock.now(), subresource)
+        manager = self._manager(kind, call, subresource)
 
         def owning(old: Object) -> PreparedWrite:
             try:
@@ -476,7 +529,7 @@ class WriteVerbs:
         )
         if _key(kind, config) != call.args.key(kind):
             raise errors.bad_request("name and namespace of the applied object must be those on the URL")
-        manager = field_manager.manager_of_call(kind, call, self._host.clock.now(), subresource)
+        manager = self._manager(kind, call, subresource)
         force = call.args.flag("force")
         await self._cacher.ready()
         while True:
@@ -524,8 +577,6 @@ class WriteVerbs:
 
         def change(old: Object) -> PreparedWrite:
             shown = conversion.from_storage(kind, old)
-            if kind.model is not None:  # a field that the definition has lost is no mistake of this patch
-                shown = kind.model.prune(shown)
             if _over_https(call) and not kind.custom:  # its paths are those that the client has read
                 shown = with_zero_values(shown)
             elif type == "merge" and owned == "status" and kind.key == "Pod" and not _over_https(call):
@@ -579,10 +630,6 @@ def _key(kind: Kind, obj: Object) -> str:
     if not meta.get("name"):
         raise errors.bad_request("metadata.name is required")
     return f"{meta.get('namespace') or 'default'}/{meta['name']}" if kind.namespaced else str(meta["name"])
-
-
-def _with_revision(obj: Object, revision: int) -> Object:
-    return VersionedObject(obj, revision).obj
 
 
 def delete_options(call: Call) -> strategy.DeleteOptions:

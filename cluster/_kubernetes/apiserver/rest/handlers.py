@@ -239,6 +239,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         self.warnings = call.warnings
         if info.kind.key in DEPRECATED_KINDS:
             call.warn([DEPRECATED_KINDS[info.kind.key]])
+        elif info.kind.model is not None and info.kind.model.warning:
+            call.warn([info.kind.model.warning])
         answer: HttpAnswer
         if call.verb == "get" and info.kind.model is None:
             answer = await self._get(info.kind, call)
@@ -330,7 +332,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
     def _object_response(self, kind: Kind, call: Call, answer: Any, now: float) -> HttpResponse:
         if call.verb == "delete-collection":
             items = [responses.list_item(kind, item) for item in answer["items"]]
-            answer = {"kind": kind.kind + "List", "apiVersion": kind.api_version, **answer, "items": items}
+            answer = {"kind": kind.list_kind, "apiVersion": kind.api_version, **answer, "items": items}
         elif call.verb == "delete" and kind.kind not in OBJECT_ON_DELETE and not is_terminating(answer):
             answer = rest_status.success_status(kind, answer)
         elif call.verb in ("bind", "evict"):

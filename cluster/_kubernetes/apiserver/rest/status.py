@@ -44,7 +44,7 @@ def failure_status(error: StatusError) -> dict[str, Any]:
     status: dict[str, Any] = {
         "kind": "Status",
         "apiVersion": "v1",
-        "metadata": {},
+        "metadata": {"continue": error.details["continue"]} if error.details.get("continue") else {},
         "status": "Failure",
         "message": error.message or error.reason,
         "reason": reason,

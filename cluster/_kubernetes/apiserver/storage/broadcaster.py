@@ -32,7 +32,7 @@ INDEXED_FIELD = "spec.nodeName"
 class CacheWatcher:
     """One watch. `send`: delivers events in the form of `codec`. `end`: ends the watch with an error."""
 
-    __slots__ = ("codec", "end", "kind", "name", "selection", "send", "sent_revision", "user")
+    __slots__ = ("codec", "end", "kind", "name", "selection", "send", "sent_revision", "take_changes", "user")
 
     def __init__(
         self,
@@ -52,6 +52,8 @@ class CacheWatcher:
         self.user = user
         self.sent_revision = 0
         """The client knows that it has all events up to this revision."""
+        self.take_changes: Callable[[Sequence[WatchCacheEvent]], None] | None = None
+        """If this is set, it gets the changes as they are, and `send` gets only bookmarks."""
 
 
 class _Watchers:
@@ -140,6 +142,9 @@ class WatchBroadcaster:
             for watcher in self._interested(change):
                 type = watcher.selection.event_type(change)
                 if type and not (drops_event is not None and drops_event(watcher.user, change.kind)):
+                    if watcher.take_changes is not None:
+                        watcher.take_changes((change,))
+                        continue
                     outbox.setdefault(watcher, []).append(encode_event(watcher.codec, type, change))
                     watcher.sent_revision = change.revision
         for watcher, events in outbox.items():

@@ -25,6 +25,8 @@ from cluster._kubernetes.apiserver.errors import bad_request, page_expired, too_
 from cluster._world.wire import pack, unpack
 
 WINDOW_BYTES = 16 << 20
+PAGE_LIFETIME = 300.0
+"""A continue token expires after one to two times these seconds, as it does with Kubernetes' compaction."""
 _NUMEROUS_KINDS = frozenset({"Pod", "Event", "Node", "Lease"})
 """The kinds whose objects are kept as bytes. No request that is frequent may go through all objects of one of them."""
 _DECODED = 256
@@ -37,7 +39,7 @@ _NOT_TEXT = ("", "true", "false")
 class VersionedObject:
     """One version of an object, with its resourceVersion, and in encoded forms once they are used."""
 
-    __slots__ = ("data", "key", "labels", "decoded", "recent", "encoded", "revision", "size")
+    __slots__ = ("data", "key", "labels", "decoded", "recent", "encoded", "revision", "size", "_views")
 
     data: bytes
     key: str
@@ -50,6 +52,18 @@ class VersionedObject:
         self.recent: _RecentVersions | None = None
         self.revision = revision
         self.encoded: dict[str, bytes] = {}
+        self._views: dict[str, tuple[object, VersionedObject | None]] | None = None
+
+    def view(self, version: str, schema: object) -> VersionedObject | None:
+        """Returns a custom resource as it was last read in that version, unless the definition has changed since."""
+        found = self._views.get(version) if self._views else None
+        return (found[1] or self) if found is not None and found[0] is schema else None
+
+    def keep_view(self, version: str, schema: object, obj: Object) -> VersionedObject:
+        """Remembers and returns the result of such a read."""
+        view = None if obj is self.obj else VersionedObject(obj, self.revision, self.size)  # None avoids a cycle
+        self._views = {**(self._views or {}), version: (schema, view)}
+        return view or self
 
     @property
     def obj(self) -> Object:
@@ -245,10 +259,12 @@ class WatchCache:
         """Where the windows of new kinds begin."""
         self._kind_caches: dict[str, _KindCache] = {kind: _KindCache() for kind in self._kinds}
         self._kind_by_resource: dict[str, str] = {}
+        self._oldest_page, self._next_oldest_page, self._pages_expire_at = 0, 0, 0.0
 
     def reset(self, revision: int, objects: Iterable[StoreEvent]) -> None:
         """Replace everything by the objects as of `revision`, without earlier changes."""
         self.reset_revision = revision
+        self._oldest_page = self._next_oldest_page = 0
         self._kind_caches = {kind: _KindCache(oldest_revision=revision) for kind in self._kinds}
         for arrived in objects:
             if arrived.unreadable:
@@ -296,6 +312,9 @@ class WatchCache:
                 cached.window_bytes -= oldest.size
             changes.append(change)
         self.revision = max(self.revision, revision)
+        if now >= self._pages_expire_at:
+            self._oldest_page, self._next_oldest_page = self._next_oldest_page, self.revision
+            self._pages_expire_at = now + PAGE_LIFETIME
         return changes
 
     def _note_readable(self, cached: _KindCache, key: str, at: int, unreadable: str) -> bool:
@@ -379,14 +398,17 @@ class WatchCache:
         return [stored for place in places if selects(stored := objects[keys[place]])]
 
     def page(self, kind: str, selection: Selection, limit: int, token: str = "") -> ListPage:
-        """At most `limit` selected objects (0: all), from the snapshot of the first page. Expired when the window no
-        longer reaches back to it."""
+        """At most `limit` selected objects (0: all), from the snapshot of the first page. Raises Expired if that is too
+        old, with a token of revision 0, which goes on among the newest objects."""
         if not token:
             items: Sequence[VersionedObject] = self.list(kind, selection)
-            return _cut(self.revision, items, limit, selection)
+            return cut_page(self.revision, items, limit, selection)
         revision, after = parse_token(token)
+        revision = revision or self.revision
+        if revision < max(self._kind_cache(kind).oldest_revision, self._oldest_page):
+            raise page_expired(f"0:{after}")
         items = self._snapshot(kind, revision, selection)
-        return _cut(revision, items[bisect_right(items, after, key=stored_key) :], limit, selection)
+        return cut_page(revision, items[bisect_right(items, after, key=stored_key) :], limit, selection)
 
     def since(self, kind: str, revision: int) -> Sequence[WatchCacheEvent]:
         """All changes after `revision`, in order. Expired when the window does not have all of them."""
@@ -409,8 +431,6 @@ class WatchCache:
     def _snapshot(self, kind: str, revision: int, selection: Selection) -> Sequence[VersionedObject]:
         """The result of `list` at `revision`: the later changes are undone."""
         cached = self._kind_cache(kind)
-        if revision < cached.oldest_revision:
-            raise page_expired()
         undone: dict[str, VersionedObject | None] = {}
         for change in reversed(self.since(kind, revision)):
             undone[change.key] = change.old
@@ -434,7 +454,7 @@ def _in_namespace(keys: Sequence[str], namespace: str) -> range:
     return range(bisect_left(keys, namespace + "/"), bisect_left(keys, namespace + "0"))
 
 
-def _cut(revision: int, items: Sequence[VersionedObject], limit: int, selection: Selection) -> ListPage:
+def cut_page(revision: int, items: Sequence[VersionedObject], limit: int, selection: Selection) -> ListPage:
     if not limit or len(items) <= limit:
         return ListPage(revision, items)
     page = items[:limit]

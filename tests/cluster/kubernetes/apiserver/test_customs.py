@@ -140,9 +140,10 @@ def test_requests_in_another_version_than_the_stored_one() -> None:
         await client.create(made)
         await established(client)
         stored = await client.create(widget("a", "v2"))
-        assert stored["apiVersion"] == "example.com/v1"
+        assert stored["apiVersion"] == "example.com/v2"
+        assert (await client.get(KIND, "a", "default"))["apiVersion"] == "example.com/v1"
         changed = await client.update({**stored, "apiVersion": "example.com/v2", "spec": {"size": 4}})
-        assert (changed["apiVersion"], changed["spec"]["size"]) == ("example.com/v1", 4)
+        assert (changed["apiVersion"], changed["spec"]["size"]) == ("example.com/v2", 4)
         patch = {"apiVersion": "example.com/v2", "spec": {"size": 5}}
         assert (await client.patch(f"{KIND}/v2", "a", patch, namespace="default"))["spec"]["size"] == 5
         assert (await client.table(KIND))["columns"] == ["NAME", "SIZE"]

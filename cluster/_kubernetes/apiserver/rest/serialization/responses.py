@@ -79,12 +79,10 @@ JSON_CODEC = Codec(
 
 
 def convert_to_version(kind: Kind, obj: Object) -> Object:
-    """The object as clients get it in the requested version; a custom object has that version's fields only."""
+    """The object as clients get it in the requested version. The verbs have converted a custom object already."""
     own = obj.get("kind") == kind.kind
     if kind.model is None:
         return with_zero_values(conversion.from_storage(kind, obj) if own else obj)
-    if own and kind.version != kind.model.storage:
-        obj = kind.model.prune(obj)
     return {**obj, "apiVersion": kind.api_version} if own else obj
 
 
@@ -165,7 +163,7 @@ def list_chunks(kind: Kind, form: MediaTypeOptions, page: ListPage) -> Iterator[
 
 def _list_head(kind: Kind, page: ListPage) -> Object:
     meta = {"continue": "", **list_metadata(page)} if kind.custom else list_metadata(page)
-    return {"kind": kind.kind + "List", "apiVersion": kind.api_version, "metadata": meta}
+    return {"kind": kind.list_kind, "apiVersion": kind.api_version, "metadata": meta}
 
 
 def _encode_list_chunks(kind: Kind, head: Object, page: ListPage) -> Iterator[bytes]:
