@@ -391,13 +391,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         body, self.warnings = await self._server.offload.run(
             len(http.body), review_envelope.decode, info, self._body, validation, self._duplicates or ()
         )
-        if info.kind.kind == "TokenReview":
-            found = await reviews.answer_token_review(body, auth, DEFAULT_TIMEOUT)
-        else:
-            found = reviews.answer_access_review(info, body, self.user, authorizers)
-            if auth is not None and found["status"].get("allowed") is False:
-                await auth.wait_until_fresh()
-                found = reviews.answer_access_review(info, body, self.user, authorizers)
+        found = await reviews.answer_review(info, body, self.user, auth, authorizers, DEFAULT_TIMEOUT)
         now = timestamp(self._server.host.clock.now())
         found = review_envelope.with_metadata(found, body, self._field_manager(), now)
         response = self._response(201, responses.encode_document(self._media, found))
