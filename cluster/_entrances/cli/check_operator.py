@@ -5,20 +5,22 @@ from __future__ import annotations
 import shlex
 import shutil
 import tempfile
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 
 import click
 
 from cluster._base.errors import UsageError
-from cluster._base.state_folder import RUNS
+from cluster._base.state_folder import IMAGES, RUNS, guard
 from cluster._base.units import parse_duration
 from cluster._entrances.admin.objects.access import read_objects
 from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.session import STATE
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.check import WORDS, describe
-from cluster._entrances.testing.stale_cache.check import check_operator, validate_faults
-from cluster._entrances.testing.stale_cache.faults import NAMES
+from cluster._entrances.testing.stale_cache.check import ALL_FAULTS, DEFAULTS, check_operator, validate_faults
+from cluster._entrances.testing.stale_cache.pod import Workload, take_workload
 from cluster._entrances.testing.stale_cache.steps import read_steps
 from cluster._entrances.testing.stale_cache.trial import Options
 from cluster._experiments.checkers.checker import CheckResult
@@ -28,10 +30,18 @@ from cluster.testing.cluster import Cluster
 
 
 @click.command("check-operator")
-@click.argument("argv", nargs=-1, required=True, metavar="-- COMMAND...")
+@click.argument("argv", nargs=-1, metavar="[-- COMMAND...]")
 @click.option("--steps", required=True, metavar="FILE", help="Objects that are applied or deleted, one by one.")
 @click.option("--setup", multiple=True, metavar="FILE", help="Manifests that it needs, such as its definitions.")
-@click.option("--fault", "faults", multiple=True, help=f"Try only this fault: {', '.join(NAMES)}.")
+@click.option("--workload", default="", metavar="NAME", help="The Deployment or StatefulSet of --setup that runs it.")
+@click.option("--fault", "faults", multiple=True, help=f"Try only this trial or fault: {', '.join(ALL_FAULTS)}.")
+@click.option(
+    "--max-trials",
+    type=click.IntRange(1),
+    default=DEFAULTS.max_trials,
+    show_default=True,
+    help="Most trials of one fault.",
+)
 @click.option("--lag", default="2s", show_default=True, help="How long a cache stays behind.")
 @click.option("--quiet", default="1s", show_default=True, help="Time without a write that ends a step.")
 @click.option("--within", default="60s", show_default=True, help="Time to finish a step.")
@@ -46,15 +56,21 @@ def check_operator_command(
     ignore: tuple[str, ...],
     up: str,
     output: str,
+    workload: str = "",
+    max_trials: int = DEFAULTS.max_trials,
     **times: str,
 ) -> int:
-    """Run the operator COMMAND on a cluster of its own, with stale caches and crashes, and compare what it does.
+    """Run an operator on a cluster of its own, with stale caches and crashes, and compare what it does.
+
+    The operator is the program COMMAND, or runs in the pod of --workload.
 
     Exit status: 0 it holds, 1 it is violated, 2 unknown."""
     lag, quiet, within = (parse_duration(times[name], place=f"--{name}") for name in ("lag", "quiet", "within"))
     if not lag or not 0 < quiet < within:
         raise UsageError("these times do not fit", remedy="--lag and --quiet above 0, --within above --quiet")
-    if not shutil.which(argv[0]):
+    if bool(argv) == bool(workload):
+        raise UsageError("name the operator in one way", remedy="either `-- COMMAND` or --workload NAME")
+    if argv and not shutil.which(argv[0]):
         raise UsageError(f"there is no program {argv[0]!r}", place="COMMAND", remedy="such as `-- kopf run mine.py`")
     try:
         up_options = ["--profile", "kubernetes", *shlex.split(up)]  # a busy machine must not get pods evicted
@@ -63,20 +79,35 @@ def check_operator_command(
     validate_faults(faults)
     read_steps(Path(steps))
     needed = read_objects(*setup) if setup else []
+    operator: Sequence[str] | Workload = argv
+    if workload:
+        operator, needed = take_workload(workload, needed)
+        up_options = ["--runtime", "container", *up_options]
 
     def show(result: CheckResult) -> None:
         if not output:
             log = result.finding.because if result.finding.outcome == "unknown" else ()
             print("\n".join([*describe(result), *(printable(f"            {line}") for line in log)]), flush=True)
 
-    with tempfile.TemporaryDirectory(prefix="capstan-") as directory, Cluster(Path(directory), up_options) as cluster:
+    with _directory() as directory, Cluster(directory, up_options) as cluster:
         for obj in needed:
             cluster.apply(obj)
         cluster.keep()
         logs = new_folder(Path(STATE) / RUNS, "operator")
-        verdict = check_operator(cluster, argv, steps, logs, faults, Options(lag, quiet, within, ignore), show)
+        options = Options(lag, quiet, within, ignore, max_trials)
+        verdict = check_operator(cluster, operator, steps, logs, faults, options, show)
     if output:
         print(out.to_json({**to_data(verdict), "run": {"folder": str(logs)}}))
     else:
         print(printable(f"{WORDS[verdict.outcome]}: {verdict.reason}\nits logs and writes are in {logs}"))
     return verdict.status
+
+
+@contextmanager
+def _directory() -> Iterator[Path]:
+    """Yields a temporary folder for the cluster, which has the images of the current one."""
+    with tempfile.TemporaryDirectory(prefix="capstan-") as directory:
+        if (images := Path(STATE, IMAGES).absolute()).is_dir():
+            guard(Path(directory, STATE))
+            Path(directory, STATE, IMAGES).symlink_to(images)
+        yield Path(directory)

@@ -9,14 +9,14 @@ from __future__ import annotations
 import json
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import Any, Literal
 
 from cluster._experiments.checkers.numbers import counted
 from cluster._kubernetes.api.kinds import KINDS, kind_key
-from cluster._kubernetes.api.meta import Object, key_of, namespace_of, uid_of
+from cluster._kubernetes.api.meta import Object, key_of, namespace_of, revision_of, uid_of
 
 Fields = Mapping[str, str]
 """By path: the value as JSON."""
@@ -37,28 +37,88 @@ METADATA = ("labels", "annotations", "finalizers", "ownerReferences", "deletionT
 
 @dataclass(frozen=True, slots=True)
 class Write:
-    """One that had an effect. `changes`: the fields to which it gave a value."""
+    """A write of the operator that had an effect. `changes` has the fields to which it gave a value."""
 
     time: float
     step: int
     verb: Literal["created", "changed", "deleted"]
     object: Object
     changes: Fields = field(default_factory=dict)
+    overwrote: Set[str] = frozenset()
+    """The fields whose value it replaced or removed."""
+    seen: int = 0
+    """The newest revision that the operator's watches had delivered."""
+
+    def what(self) -> str:
+        fields = _shown(self.changes, self.overwrote) if self.verb == "changed" else ""
+        return f"{self.verb} {full_name(self.object)}{fields}"
 
     def __str__(self) -> str:
-        fields = ", ".join(f"{path}={value:.60}" for path, value in list(self.changes.items())[:3])
-        what = f"{self.verb} {_full_name(self.object)}" + (f": {fields}" if fields and self.verb == "changed" else "")
-        return f"{self.time:.2f} s, step {self.step}: {what}"
+        return f"{self.time:.2f} s, step {self.step}: {self.what()}"
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """An event for one of the operator's watches, whoever caused it, and whether or not it was delivered."""
+
+    time: float
+    step: int
+    resource: str
+    type: str
+    object: Object
+    changes: Fields
+    ended: Set[str]
+    """The fields that have lost the value which they had at the revision `base`."""
+    base: int
+
+    def __str__(self) -> str:
+        fields = _shown(self.changes, self.ended) if self.type == "MODIFIED" else ""
+        return f"{self.time:.2f} s, step {self.step}: {full_name(self.object)} was {self.type.lower()}{fields}"
+
+
+def _shown(changes: Fields, ended: Set[str]) -> str:
+    removed = [f"no {path}" for path in sorted(ended - changes.keys())]
+    fields = [*(f"{path}={value:.60}" for path, value in changes.items()), *removed]
+    return f": {', '.join(fields[:3])}" if fields else ""
+
+
+def difference(old: Fields, new: Fields) -> tuple[Fields, Set[str]]:
+    """Returns the new values, and the fields that have lost their old one."""
+    changes = {path: value for path, value in new.items() if old.get(path) != value}
+    return changes, {path for path, value in old.items() if new.get(path) != value}
 
 
 @dataclass(slots=True)
 class Trace:
-    """`states`: after each step, the objects that steps or operator have written. `eventful`: in each, the resources
-    of which the operator had events."""
+    """The record of one run."""
 
     writes: list[Write] = field(default_factory=list)
     states: list[list[Object]] = field(default_factory=list)
+    """After each step, the objects that steps or operator have written."""
     eventful: list[set[str]] = field(default_factory=list)
+    """For each step, the resources of which the operator had events."""
+    changes: list[Change] = field(default_factory=list)
+    acted: list[Object] = field(default_factory=list)
+    """The object of each step, as the API returned it."""
+    present: dict[int, Mapping[str, str]] = field(default_factory=dict)
+    """After each step that was waited for, the uids by name of all objects that are not being deleted."""
+    replaced: set[tuple[str, int]] = field(default_factory=set)
+    """The uid and revision of each version that the operator wrote over or deleted, whichever fields it touched."""
+    _latest: dict[str, Object] = field(default_factory=dict)
+
+    def note(self, time: float, step: int, resource: str, type: str, obj: Object) -> Change | None:
+        """Records an event, unless another watch has had it already."""
+        before = self._latest.get(uid_of(obj), {})
+        if revision_of(obj) <= revision_of(before):
+            return None
+        self._latest[uid_of(obj)] = obj
+        old, new = _with_status(before) if before else {}, {} if type == "DELETED" else _with_status(obj)
+        self.changes.append(Change(time, step, resource, type, obj, *difference(old, new), revision_of(before)))
+        return self.changes[-1]
+
+
+def _with_status(obj: Object) -> Fields:
+    return {**fields_of(obj), **dict(_leaves(obj.get("status"), "status"))}
 
 
 def fields_of(obj: Object, ignored: Sequence[str] = ()) -> Fields:
@@ -81,7 +141,7 @@ def _leaves(value: Any, path: str) -> Iterator[tuple[str, str]]:
         yield path, TIME.sub("TIME", json.dumps(value))
 
 
-def _full_name(obj: Object) -> str:
+def full_name(obj: Object) -> str:
     return f"{obj['kind']} {key_of(obj)}"
 
 
@@ -89,8 +149,8 @@ class Reference:
     """Each violation is a sentence, followed by those that prove it."""
 
     def __init__(self, first: Trace, second: Trace, ignored: Sequence[str] = ()) -> None:
-        self._runs, self._ignored = (first, second), ignored
-        one, other = ({_full_name(obj) for obj in _objects(run)} for run in self._runs)
+        self.runs, self._ignored = (first, second), ignored
+        one, other = ({full_name(obj) for obj in _objects(run)} for run in self.runs)
         self._fixed_names = one & other
         self._expected = [self._state(objects) for objects in first.states]
         self._chance: set[tuple[str, str]] = set()
@@ -103,21 +163,22 @@ class Reference:
                 self.disagreement = self.disagreement or f"the number of {name} after step {step}"
 
     def writes_in(self, step: int) -> int:
-        return max(sum(write.step == step for write in run.writes) for run in self._runs)
+        return max(sum(write.step == step for write in run.writes) for run in self.runs)
 
     def eventful_in(self, step: int) -> set[str]:
-        return self._runs[0].eventful[step - 1] & self._runs[1].eventful[step - 1]
+        return self.runs[0].eventful[step - 1] & self.runs[1].eventful[step - 1]
 
-    def _name(self, obj: Object) -> str:
-        if _full_name(obj) in self._fixed_names:
-            return _full_name(obj)
+    def name(self, obj: Object) -> str:
+        """Returns what the object is called in every run. A name of chance becomes a pattern."""
+        if full_name(obj) in self._fixed_names:
+            return full_name(obj)
         return f"{obj['kind']} " + f"{namespace_of(obj)}/{obj['metadata'].get('generateName', '')}*".lstrip("/")
 
     def _state(self, objects: Iterable[Object]) -> State:
         state = defaultdict(list)
         for obj in objects:
             for path, value in fields_of(obj, self._ignored).items():
-                state[self._name(obj), path].append(value)
+                state[self.name(obj), path].append(value)
         return {key: sorted(values) for key, values in state.items()}
 
     def differences(self, step: int, objects: Iterable[Object]) -> list[str]:
@@ -134,15 +195,37 @@ class Reference:
                 sentences.append(f"{name}: {path} is {now}, and {then} without the fault")
         return sentences
 
+    def names_after(self, step: int) -> set[str]:
+        return {name for name, _ in self._expected[step - 1]}
+
+    def spared(self, present: Mapping[int, Mapping[str, str]], step: int) -> list[str]:
+        """Names the objects that the operator deletes without the fault, and that are the very same as before.
+
+        Fields do not show a pod that was not restarted, or a claim that a StatefulSet made and that was left behind."""
+        since = max((number for number in present if number < step), default=None)
+        if since is None:
+            return []
+        one, other = (
+            {full_name(write.object) for write in run.writes if write.verb == "deleted" and since < write.step <= step}
+            for run in self.runs
+        )
+        return [
+            f"{name} was never deleted, and without the fault the operator deletes it"
+            for name in sorted(one & other & present[step].keys())
+            if present[step][name] == present[since].get(name)
+            # An operator that has missed a step need not delete what the next one brings back.
+            and (since == step - 1 or not any(name in run.present[step] for run in self.runs))
+        ]
+
     def violation(self, writes: Sequence[Write], step: int) -> list[str]:
         """The first in the writes up to this step; empty if there is none."""
         return self._repeated(writes, step) or self._reverted(writes)
 
     def _repeated(self, writes: Sequence[Write], step: int) -> list[str]:
-        usual = [self._counts(write for write in run.writes if write.step <= step) for run in self._runs]
+        usual = [self._counts(write for write in run.writes if write.step <= step) for run in self.runs]
         for (name, verb), uids in self._counts(writes).items():
             if len(uids) > (most := max(len(counts.get((name, verb), ())) for counts in usual)):
-                proof = [w for w in writes if w.verb != "changed" and self._name(w.object) == name]
+                proof = [w for w in writes if w.verb != "changed" and self.name(w.object) == name]
                 undone = verb == "deleted" and any(w.verb == "created" for w in proof)
                 how = f"it {verb} {name} {counted(len(uids), 'time')}, and {counted(most, 'time')} without the fault"
                 return [f"{'reverted its own write' if undone else 'acted twice'}: {how}", *map(str, proof)]
@@ -152,18 +235,18 @@ class Reference:
         uids = defaultdict(set)
         for write in writes:
             if write.verb != "changed":
-                uids[self._name(write.object), str(write.verb)].add(uid_of(write.object))
+                uids[self.name(write.object), str(write.verb)].add(uid_of(write.object))
         return uids
 
     def _reverted(self, writes: Sequence[Write]) -> list[str]:
         """A field goes from a value back to one that, without the fault, it has in earlier steps only."""
         steps = defaultdict(list)
-        for write in (write for run in self._runs for write in run.writes):
+        for write in (write for run in self.runs for write in run.writes):
             for path, value in write.changes.items():
-                steps[self._name(write.object), path, value].append(write.step)
+                steps[self.name(write.object), path, value].append(write.step)
         latest: dict[tuple[str, str], Write] = {}
         for write in writes:
-            name = self._name(write.object)
+            name = self.name(write.object)
             for path, value in write.changes.items():
                 before = latest.get((uid_of(write.object), path))
                 latest[uid_of(write.object), path] = write
@@ -176,4 +259,5 @@ class Reference:
 
 
 def _objects(run: Trace) -> list[Object]:
-    return [*(write.object for write in run.writes), *(obj for state in run.states for obj in state)]
+    events = (change.object for change in run.changes)
+    return [*(write.object for write in run.writes), *events, *(obj for state in run.states for obj in state)]

@@ -47,9 +47,10 @@ async def half_open(trial: Trial, step: Step) -> None:
     await trial.act(step)
     await _release(trial)
     for watch in watches:
-        watch.silent = watch.cut = bool(watch.pending)
-        if watch.cut:
-            trial.proxy.expired.add(watch.selection)
+        watch.silent = bool(watch.pending)
+        if watch.silent:
+            trial.proxy.expire(watch)
+    await trial.wait_relisted()
 
 
 def reordered(late: str) -> StepFault:
@@ -65,17 +66,30 @@ def reordered(late: str) -> StepFault:
 
 async def takeover(trial: Trial, step: Step) -> None:
     """When the step is done, another process goes on, with caches from before it."""
-    proxy, revision = trial.proxy, revision_of(await trial.client.list("Namespace"))
+    revision = revision_of(await trial.client.list("Namespace"))
     await trial.act(step)
     await trial.settle(step)
+    await restart_at(trial, revision)
+
+
+async def restart_at(trial: Trial, revision: int) -> bool:
+    """Replaces the operator by one whose caches stay at this revision for a while. Returns whether one was behind."""
+    proxy = trial.proxy
     selections = {watch.selection for watch in proxy.watches if watch.resource not in BOOKKEEPING}
+    newer = {change.resource for change in trial.trace.changes if revision_of(change.object) > revision}
     trial.kill()
     proxy.rewound, proxy.holds = dict.fromkeys(selections, revision), lambda resource: True
-    await trial.wait_watching()
+
+    def is_behind() -> bool:
+        return any(w.pending and not w.cut and w.since == revision and w.resource in newer for w in proxy.watches)
+
+    await trial.wait_started()
     # Caches that are filled on first use may not be asked for at all.
     await trial.until(lambda: not proxy.rewound, 5 * trial.options.lag)
-    await _release(trial)
-    proxy.rewound = {}
+    behind = bool(newer) and await trial.until(is_behind, EVENT_SECONDS)
+    await trial.wait_quiet(trial.options.lag + trial.options.quiet)
+    proxy.rewound, proxy.holds = {}, lambda resource: False
+    return behind
 
 
 async def crash(trial: Trial, step: Step) -> None:

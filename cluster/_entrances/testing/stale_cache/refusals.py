@@ -7,7 +7,9 @@ from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
+from cluster._base.errors import StatusError
 from cluster._experiments.checkers.numbers import counted
+from cluster._kubernetes.apiserver.rest.serialization import protobuf
 
 ALREADY_SO = (("POST", 409), ("DELETE", 404))
 """Refusals which say that the object is there, or gone, as the operator wants it."""
@@ -63,9 +65,9 @@ class Refusals:
 
 
 def name_in(body: bytes) -> str:
-    """Returns the name of the object in a request, or "" if it has none or is not JSON."""
-    with suppress(ValueError, KeyError, TypeError, AttributeError):
-        metadata = json.loads(body)["metadata"]
+    """Returns the name of the object in a request, or "" if it has none."""
+    with suppress(ValueError, KeyError, TypeError, AttributeError, StatusError):
+        metadata = (protobuf.decode(body) if body.startswith(protobuf.MAGIC) else json.loads(body))["metadata"]
         return str(metadata.get("name") or metadata["generateName"])
     return ""
 

@@ -1,12 +1,15 @@
 """What a verdict of `check-operator` rests on: writes that arrive, and time for the starts that the check causes."""
 
 import asyncio
+import os
 from types import SimpleNamespace
 
 import pytest
 
 from cluster._base.errors import UsageError
+from cluster._entrances.testing.stale_cache import command
 from cluster._entrances.testing.stale_cache import trial as trials
+from cluster._entrances.testing.stale_cache.clock import IdleClock, load_of
 from cluster._entrances.testing.stale_cache.proxy import Watch
 from cluster._entrances.testing.stale_cache.refusals import Attempt, Refusals, name_in
 from cluster._entrances.testing.stale_cache.steps import Step, read_steps
@@ -54,7 +57,7 @@ def test_what_a_step_expects_is_demanded_under_a_fault_too(tmp_path):
     async def nothing(*_):
         return ()
 
-    same = SimpleNamespace(differences=lambda step, state: [])
+    same = SimpleNamespace(differences=lambda step, state: [], spared=lambda present, step: [])
     trial = Trial(
         SimpleNamespace(client=SimpleNamespace(get=get), folder=tmp_path), [], tmp_path / "log", Options(), same
     )
@@ -80,9 +83,9 @@ def slow_trial(monkeypatch, tmp_path, start_seconds):
 
     def start(*_):
         asyncio.get_running_loop().call_later(start_seconds, watch)
-        return SimpleNamespace(ending=lambda: "", kill=lambda: None)
+        return SimpleNamespace(ending=lambda: "", kill=lambda: None, pids=list)
 
-    monkeypatch.setattr(trials, "ProcessGroup", start)
+    monkeypatch.setattr(command, "ProcessGroup", start)
     monkeypatch.setattr(trials, "tail", lambda log: [])
     return trial
 
@@ -100,3 +103,19 @@ def test_an_operator_that_never_watches_has_one_time_limit(monkeypatch, tmp_path
         with pytest.raises(Stopped, match="opened no watch"):
             world.run(slow_trial(monkeypatch, tmp_path, 1000).wait_watching())
         assert world.time() == pytest.approx(60, abs=1)
+
+
+@pytest.mark.parametrize(
+    ("apart", "busy", "share", "counted"),
+    [(0.05, False, 0, 5), (0.05, True, 0, 0.1), (0.05, True, 1, 5), (0.05, True, 0.2, 1), (10, False, 0, 5)],
+    ids=["idle", "waiting for a core", "computing", "computing on a fifth of a core", "the check stands still"],
+)
+def test_the_clock_counts_only_the_time_that_the_operator_could_use(apart, busy, share, counted):
+    clock = IdleClock()
+    for sample in range(1, 101):
+        clock.sample(sample * apart, busy, sample * apart * share)
+    assert clock.now == pytest.approx(counted)
+
+
+def test_a_process_that_runs_is_busy_and_one_that_is_gone_is_not():
+    assert (load_of([0, os.getpid()]).busy, load_of([0]).busy) == (True, False)

@@ -1,0 +1,5 @@
+{apiVersion: example.com/v1, kind: Database, metadata: {name: db}, spec: {size: 1}}
+---
+{apiVersion: example.com/v1, kind: Database, metadata: {name: db}, spec: {size: 3}}
+---
+{apiVersion: example.com/v1, kind: Database, metadata: {name: db}, spec: {size: 2}}
