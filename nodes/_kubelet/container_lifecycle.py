@@ -143,8 +143,6 @@ async def _spec(
     for name in names:
         if name not in volumes:
             raise MissingReference(f'cannot find volume "{name}" to mount into container "{container["name"]}"')
-    # The runtime `container` sets HOSTNAME itself, and lets the image override it.
-    hostname = {} if context.config.runtime == "container" else hostname_environment(pod)
     return ContainerSpec(
         key_of(pod, container["name"], attempt),
         namespace,
@@ -152,7 +150,7 @@ async def _spec(
         container.get("image", ""),
         tuple(expand(word, env) for word in container.get("command") or ()),
         tuple(expand(word, env) for word in container.get("args") or ()),
-        {**resolver_environment(pod, context.config.cluster_dns), **hostname, **env},
+        {**_name_variables(context, pod), **env},
         container.get("workingDir") or "",
         ip,
         quantity.resources((container.get("resources") or {}).get("limits")),
@@ -166,6 +164,12 @@ async def _spec(
         (container.get("restartPolicy") or pod["spec"].get("restartPolicy")) == "Never",
         _to_simulate(pod, container, env) if context.config.runtime == "simulated" else None,
     )
+
+
+def _name_variables(context: KubeletContext, pod: Object) -> dict[str, str]:
+    # The runtime `container` sets HOSTNAME itself, and lets the image override it.
+    hostname = {} if context.config.runtime == "container" else hostname_environment(pod)
+    return {**resolver_environment(pod, context.config.cluster_dns), **hostname}
 
 
 def _to_simulate(pod: Object, container: Object, env: Mapping[str, str]) -> Manifest:

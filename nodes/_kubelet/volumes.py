@@ -111,6 +111,10 @@ def volume_of(pod: Object, volume: Mapping[str, Any], around: EnvironmentSources
         return _on_host(Volume(name), volume[kind])
     if kind not in (*FILE_SOURCES, "projected"):
         raise MissingReference(f"{kind} is not supported; use a claim of the class standard or network")
+    return _with_files(pod, volume, kind, around)
+
+
+def _with_files(pod: Object, volume: Mapping[str, Any], kind: str, around: EnvironmentSources) -> Volume:
     files: dict[str, bytes] = {}
     modes: dict[str, int] = {}
     for source in (volume[kind].get("sources") or ()) if kind == "projected" else (volume,):
@@ -123,7 +127,7 @@ def volume_of(pod: Object, volume: Mapping[str, Any], around: EnvironmentSources
         if (token := source.get("serviceAccountToken")) is not None:
             files[str(token.get("path") or "token")] = _token(token, around)
     mode = volume[kind].get("defaultMode")
-    return Volume(name, files, mode=0o644 if mode is None else int(mode), modes=modes)
+    return Volume(volume["name"], files, mode=0o644 if mode is None else int(mode), modes=modes)
 
 
 def _empty_dir(pod: Object, name: str, source: Mapping[str, Any], around: EnvironmentSources) -> Volume:

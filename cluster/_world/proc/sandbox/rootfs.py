@@ -48,7 +48,7 @@ def enter_root(sandbox: Sandbox, cwd: str, terminals: int, own_system: int = -1)
     if own_system >= 0:
         groups = [_take(Bind(CGROUPS, CGROUPS), read_only=True)] if os.path.isdir(CGROUPS) else []
         system = [(own_system, "/sys"), *groups]
-    binds = [_take_image(bind, sandbox.work) if bind.layers else _take(bind) for bind in sandbox.binds]
+    binds = _take_volumes(sandbox)
     with kernel.doing("mount /proc"):
         system += [(kernel.new_mount("proc"), "/proc"), (kernel.new_mount("tmpfs", mode="755", size="64m"), "/dev")]
     own = _stack(sandbox) if sandbox.layers else build_machine_root(sandbox, cwd)
@@ -89,6 +89,10 @@ def _take(bind: Bind, *, read_only: bool = False) -> tuple[int, str]:
         if bind.served is not None:
             return fetch_tree(bind.served), bind.target
         return kernel.clone_tree(bind.source, read_only=read_only), bind.target
+
+
+def _take_volumes(sandbox: Sandbox) -> list[tuple[int, str]]:
+    return [_take_image(bind, sandbox.work) if bind.layers else _take(bind) for bind in sandbox.binds]
 
 
 def _take_image(bind: Bind, scratch: str) -> tuple[int, str]:

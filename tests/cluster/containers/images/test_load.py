@@ -251,6 +251,8 @@ def test_a_real_time_signal_can_stop_an_image():
     stacked(Layer().file("a"))
     assert build("FROM app:1\nSTOPSIGNAL SIGRTMIN+3") == 0
     assert stored("new").config.stop_signal == "SIGRTMIN+3"
+    assert build('FROM app:1\nENV D=/d\nVOLUME /a $D\nVOLUME ["/b c", "$D"]') == 0
+    assert stored("new").config.volumes == ("/a", "/b c", "/d")
 
 
 @pytest.mark.parametrize(
