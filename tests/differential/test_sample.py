@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.differential import versions
 from tests.differential.report import Report
 from tests.differential.suite import SECTIONS, Suite
 from tests.kubernetes_binaries import require_kubernetes
@@ -25,3 +26,12 @@ def test_every_difference_is_listed(suite, section):
         report.add(suite.judge(case))
     assert not report.causes, f"python -m tests.differential --size {SIZE} --only {section}\n{report.differences(20)}"
     assert report.verdicts[True][section]["same"] > 10 * report.set_aside[section], report.figures()
+
+
+@pytest.mark.parametrize("story", versions.STORIES)
+def test_a_story_of_versions_gets_the_same_answers(suite, story, tmp_path):
+    theirs, ours = versions.Dialogue(suite.kubernetes.server), versions.Dialogue(suite.capstan.server)
+    with versions.webhook(tmp_path) as config:
+        story(theirs, config)
+        story(ours, config)
+    assert ours.answers == theirs.answers != []

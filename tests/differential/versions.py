@@ -1,13 +1,17 @@
-"""Stories about a custom kind with two versions. Each is told to both apiservers, which share one webhook."""
+"""Stories about versions and forms of objects. Each is told to both apiservers, which share one webhook."""
 
 import base64
 import json
 import re
 import ssl
-import threading
+import threading  # noqa: TID251 (kube-apiserver calls the webhook while the test waits for it)
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+from cryptography import x509
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from cluster._kubernetes.pki.ca import Subject, create_ca, issue_certificate
 from tests.cluster.kubernetes.apiserver.rest.gadgets import (
@@ -201,7 +205,8 @@ def without_a_webhook(d, config):
 
 def definitions(d, config):
     service = {"namespace": "a", "name": "b"}
-    services = [{}, {"name": "b"}, *({**service, **more} for more in ({}, {"port": 0}, {"path": "x"}, {"path": "/A_"}))]
+    # No case lacks only one of the two names, because Kubernetes then reports the other one as missing.
+    services = [{}, *({**service, **more} for more in ({}, {"port": 0}, {"path": "x"}, {"path": "/A_"}))]
     configs = [None, {}, {"url": "http://127.0.0.1"}, {**config, "service": service}, {**config, "caBundle": "Cg=="}]
     configs += [{"service": each} for each in services]
     hooks = [{"clientConfig": each, "conversionReviewVersions": ["v1"]} for each in configs]
@@ -216,4 +221,77 @@ def definitions(d, config):
         )
 
 
-STORIES = (with_a_webhook, without_a_webhook, definitions)
+def openapi(d, config):
+    text, keeps = {"type": "string"}, {"x-kubernetes-preserve-unknown-fields": True}
+    inner = {"type": "object", "properties": {"a": text}, "required": ["a"]}
+    embedded = {**inner, "x-kubernetes-embedded-resource": True}
+    plain = [
+        {**text, "enum": ["a"], "default": "a", "example": "a"},
+        inner,
+        embedded,
+        {"type": "array", "items": inner},
+    ]
+    fields = [{**each, **more} for more in ({"nullable": True}, keeps, {}) for each in plain]
+    fields += [
+        {"x-kubernetes-int-or-string": True, "anyOf": [{"type": "integer"}, text]},
+        {"type": "object", "additionalProperties": {**text, "nullable": True}, "required": ["a"]},
+        {"type": "integer", "minimum": 0, "format": "int32", "x-kubernetes-validations": [{"rule": "self < 9"}]},
+    ]
+    crd = definition()
+    first, second = (version["schema"]["openAPIV3Schema"] for version in crd["spec"]["versions"])
+    first["properties"] |= {f"f{number}": each for number, each in enumerate(fields)}
+    first["required"] = ["f0", "f8"]
+    second |= keeps
+
+    def published():
+        found = d.send("GET", "/openapi/v2").body["definitions"]
+        own = json.dumps({name: each for name, each in found.items() if name.startswith("com.example.versions.")})
+        return own.replace("io.k8s.apimachinery.pkg.apis.meta.v1.", "")
+
+    with d.defined(crd):
+        d.until(lambda: '"f0"' in published())
+        d.answers.append(_comparable(json.loads(published())))
+    d.until(lambda: published() == "{}")
+
+
+def strict_fields(d, config):
+    query = "?fieldValidation=Strict&fieldManager=m&dryRun=All"
+    leases = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
+    kinds = ((V1, f"{GROUP}/v1", "Gadget", "note"), (leases, "coordination.k8s.io/v1", "Lease", "holderIdentity"))
+    with d.defined(definition()):
+        for url, version, kind, name in kinds:
+            head = f'"apiVersion": "{version}", "kind": "{kind}", "metadata": {{"name": "a", "q": 1}}'
+            body = f'{{"e": 1, {head}, "spec": {{"z": 1, "{name}": "a", "y": 1, "{name}": "b", "b": 1}}}}'
+            yaml = f"apiVersion: {version}\nkind: {kind}\nmetadata: {{name: a}}\nspec:\n  {name}: a\n  {name}: b\n"
+            d.ask("POST", url + query, body)
+            d.ask("POST", url + query, yaml, "yaml")
+            d.ask("PATCH", f"{url}/a{query}", yaml, APPLY)
+            d.answers.append(d.send("PATCH", f"{url}/a?fieldValidation=Warn&fieldManager=m", yaml, APPLY).warnings)
+            d.ask("PATCH", f"{url}/a{query}", body, MERGE)
+            d.send("DELETE", f"{url}/a")
+
+
+def without_tables(d, config):
+    table = "application/json;as=Table;v=v1;g=meta.k8s.io"
+    review = {"spec": {"nonResourceAttributes": {"path": "/", "verb": "get"}}}
+    for accept in (table, f"{table},application/json"):
+        d.answers.append(
+            d.send("POST", "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", review, accept=accept).status
+        )
+    for path in ("serviceaccounts/a/token", "pods/a/eviction", "pods/a/binding"):
+        d.ask("POST", f"/api/v1/namespaces/default/{path}", {}, accept=table)
+
+
+def approval(d, config):
+    url, key = "/apis/certificates.k8s.io/v1/certificatesigningrequests", Ed25519PrivateKey.generate()
+    request = x509.CertificateSigningRequestBuilder().subject_name(Subject("a").x509()).sign(key, None)
+    text = base64.b64encode(request.public_bytes(serialization.Encoding.PEM)).decode()
+    spec = {"request": text, "signerName": "example.com/a", "usages": ["client auth"]}
+    d.send("POST", url, {"metadata": {"name": "story"}, "spec": spec})
+    patch = {"metadata": {"annotations": {"a": "b"}}, "status": {"conditions": [{"type": "Seen", "status": "True"}]}}
+    d.answers.append(d.send("PATCH", f"{url}/story/approval", patch, MERGE).body["metadata"]["annotations"])
+    d.ask("PATCH", f"{url}/story/approval?fieldValidation=Strict", {"odd": 1}, MERGE)
+    d.send("DELETE", f"{url}/story")
+
+
+STORIES = (approval, with_a_webhook, without_a_webhook, definitions, openapi, strict_fields, without_tables)

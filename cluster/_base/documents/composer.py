@@ -39,6 +39,13 @@ class TooManyNodes(UsageError):
     """A file is over `Rules.max_nodes`."""
 
 
+class RepeatedKey(UsageError):
+    """The warning about a mapping that has `key` again in `line`."""
+
+    key = ""
+    line = 0
+
+
 class Malformed(Exception):
     """Right by the grammar, but no data."""
 
@@ -167,7 +174,10 @@ class Composer:
             raise Malformed(text, key.start_mark, "put a line of --- between two objects")
         if self._rules.as_written:
             raise Malformed(text, key.start_mark)
-        self._warn(text, key.start_mark, "the last one counts")
+        line = key.start_mark.line + 1
+        warning = RepeatedKey(text, place=f"{self._place}:{line}", remedy="the last one counts")
+        warning.key, warning.line = key.value, line
+        self.warnings.append(warning)
 
     def _warn(self, text: str, mark: Any, remedy: str) -> None:
         self.warnings.append(UsageError(text, place=f"{self._place}:{mark.line + 1}", remedy=remedy))

@@ -9,6 +9,8 @@ from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty
 def _spec(spec: Object) -> None:
     if spec.get("conversion") is None:
         spec["conversion"] = {"strategy": "None"}
+    elif dict_or_empty(spec["conversion"]).get("webhook") == {}:
+        del spec["conversion"]["webhook"]
 
 
 def _names(names: Object) -> None:

@@ -16,7 +16,7 @@ ObjectMeta
   resourceVersion                text                  Changes with every write. An update that carries an old value is
                                                        refused with a conflict.
   generation                     int64                 Counts changes of the desired state. Set by the server.
-  creationTimestamp              time                  When the server created the object.
+  creationTimestamp              time                  CreationTimestamp is a timestamp of the object's creation.
   deletionTimestamp              time                  When the object is due to be removed. Set by the server when it
                                                        is deleted.
   deletionGracePeriodSeconds     int64                 Seconds that the object has for a graceful end. Set when it is

@@ -26,6 +26,7 @@ from cluster._kubernetes.api.schema import Struct
 from cluster._kubernetes.apiserver.arguments import Arguments
 from cluster._kubernetes.apiserver.call import SHARE, Call
 from cluster._kubernetes.apiserver.offload import Offload
+from cluster._kubernetes.apiserver.outbound.backends import CallFailed
 from cluster._kubernetes.apiserver.outbound.webhook_calls import FAILED, WebhookCalls, WebhookTarget
 from cluster._kubernetes.apiserver.storage.watch_cache import VersionedObject
 from cluster._world.host import Host
@@ -146,7 +147,11 @@ class Conversions:
         return model.apply_defaults(obj if is_pruned_later else model.prune(obj))
 
     async def _fetch(self, question: bytes, objects: Sequence[Object], api_version: str) -> None:
-        """A failure is kept too, because a write that is tried again would else wait for a silent webhook twice."""
+        """A webhook that could not be reached is not called again, so that a request waits for it only once."""
+        failure = self._kind.key.encode()
+        if failure in self._answers and not self._call.wrote:
+            self._answers[question] = self._answers[failure]
+            return
         try:
             self._answers[question] = await self._ask(objects, api_version)
         except ValueError as error:
@@ -154,7 +159,10 @@ class Conversions:
                 f"returned {error}" if isinstance(error, WrongObjects) else f"failed: {str(error).removeprefix(FAILED)}"
             )
             text = f"conversion webhook for {objects[0]['apiVersion']}, Kind={self._kind.kind} {how}"
-            self._answers[question] = StatusError("InternalError", text, definite=not self._call.wrote)
+            refusal = StatusError("InternalError", text, definite=not self._call.wrote)
+            self._answers[question] = refusal
+            if isinstance(error, CallFailed):
+                self._answers[failure] = refusal
 
     async def _ask(self, objects: Sequence[Object], api_version: str) -> list[Object]:
         webhook, webhooks = self._versions.webhook, self._converter.webhooks

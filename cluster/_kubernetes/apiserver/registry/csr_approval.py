@@ -1,4 +1,4 @@
-"""The subresource certificatesigningrequests/NAME/approval, which changes the conditions and nothing else.
+"""The subresource certificatesigningrequests/NAME/approval, which changes conditions and metadata only.
 
 Which users may approve is decided by `admission/certificates.py`. Source: Kubernetes,
 pkg/registry/certificates/certificates/strategy.go.
@@ -15,27 +15,29 @@ from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.patch import apply
 from cluster._kubernetes.apiserver import errors
 from cluster._kubernetes.apiserver.call import Call
-from cluster._kubernetes.apiserver.registry.decoder import require_well_formed
+from cluster._kubernetes.apiserver.registry.decoder import decode, decode_request_object
 from cluster._kubernetes.apiserver.registry.strategy import (
     PreparedWrite,
     check_preconditions,
     default_and_validate,
     finish_update,
 )
+from cluster._kubernetes.apiserver.registry.subresources import metadata_through_status
 from cluster._kubernetes.apiserver.registry.writes import WriteVerbs
 
 SUBRESOURCE = "approval"
 
 
 def set_approval_conditions(kind: Kind, stamp: str, old: Object, given: Object) -> PreparedWrite:
-    """Take over the conditions of `given`; those without times get `stamp`. Certificate and spec stay."""
+    """Take over metadata and conditions; those without times get `stamp`. Certificate and spec stay."""
     check_preconditions(kind, old, m.uid_of(given), given["metadata"].get("resourceVersion") or "")
     status = given.get("status")
     found = (status.get("conditions") if type(status) is dict else None) or []
     conditions = found
     if type(found) is list and all(type(condition) is dict for condition in found):
         conditions = [{"lastUpdateTime": stamp, "lastTransitionTime": stamp, **_without_empty_times(c)} for c in found]
-    new = {**old, "status": {**(old.get("status") or {}), "conditions": conditions}}
+    metadata = old["metadata"] | {name: given["metadata"].get(name) for name in metadata_through_status(kind)}
+    new = {**old, "metadata": metadata, "status": {**(old.get("status") or {}), "conditions": conditions}}
     return finish_update(old, default_and_validate(kind, new, old, subresource=SUBRESOURCE))
 
 
@@ -51,7 +53,7 @@ class Approvals:
         self._now = now
 
     async def update(self, kind: Kind, call: Call) -> Object:
-        given = require_well_formed(kind, call.args.any("object"))
+        given = decode_request_object(kind, call)
         stamp = m.timestamp(self._now())
         return await self._writes.change_status(
             kind, m.name_of(given), call, partial(set_approval_conditions, kind, stamp, given=given), SUBRESOURCE
@@ -63,7 +65,7 @@ class Approvals:
             raise errors.bad_request("an approval is updated or patched, not applied")
 
         def change(old: Object) -> PreparedWrite:
-            new = require_well_formed(kind, apply(old, patch, type))
+            new = decode(kind, apply(old, patch, type), call, patch)
             if m.name_of(new) != m.name_of(old):
                 raise errors.bad_request("a patch may not change name or namespace")
             return set_approval_conditions(kind, stamp, old, new)

@@ -3,6 +3,7 @@ says, and the result is in the version that is stored."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from cluster._base.errors import StatusError
@@ -74,7 +75,17 @@ def strip_unknown_fields(kind: Kind, obj: Object, call: Call, patch: Any = None)
     duplicates = call.args.texts("duplicates")
     if not (unknown or duplicates):
         return obj
-    problems = [*duplicates, *(f'unknown field "{path}"' for path in unknown[:MAX_REPORTED])]
+    is_read_in_order = model is None and patch is None  # Go reads anything else into maps first, and sorts their keys
+    if not is_read_in_order:
+        unknown.sort(key=lambda path: (model is not None and not path.startswith("metadata."), path))
+    messages = {path: f'unknown field "{path}"' for path in unknown[:MAX_REPORTED]}
+    problems = [*duplicates, *messages.values()]
+    if is_read_in_order and len(problems) > 1 and duplicates:
+        repeated: dict[str, list[str]] = {}
+        for message, after in zip(duplicates, call.args.texts("duplicatesAfter"), strict=False):
+            repeated.setdefault(after, []).append(message)
+        places = {message: place for place, message in enumerate(_in_order(obj, "", messages, repeated))}
+        problems.sort(key=lambda message: places.get(message, -1))
     if len(unknown) > MAX_REPORTED:
         problems.append(f"and {len(unknown) - MAX_REPORTED} more unknown fields")
     if mode == "Strict":
@@ -84,6 +95,28 @@ def strip_unknown_fields(kind: Kind, obj: Object, call: Call, patch: Any = None)
     if model is not None or not unknown:
         return obj  # what the schema of a custom kind does not name is pruned with its defaults
     return strict_fields.drop_unknown_fields(obj)
+
+
+def _in_order(
+    value: Any, path: str, unknown: Mapping[str, str], repeated: Mapping[str, Sequence[str]]
+) -> Iterator[str]:
+    """Yields the messages in the order of the body. Those in `repeated` come after the field at their path."""
+    if type(value) is list:
+        for index, item in enumerate(value):
+            yield from _in_order(item, f"{path}[{index}]", unknown, repeated)
+    elif type(value) is dict:
+        for name, item in value.items():
+            here = f"{path}.{name}" if path else name
+            yield from [unknown[here]] if here in unknown else _in_order(item, here, unknown, repeated)
+            yield from repeated.get(here, ())
+
+
+def check_applied_duplicates(call: Call) -> None:
+    """Refuses the repeated keys of an applied configuration, or warns of them, as its fieldValidation says."""
+    duplicates = call.args.texts("duplicates")
+    if duplicates and call.args.text("fieldValidation") == "Strict":
+        raise bad_request(f"error strict decoding YAML: {', '.join(duplicates)}")
+    call.warn(duplicates)
 
 
 def _strict_decoding_error(kind: Kind, problems: str, patch: Any) -> StatusError:

@@ -48,7 +48,12 @@ from cluster._kubernetes.apiserver.registry import (
     strategy,
     subresources,
 )
-from cluster._kubernetes.apiserver.registry.decoder import decode, decode_request_object, require_well_formed
+from cluster._kubernetes.apiserver.registry.decoder import (
+    check_applied_duplicates,
+    decode,
+    decode_request_object,
+    require_well_formed,
+)
 from cluster._kubernetes.apiserver.registry.reads import ReadVerbs
 from cluster._kubernetes.apiserver.registry.service_allocator import ServiceAllocator
 from cluster._kubernetes.apiserver.registry.strategy import PreparedWrite
@@ -130,6 +135,7 @@ class WriteVerbs:
         """The patch is applied to the object's Scale."""
         patch, type, key = call.args.any("patch"), call.args.text("type"), call.args.key(kind)
         if type == "apply":
+            check_applied_duplicates(call)
             manager = self._manager(kind, call, "scale")
             scale, force = require_well_formed(kind, patch, typed=False), call.args.flag("force")
             applied = partial(field_manager.apply_scale, kind, scale=scale, manager=manager, force=force)
@@ -527,6 +533,7 @@ class WriteVerbs:
             require_well_formed(kind, call.args.any("patch")),
             subresource,
         )
+        check_applied_duplicates(call)
         if _key(kind, config) != call.args.key(kind):
             raise errors.bad_request("name and namespace of the applied object must be those on the URL")
         manager = self._manager(kind, call, subresource)

@@ -13,10 +13,9 @@ from cluster._kubernetes.api.apiextensions.custom_kinds import version_order
 from cluster._kubernetes.api.conversion import served_versions, storage_version
 from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.meta import Object
-from cluster._kubernetes.api.schema import REGISTRY
 from cluster._kubernetes.apiserver.aggregation.discovery import RemoteApi
 from cluster._kubernetes.apiserver.apiextensions.served_kinds import CustomKinds
-from cluster._kubernetes.apiserver.rest import openapi
+from cluster._kubernetes.apiserver.rest import custom_openapi, openapi
 from cluster._kubernetes.apiserver.rest.request_info import BUILT_IN_KINDS, NOT_FOUND_MESSAGE, NonResourceInfo
 from cluster._kubernetes.apiserver.rest.review_kinds import BINDING, METRIC_VERSIONS, REVIEW_KINDS, ReviewKind
 from cluster._kubernetes.apiserver.rest.serialization.responses import json_bytes
@@ -213,6 +212,7 @@ class KindCatalog:
         self._revision = -1
         self._kinds: tuple[DiscoverableKind, ...] = BUILT_IN_DISCOVERY
         self._documents: dict[str, bytes] = {}
+        self._v2_protobuf = custom_openapi.V2Protobuf()
 
     def get(self, resource: tuple[str, str, str]) -> Kind | None:
         """(group, version, plural) -> the kind."""
@@ -254,30 +254,13 @@ class KindCatalog:
         if not kinds:
             return openapi.openapi_v3_document(path)
         if path not in self._documents:
-            self._documents[path] = _custom_openapi_document(path, kinds)
+            self._documents[path] = custom_openapi.v3_document(path, kinds)
         return self._documents[path]
 
-
-def _custom_openapi_document(path: str, kinds: list[Kind]) -> bytes:
-    schemas: dict[str, Object] = {}
-    paths: dict[str, Object] = {}
-    for kind in kinds:
-        openapi.add_struct_schema(REGISTRY.struct("ObjectMeta"), schemas)
-        schemas[kind.kind] = _custom_openapi_schema(kind)
-        for where, item in openapi.paths_of(kind, "/" + path):
-            paths[where] = item
-    return json_bytes(openapi.wrap_openapi_document(paths, schemas))
-
-
-def _custom_openapi_schema(kind: Kind) -> Object:
-    if kind.model is None:
-        raise StatusError("NotFound", NOT_FOUND_MESSAGE)
-    schema = dict(kind.model.schema)
-    properties = {
-        "apiVersion": {"type": "string", "description": "the group and version of this object's kind"},
-        "kind": {"type": "string", "description": "the kind of this object"},
-        **(schema.get("properties") or {}),
-        "metadata": {"allOf": [{"$ref": "#/components/schemas/ObjectMeta"}], "description": "what every object has"},
-    }
-    gvk = {"group": kind.group, "version": kind.version, "kind": kind.kind}
-    return {**schema, "properties": properties, "x-kubernetes-group-version-kind": [gvk]}
+    def openapi_v2(self, *, protobuf: bool) -> bytes:
+        """Returns the document at /openapi/v2."""
+        self._refresh()
+        name, encode = ("v2.pb", self._v2_protobuf.document) if protobuf else ("v2.json", custom_openapi.v2_json)
+        if name not in self._documents:
+            self._documents[name] = encode(self._custom_kinds.served())
+        return self._documents[name]

@@ -77,6 +77,7 @@ OBJECT_ON_DELETE = ("Pod", "Service", "ServiceAccount", "PersistentVolume", "Per
                     "ResourceClaim", "ResourceClaimTemplate", "ResourceSlice", "VolumeAttributesClass")  # fmt: skip
 """Kinds of which a DELETE answers the object even when it is gone."""
 _OF_A_KIND = (ResourceInfo, ReviewInfo, MetricsInfo)
+_WITHOUT_TABLE = ("binding", "eviction", "token")
 _MAX_KEPT_BYTES = 4 << 10
 _WITH_BODY = (ResourceInfo, ReviewInfo)
 
@@ -125,7 +126,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
     """Query parameter includeObject: how much of each object a Table has."""
     _operation: ResourceOperation
     _body: Any = None
-    _duplicates: list[str] | None = None
+    _duplicates: dict[str, str] | None = None
     warnings: Sequence[str] = ()
     """The warnings so far, which an error has too."""
 
@@ -175,13 +176,16 @@ class RestRequest(ExternalRequest[HttpAnswer]):
             self._body = await run(len(http.body), bodies.decode_body, http.body, content_type)
             if http.query.get("fieldValidation") in ("Strict", "Warn"):
                 self._duplicates = await run(
-                    len(http.body), bodies.duplicate_fields, http.body, content_type, self._body
+                    len(http.body), bodies.repeated_fields, http.body, content_type, self._body
                 )
 
     def decode(self) -> Call | None:
         info, http = self._info, self._http
         if isinstance(info, _OF_A_KIND):
-            self._media = negotiation.negotiate_media_type(http.headers.get("accept", ""))
+            has_table = (
+                info.subresource not in _WITHOUT_TABLE if type(info) is ResourceInfo else type(info) is MetricsInfo
+            )
+            self._media = negotiation.negotiate_media_type(http.headers.get("accept", ""), has_table)
         match info:
             case ResourceInfo():
                 self._operation = self._decode_operation(info)
@@ -211,7 +215,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         if "fieldManager" in operation.args:
             operation.args["fieldManager"] = operation.args["fieldManager"] or self._field_manager()
             if self._duplicates:
-                operation.args["duplicates"] = self._duplicates
+                operation.args["duplicates"] = list(self._duplicates)
+                operation.args["duplicatesAfter"] = list(self._duplicates.values())
         self._include = http.query.get("includeObject") or "Metadata"
         if self._include not in INCLUDE_OBJECT_POLICIES and self._media.transform == negotiation.TABLE:
             raise errors.bad_request(f"unrecognized includeObject value: {self._include!r}")
@@ -389,7 +394,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         check_write_options(http.method, http.query)
         validation = http.query.get("fieldValidation", "")
         body, self.warnings = await self._server.offload.run(
-            len(http.body), review_envelope.decode, info, self._body, validation, self._duplicates or ()
+            len(http.body), review_envelope.decode, info, self._body, validation, list(self._duplicates or ())
         )
         found = await reviews.answer_review(info, body, self.user, auth, authorizers, DEFAULT_TIMEOUT)
         now = timestamp(self._server.host.clock.now())

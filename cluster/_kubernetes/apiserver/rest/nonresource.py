@@ -122,10 +122,12 @@ class NonResourceHandler:
             )
         if info.name == "/version":
             return HttpResponse(200, responses.json_bytes(VERSION))
-        if info.name == "/openapi/v2" and openapi.OPENAPI_V2_ACCEPT in accept:
-            return HttpResponse(200, openapi.openapi_v2_document(), openapi.OPENAPI_V2_MEDIA_TYPE)
+        if info.name == "/openapi/v2" and (
+            openapi.OPENAPI_V2_ACCEPT in accept or openapi.OPENAPI_V2_MEDIA_TYPE in accept
+        ):
+            return HttpResponse(200, self._catalog.openapi_v2(protobuf=True), openapi.OPENAPI_V2_MEDIA_TYPE)
         if info.name == "/openapi/v2":
-            return HttpResponse(200, openapi.openapi_v2_json())
+            return HttpResponse(200, self._catalog.openapi_v2(protobuf=False))
         if info.name.startswith("/openapi/v3"):
             return HttpResponse(200, self._catalog.openapi(info.name))
         name, _, check = info.name.strip("/").partition("/")

@@ -2,7 +2,8 @@
 
 Version 3, one document for each group version, has what kubectl reads: the schemas for `explain`, and for each resource
 a `patch` operation with a `fieldValidation` parameter, without which kubectl requests version 2. Version 2, in
-protobuf, is for kubectl before 1.27: the kinds that support a dry run on the server, without schemas.
+protobuf, is for kubectl before 1.27: the kinds that support a dry run on the server. Only custom kinds have schemas
+there, which `custom_openapi.py` adds.
 """
 
 from __future__ import annotations
@@ -13,13 +14,13 @@ from collections.abc import Iterable
 from functools import cache
 
 from cluster._base.errors import StatusError
-from cluster._base.protobuf import message_field
 from cluster._kubernetes.api.conversion import served_versions
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.schema import REGISTRY, Enum, ListOf, MapOf, Struct, Type
 from cluster._kubernetes.api.strategic_merge import is_replaced, merge_keys
 from cluster._kubernetes.api.version import RELEASE
+from cluster._kubernetes.apiserver.rest import openapi_protobuf
 from cluster._kubernetes.apiserver.rest.request_info import NOT_FOUND_MESSAGE
 from cluster._kubernetes.apiserver.rest.serialization.responses import json_bytes
 
@@ -189,19 +190,28 @@ def openapi_v2_json() -> bytes:
     paths: Object = {}
     schemas: Object = {}
     for place in openapi_v3_index()["paths"]:
-        document = json.loads(openapi_v3_document(place).replace(b"#/components/schemas/", b"#/definitions/"))
+        document = with_v2_references(openapi_v3_document(place))
         for name, schema in document["components"]["schemas"].items():
             schemas.setdefault(name, {}).update(schema)
-        for path, item in document["paths"].items():
-            names = [part[1:-1] for part in path.split("/") if part.startswith("{")]
-            paths[path] = {method: _v2_operation(operation) for method, operation in item.items()}
-            paths[path]["parameters"] = [{"name": n, "in": "path", "required": True, "type": "string"} for n in names]
+        paths |= {path: v2_path_item(path, item) for path, item in document["paths"].items()}
     info = {"title": "Kubernetes", "version": RELEASE}
     return json_bytes({"swagger": "2.0", "info": info, "paths": paths, "definitions": schemas})
 
 
-def _v2_operation(operation: Object) -> Object:
-    schema = operation["responses"]["200"]["content"]["application/json"]
+def with_v2_references(text: bytes) -> Object:
+    found: Object = json.loads(text.replace(b"#/components/schemas/", b"#/definitions/"))
+    return found
+
+
+def v2_path_item(path: str, item: Object, reference: Object | None = None) -> Object:
+    """Returns the operations of a path in the form of version 2. A `reference` replaces the schema of their bodies."""
+    names = [part[1:-1] for part in path.split("/") if part.startswith("{")]
+    parameters = [{"name": name, "in": "path", "required": True, "type": "string"} for name in names]
+    return {**{method: _v2_operation(each, reference) for method, each in item.items()}, "parameters": parameters}
+
+
+def _v2_operation(operation: Object, reference: Object | None) -> Object:
+    schema = {"schema": reference} if reference else operation["responses"]["200"]["content"]["application/json"]
     parameters = [{"name": each["name"], "in": "query", "type": "string"} for each in operation.get("parameters", ())]
     if operation.pop("requestBody", None):
         parameters.append({"name": "body", "in": "body", "required": True, **schema})
@@ -210,37 +220,7 @@ def _v2_operation(operation: Object) -> Object:
 
 @cache
 def openapi_v2_document() -> bytes:
-    """Document {1 swagger, 2 info {1 title, 2 version}, 8 paths {2 path}}."""
-    info = _encode_text(1, "Kubernetes") + _encode_text(2, RELEASE)
-    patched = [kind for kind in served_versions() if "patch" in kind.verbs]
-    return (
-        _encode_text(1, "2.0")
-        + message_field(2, info)
-        + message_field(8, b"".join(message_field(2, _encode_path_item(kind)) for kind in patched))
+    """Returns the built-in kinds in protobuf."""
+    return openapi_protobuf.head() + openapi_protobuf.part(
+        (kind for kind in served_versions() if "patch" in kind.verbs), {}
     )
-
-
-def _encode_path_item(kind: Kind) -> bytes:
-    """NamedPathItem {1 name, 2 value: PathItem {8 patch: Operation {8 parameters, 13 vendor_extension}}}."""
-    prefix = f"/apis/{kind.group}/{kind.version}" if kind.group else f"/api/{kind.version}"
-    within = "/namespaces/{namespace}" if kind.namespaced else ""
-    gvk = json.dumps({"group": kind.group, "kind": kind.kind, "version": kind.version})
-    extension = _encode_text(1, "x-kubernetes-group-version-kind") + message_field(2, _encode_text(2, gvk))
-    operation = b"".join(
-        message_field(8, _encode_query_parameter(name)) for name in ("dryRun", "fieldManager")
-    ) + message_field(13, extension)
-    return _encode_text(1, f"{prefix}{within}/{kind.plural}/{{name}}") + message_field(2, message_field(8, operation))
-
-
-def _encode_query_parameter(name: str) -> bytes:
-    """ParametersItem {1 Parameter {2 NonBodyParameter {3 QueryParameterSubSchema {2 in, 4 name, 6 type}}}}."""
-    return message_field(
-        1,
-        message_field(
-            2, message_field(3, _encode_text(2, "query") + _encode_text(4, name) + _encode_text(6, "string"))
-        ),
-    )
-
-
-def _encode_text(number: int, text: str) -> bytes:
-    return message_field(number, text.encode())

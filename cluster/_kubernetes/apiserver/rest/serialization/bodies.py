@@ -12,7 +12,7 @@ from typing import Any
 import orjson
 
 from cluster._base.documents import encoding, reader
-from cluster._base.documents.composer import Rules, TooManyNodes
+from cluster._base.documents.composer import RepeatedKey, Rules, TooManyNodes
 from cluster._base.errors import StatusError, UsageError
 from cluster._kubernetes.apiserver.errors import bad_request
 from cluster._kubernetes.apiserver.rest.serialization import negotiation, protobuf
@@ -53,50 +53,76 @@ def decode_body(body: bytes, content_type: str) -> Any:
 
 
 def duplicate_fields(body: bytes, content_type: str, decoded: Any = None) -> list[str]:
-    """For fieldValidation: 'duplicate field "spec.replicas"' for each field that a JSON body has more than once (the
-    last one counts). Other bodies are not checked. `decoded`: the result of `decode_body`, which saves time."""
+    """Returns the messages of `repeated_fields`."""
+    return list(repeated_fields(body, content_type, decoded))
+
+
+def repeated_fields(body: bytes, content_type: str, decoded: Any = None) -> dict[str, str]:
+    """Returns a message for each field that a body has more than once, with the path of the field after which it is
+    repeated, or "" in YAML. `decoded` is the result of `decode_body`, which saves time."""
     media = negotiation.media_type_of(content_type)
-    if media not in (negotiation.JSON, *negotiation.PATCH_TYPES) or not body.strip():
-        return []
+    if media == protobuf.MEDIA or not body.strip():
+        return {}
+    if media in _YAML:
+        try:
+            orjson.loads(body)
+        except orjson.JSONDecodeError:
+            return _repeated_in_yaml(body)
+    return _repeated_in_json(body, decoded)
+
+
+def _repeated_in_yaml(body: bytes) -> dict[str, str]:
+    try:
+        warnings = reader.parse(encoding.decode(body, "body"), "body", _YAML_RULES).warnings
+    except UsageError:  # which `decode_body` reports
+        return {}
+    found = sorted((each.line, each.key) for each in warnings if isinstance(each, RepeatedKey))
+    return {f'line {line}: key "{key}" already set in map': "" for line, key in found[:MAX_DUPLICATES]}
+
+
+def _repeated_in_json(body: bytes, decoded: Any) -> dict[str, str]:
     with suppress(TypeError):  # YAML may have a number that orjson refuses
         if b"\\u0022" not in body and orjson.dumps(decoded).count(b'"') == body.count(b'"'):
-            return []  # a name that was dropped would have taken its quotes along
+            return {}  # a name that was dropped would have taken its quotes along
     found: list[_DuplicateNames] = []
 
     def pairs(items: list[tuple[str, Any]]) -> dict[str, Any]:
         value = dict(items)
         if len(value) == len(items):
             return value
-        names, seen = list[str](), set[str]()
+        names, seen = list[tuple[str, str]](), dict[str, None]()
         for name, _ in items:
             if name in seen:
-                names.append(name)
-            seen.add(name)
+                names.append((name, next(reversed(seen))))
+            seen[name] = None
         found.append(_DuplicateNames(value, names[:MAX_DUPLICATES]))
         return value
 
     try:
         document = json.loads(body, object_pairs_hook=pairs)
     except (ValueError, RecursionError):
-        return []
+        return {}
     if not found:
-        return []
+        return {}
     by_identity = {id(each.value): each for each in found}
-    paths = dict.fromkeys(islice(_paths(document, by_identity, ""), MAX_DUPLICATES))
-    return [f'duplicate field "{path}"' for path in paths]
+    paths = islice(_paths(document, by_identity, ""), MAX_DUPLICATES)
+    return {f'duplicate field "{path}"': after for path, after in paths}
 
 
 @dataclass(frozen=True, slots=True)
 class _DuplicateNames:
     value: dict[str, Any]
-    names: list[str]
+    names: list[tuple[str, str]]
+    """Each repeated name, and the last new one before it."""
 
 
-def _paths(value: Any, found: Mapping[int, _DuplicateNames], path: str) -> Iterator[str]:
+def _paths(value: Any, found: Mapping[int, _DuplicateNames], path: str) -> Iterator[tuple[str, str]]:
     if type(value) is dict:
         duplicates = found.get(id(value))
         if duplicates is not None:
-            yield from (f"{path}.{name}".lstrip(".") for name in duplicates.names)
+            yield from (
+                (f"{path}.{name}".lstrip("."), f"{path}.{after}".lstrip(".")) for name, after in duplicates.names
+            )
         for name, item in value.items():
             yield from _paths(item, found, f"{path}.{name}".lstrip("."))
     elif type(value) is list:

@@ -62,7 +62,7 @@ def _quality(text: str) -> float:
 
 
 @lru_cache(maxsize=256)
-def negotiate_media_type(accept: str) -> MediaTypeOptions:
+def negotiate_media_type(accept: str, has_table: bool = True) -> MediaTypeOptions:
     """The client's first choice among those that the server can produce; NotAcceptable lists these. A client that
     prefers protobuf and accepts JSON gets JSON."""
     for clause in parse_accept(accept):
@@ -72,15 +72,17 @@ def negotiate_media_type(accept: str) -> MediaTypeOptions:
         transform = clause.parameters.get("as", "")
         if not transform:
             return MediaTypeOptions(media)
-        if transform in TRANSFORMS and clause.parameters.get("g") == "meta.k8s.io":
+        if (
+            transform in TRANSFORMS
+            and (has_table or transform != TABLE)
+            and clause.parameters.get("g") == "meta.k8s.io"
+        ):
             version = clause.parameters.get("v", "v1")
             if version in ("v1", "v1beta1"):
                 return MediaTypeOptions(media, transform, version)
-    raise StatusError(
-        "NotAcceptable",
-        f"only the following media types are accepted: {JSON}, {YAML}, {JSON};as=Table;v=v1;g=meta.k8s.io, "
-        f"{JSON};as=PartialObjectMetadata;v=v1;g=meta.k8s.io",
-    )
+    forms = (TABLE, PARTIAL_METADATA) if has_table else (PARTIAL_METADATA,)
+    known = ", ".join([JSON, YAML, *(f"{JSON};as={form};v=v1;g=meta.k8s.io" for form in forms)])
+    raise StatusError("NotAcceptable", f"only the following media types are accepted: {known}")
 
 
 def discovery_version(accept: str) -> str:
