@@ -381,6 +381,11 @@ def store_config(spec: ClusterSpec) -> dict[str, Any]:
     return {**ENGINES[spec.engine].config(founders, spec.timing), **large, **options}
 
 
+def _kubelet_paths(folders: ClusterPaths, machine: str, *, real: bool) -> dict[str, str]:
+    paths = {"root": f"{folders.containers}/{machine}", "container_socket": folders.container_socket} if real else {}
+    return {**paths, "pki": folders.pki} if folders.pki else paths
+
+
 def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None = None) -> list[Placement]:
     """A worker's two hosts; also for a worker that joins a running cluster."""
     _, i = split_machine(machine)
@@ -403,10 +408,8 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
         kubelet["images"]["pull"] = True
     if spec.cloud:
         kubelet["taints"] = (UNINITIALIZED,)
-    if real and folders is not None:
-        kubelet |= {"root": f"{folders.containers}/{machine}", "container_socket": folders.container_socket}
-    if folders is not None and folders.pki:
-        kubelet["pki"] = folders.pki
+    if folders is not None:
+        kubelet |= _kubelet_paths(folders, machine, real=real)
     packed = folders is not None and spec.pack > 0
     if packed:
         kubelet["service_links"] = False  # a list of all Services for each start, which no simulated container reads
