@@ -235,7 +235,7 @@ def _accounts(layer, *more):
     return layer.file("etc/group", "".join(f"{name}:x:{id}:\n" for name, id, _ in users))
 
 
-def _busybox_layer():
+def busybox_layer():
     busybox = program("busybox", "busybox-static")
     if subprocess.run(["ldd", busybox], capture_output=True).returncode == 0:
         missing("busybox-static")
@@ -401,7 +401,7 @@ def _nats():
 def _build(name):
     if name in ("etcd", "nats"):
         return _etcd() if name == "etcd" else _nats()
-    layers, config = [_busybox_layer()], {"Cmd": ["sh"], "Env": [f"PATH={PATH}"]}
+    layers, config = [busybox_layer()], {"Cmd": ["sh"], "Env": [f"PATH={PATH}"]}
     if name != "busybox":
         layers += [_glibc_layer(), Layer()]
         fills = {"nginx": _nginx, "redis": _redis, "postgres": _postgres, "python": _python}
