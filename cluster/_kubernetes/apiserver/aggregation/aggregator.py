@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.kinds import KINDS
@@ -23,13 +22,11 @@ from cluster._kubernetes.apiserver.auth.attributes import MASTERS, UserInfo
 from cluster._kubernetes.apiserver.call import Call
 from cluster._kubernetes.apiserver.outbound.backends import DEADLINE_EXCEEDED, Backend, CallFailed
 from cluster._kubernetes.apiserver.outbound.messages import Request, read_json
+from cluster._kubernetes.apiserver.parts import ServerParts
 from cluster._kubernetes.apiserver.registry.strategy import NO_CHANGE, PreparedWrite, finish_update
 from cluster._kubernetes.apiserver.storage.broadcaster import CacheWatcher, Codec
 from cluster._kubernetes.apiserver.storage.watch_cache import Selection
 from cluster._kubernetes.pki.names import CA, FRONT_PROXY_CA
-
-if TYPE_CHECKING:
-    from cluster._kubernetes.apiserver.component import Apiserver
 
 CHECK_INTERVAL, RETRY_INTERVAL = 10.0, 2.0
 """The seconds after a check that has passed, and after one that has failed. A change of the endpoints ends the wait."""
@@ -42,7 +39,7 @@ _TYPES = Codec("type", lambda type, obj: type.encode(), lambda obj: b"")
 
 
 class Aggregator:
-    def __init__(self, server: Apiserver) -> None:
+    def __init__(self, server: ServerParts) -> None:
         self._server = server
         self._resources: dict[str, Sequence[Object]] = {}
         """The result of each APIService's last check, if that has passed."""

@@ -98,7 +98,7 @@ class Handlers:
         if "/proxy" in http.path and (proxied := parse_proxy_path(http.path)):
             request = ProxyRequest(self._server, http, proxied)
         elif api_service := self._server.aggregator.api_service_for(http.path):
-            request = AggregatedRequest(self._server, http, api_service)
+            request = AggregatedRequest(self._server, http, api_service, self._server.aggregator)
         else:
             request = RestRequest(self._server, self, http)
         answer: HttpAnswer

@@ -2,35 +2,32 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.apiserver.aggregation import api_services
+from cluster._kubernetes.apiserver.aggregation.aggregator import Aggregator
 from cluster._kubernetes.apiserver.aggregation.identity import identity_headers
 from cluster._kubernetes.apiserver.auth.attributes import Attributes
 from cluster._kubernetes.apiserver.call import Call
 from cluster._kubernetes.apiserver.outbound.backends import CallFailed
 from cluster._kubernetes.apiserver.outbound.messages import header
+from cluster._kubernetes.apiserver.parts import ServerParts
 from cluster._kubernetes.apiserver.rest.forwarding.headers import response_headers
 from cluster._kubernetes.apiserver.rest.forwarding.request import ForwardedRequest, unavailable
 from cluster._kubernetes.apiserver.rest.http_messages import HttpAnswer, HttpRequest
 from cluster._kubernetes.apiserver.rest.request_attributes import CONNECT_SUBRESOURCES, attributes_of_any_group
 from cluster._kubernetes.apiserver.rest.requests import parse_timeout
 
-if TYPE_CHECKING:
-    from cluster._kubernetes.apiserver.component import Apiserver
-
 _LONG_RUNNING = (*CONNECT_SUBRESOURCES, "log", "proxy")
 
 
 class AggregatedRequest(ForwardedRequest):
-    def __init__(self, server: Apiserver, http: HttpRequest, api_service: Object) -> None:
+    def __init__(self, server: ServerParts, http: HttpRequest, api_service: Object, aggregator: Aggregator) -> None:
         super().__init__(server, http, api_service["spec"]["version"])
-        self._api_service = api_service
+        self._api_service, self._aggregator = api_service, aggregator
 
     @property
     def kind(self) -> str:
-        return self._server.aggregator.kind_of(self._api_service, self.attributes().resource)
+        return self._aggregator.kind_of(self._api_service, self.attributes().resource)
 
     def attributes(self) -> Attributes:
         return attributes_of_any_group(self._http.method, self._http.path, self._http.query)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
 from urllib.parse import unquote
 
 from cluster._base.errors import StatusError
@@ -10,6 +9,7 @@ from cluster._kubernetes.apiserver.auth.attributes import Attributes
 from cluster._kubernetes.apiserver.call import Call
 from cluster._kubernetes.apiserver.outbound.backends import CallFailed
 from cluster._kubernetes.apiserver.outbound.messages import Response, header, read_beyond
+from cluster._kubernetes.apiserver.parts import ServerParts
 from cluster._kubernetes.apiserver.rest.forwarding.headers import response_headers
 from cluster._kubernetes.apiserver.rest.forwarding.links import MAX_PAGE_BYTES, LinkRewriter
 from cluster._kubernetes.apiserver.rest.forwarding.proxy_targets import ProxyTarget, backend_of
@@ -20,9 +20,6 @@ from cluster._kubernetes.apiserver.rest.request_info import ResourceInfo
 from cluster._kubernetes.apiserver.rest.requests import DEFAULT_TIMEOUT, NOT_ALLOWED
 from cluster._kubernetes.apiserver.rest.serialization.negotiation import media_type_of
 
-if TYPE_CHECKING:
-    from cluster._kubernetes.apiserver.component import Apiserver
-
 METHODS = (*READS, "POST", "PUT", "PATCH", "DELETE")
 _NO_WHOLE_PAGE = (101, 204, 206, 304)
 
@@ -30,7 +27,7 @@ _NO_WHOLE_PAGE = (101, 204, 206, 304)
 class ProxyRequest(ForwardedRequest):
     _target: ProxyTarget
 
-    def __init__(self, server: Apiserver, http: HttpRequest, info: ResourceInfo) -> None:
+    def __init__(self, server: ServerParts, http: HttpRequest, info: ResourceInfo) -> None:
         super().__init__(server, http, info.kind.version)
         self._info = http.request_info = info
 

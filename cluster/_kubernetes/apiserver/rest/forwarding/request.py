@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
-from typing import TYPE_CHECKING
 
 from cluster._base.addresses import host_at
 from cluster._base.errors import StatusError
@@ -16,6 +15,7 @@ from cluster._kubernetes.apiserver.auth.authentication import strip_bearer_proto
 from cluster._kubernetes.apiserver.call import SHARE, Call
 from cluster._kubernetes.apiserver.outbound.backends import DEADLINE_EXCEEDED, Backend, CallFailed
 from cluster._kubernetes.apiserver.outbound.messages import SWITCHING_PROTOCOLS, Headers, Request, Response, header
+from cluster._kubernetes.apiserver.parts import ServerParts
 from cluster._kubernetes.apiserver.pipeline import ExternalRequest
 from cluster._kubernetes.apiserver.rest.forwarding.headers import request_headers
 from cluster._kubernetes.apiserver.rest.http_messages import (
@@ -27,9 +27,6 @@ from cluster._kubernetes.apiserver.rest.http_messages import (
     audit_record,
 )
 from cluster._kubernetes.apiserver.rest.requests import DEFAULT_TIMEOUT
-
-if TYPE_CHECKING:
-    from cluster._kubernetes.apiserver.component import Apiserver
 
 READS = ("GET", "HEAD", "OPTIONS")
 
@@ -45,7 +42,7 @@ class ForwardedRequest(ExternalRequest[HttpAnswer]):
     warnings: Sequence[str] = ()
     _response: Response | None = None
 
-    def __init__(self, server: Apiserver, http: HttpRequest, version: str) -> None:
+    def __init__(self, server: ServerParts, http: HttpRequest, version: str) -> None:
         self._server, self._http, self._version = server, http, version
         self.user, self.headers = http.user, strip_bearer_protocol(http.headers)
         _, mark, query = http.uri.partition("?")
