@@ -35,7 +35,7 @@ _LIST_META = {
 
 def v3_document(path: str, kinds: Sequence[Kind]) -> bytes:
     """Returns the document of the custom kinds of one group version."""
-    schemas, paths = _metadata_schemas(), {}
+    schemas, paths = _metadata_schemas(), dict[str, Object]()
     metadata = {"allOf": [{"$ref": "#/components/schemas/ObjectMeta"}], **_METADATA}
     for kind in kinds:
         assert kind.model is not None

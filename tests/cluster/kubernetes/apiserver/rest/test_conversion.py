@@ -39,6 +39,7 @@ def with_gadgets(story, crd=None):
         await asyncio.sleep(1)
         for size, name in enumerate("abc"):
             assert (await counter.ask("POST", V1, gadget(name, "v1", size=size))).status == 201
+        await counter.server.cacher.fresh(1)
         await story(counter, webhook)
 
     standing(whole, caller=webhook)
@@ -225,6 +226,7 @@ def test_an_expired_continue_token_is_answered_with_one_that_goes_on():
     async def story(counter, webhook):
         token = (await counter.said("GET", V1, limit="1"))["metadata"]["continue"]
         await counter.ask("DELETE", f"{V1}/b")
+        await counter.server.cacher.fresh(1)
         assert len((await counter.said("GET", V1, **{"continue": token}))["items"]) == 2
         cache = counter.server.cache
         for later in (301, 602):
