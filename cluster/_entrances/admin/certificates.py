@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
 from ipaddress import IPv4Network
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cluster._base.addresses import API_PORT, BALANCER, host_ip, machine_ip
+from cluster._base.addresses import API_PORT, BALANCER, host_ip, machine_ip, split_machine
 from cluster._base.cluster_names import HUB
 from cluster._base.config import ClusterSpec
 from cluster._base.durable import replace_file
@@ -69,6 +71,12 @@ def make_identities(where: Path, spec: ClusterSpec, days: int = DAYS) -> None:
     store.ensure_keys()
     if made or not (where / KUBECONFIG).exists() or not (where / KUBECONFIG).stat().st_size:
         write_kubeconfig(where, spec, store)
+
+
+def certify_workers(where: Path, spec: ClusterSpec, machines: Sequence[str]) -> None:
+    """Makes the certificates of workers that join the cluster of a run."""
+    numbers = tuple(sorted(split_machine(machine)[1] for machine in machines))
+    make_identities(where, replace(spec, workers=len(numbers), worker_numbers=numbers))
 
 
 def write_kubeconfig(where: Path, spec: ClusterSpec, store: CertificateStore) -> None:
