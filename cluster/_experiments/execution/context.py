@@ -7,7 +7,7 @@ number in one part changes nothing in the others.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from random import Random
@@ -79,6 +79,8 @@ class RunEnvironment:
     """The servers that kube-dns asks for names outside of the cluster."""
     members: Mapping[str, RunEnvironment] = field(default_factory=dict)
     """The `subnet`, the `folders` and, if it is up already, the `spec` of each member of a federation."""
+    certify: Callable[[Sequence[str]], None] | None = None
+    """Makes the certificates of workers that join, if the run's own cluster serves HTTPS."""
 
 
 SIM = RunEnvironment()
