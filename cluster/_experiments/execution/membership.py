@@ -129,6 +129,8 @@ async def _rescue_apiservers(context: RunContext) -> None:
 
 async def add_workers(context: RunContext, machines: Sequence[str]) -> list[str]:
     """Starts the hosts of new workers, and returns their names. The nodes get Ready a moment later."""
+    if context.environment.certify is not None:
+        context.environment.certify(machines)
     hosts = [p for machine in machines for p in worker_hosts(context.spec, machine, context.environment.folders)]
     await asyncio.gather(*(context.world.start(p.name, p.machine, p.spec) for p in map(context.for_this_run, hosts)))
     for machine in machines:
