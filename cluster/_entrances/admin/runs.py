@@ -12,6 +12,7 @@ import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 
 from cluster._base.address_plan import LOOPBACK
@@ -188,7 +189,7 @@ async def on_own_processes(
     """Runs a scenario in a new cluster below the run's folder, and keeps only the logs of that cluster. `images` is
     its image store, by default that of the current folder."""
     from cluster._containers.images.registry import REGISTRY
-    from cluster._entrances.admin import boot
+    from cluster._entrances.admin import boot, certificates
     from cluster._entrances.admin.scenario_names import with_names
     from cluster._entrances.admin.subnets import free_subnet
 
@@ -208,6 +209,7 @@ async def on_own_processes(
             folders = boot.scenario_folders(where, world, spec, helm=bool(scenario.shape.charts))
             folders = replace(folders, registry=str(images))
             there = replace(environment, folders=folders, members=await _prepare_members(world, spec, images))
+            there = replace(there, certify=partial(certificates.certify_workers, where, spec) if folders.pki else None)
             return await carry_out(Runner(world, scenario, seed, there, on_progress), drive)
         finally:
             with contextlib.suppress(UsageError):
@@ -219,7 +221,7 @@ async def on_own_processes(
 
 async def _prepare_members(world: ProcWorld, hub: ClusterSpec, images: Path) -> dict[str, RunEnvironment]:
     """Gives each member of a run's hub a subnet, a folder inside of the hub's, and the certificates that it needs."""
-    from cluster._entrances.admin import boot
+    from cluster._entrances.admin import boot, certificates
     from cluster._entrances.admin.subnets import free_subnet
 
     found: dict[str, RunEnvironment] = {}
@@ -228,7 +230,8 @@ async def _prepare_members(world: ProcWorld, hub: ClusterSpec, images: Path) -> 
         spec = member_spec(hub, member, free_subnet(str(where), [hub.subnet, *(e.subnet for e in found.values())]))
         await boot.attach(world, where, spec)
         folders = replace(boot.scenario_folders(where, world, spec), registry=str(images))
-        found[name] = RunEnvironment("proc", folders=folders, subnet=spec.subnet)
+        certify = partial(certificates.certify_workers, where, spec) if folders.pki else None
+        found[name] = RunEnvironment("proc", folders=folders, subnet=spec.subnet, certify=certify)
     return found
 
 
