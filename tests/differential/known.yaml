@@ -43,9 +43,9 @@
   excuses:
     - {aspect: warning, place: ".*\\.resourceClaims", kubernetes: "0"}
 
-- what: a node's port 10250, `metrics/cadvisor`
-  here: announced, not served; use `kubectl top`
-  why: kubelets answer on the bus, where faults reach them
+- what: a kubelet's port
+  here: only metrics, `/pods` and `/healthz`; no `/stats/summary`, `/configz` or `/logs`
+  why: logs and exec travel on the bus, and only CPU and memory are measured
 
 - what: a silent node is lost after
   here: 40 s with `--profile kubernetes`; Kubernetes takes 50 s since 1.32
