@@ -24,6 +24,7 @@ GROUPS = {
     "authorization.k8s.io": "LocalSubjectAccessReview SubjectAccessReview",
     "batch": "CronJob Job",
     "discovery.k8s.io": "EndpointSlice",
+    "events.k8s.io": "Event",
     "flowcontrol.apiserver.k8s.io": "FlowSchema PriorityLevelConfiguration",
     "networking.k8s.io": "IPAddress ServiceCIDR",
     "node.k8s.io": "RuntimeClass",

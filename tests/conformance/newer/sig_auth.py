@@ -83,3 +83,31 @@ def access_reviews(api):
         spec = {"user": user, "resourceAttributes": {"namespace": api.namespace, "verb": "list", "resource": resource}}
         for kind in ("SubjectAccessReview", "LocalSubjectAccessReview"):
             expect(review(api, kind, spec), {"allowed": allowed})
+
+
+@accounts("should allow opting out of API token automount")
+def automount(api):
+    """The pod's choice overrides the account's. Release 1.20's test waits for token Secrets, which no longer exist."""
+    choices = {"silent": None, "yes": True, "no": False}
+    for account, of_account in choices.items():
+        api.of("ServiceAccount").create(account, {"automountServiceAccountToken": of_account})
+        for name, of_pod in choices.items():
+            fields = pod(serviceAccountName=account, automountServiceAccountToken=of_pod)
+            (container,) = api.of("Pod").create(f"{account}-{name}", fields)["spec"]["containers"]
+            is_mounted = of_account is not False if of_pod is None else of_pod
+            expect(container, {"volumeMounts": [{"mountPath": MOUNTED}] if is_mounted else None})
+
+
+@accounts("should mount an API token into pods", kubelet=True)
+def mounted_token(api):
+    """Release 1.20's test compares the files with a token Secret."""
+    api.of("ServiceAccount").create("robot")
+    started = start_pod(api, "it", pod(serviceAccountName="robot"))
+    token, authority, namespace = (api.shell("it", f"cat {MOUNTED}/{x}") for x in ("token", "ca.crt", "namespace"))
+    expect(namespace, api.namespace)
+    expect(authority, api.of("ConfigMap").get("kube-root-ca.crt")["data"]["ca.crt"].strip())
+    groups = ["system:authenticated", "system:serviceaccounts", f"system:serviceaccounts:{api.namespace}"]
+    bound = {"pod-name": "it", "pod-uid": started["metadata"]["uid"], "node-name": started["spec"]["nodeName"]}
+    extra = {f"authentication.kubernetes.io/{key}": [value] for key, value in bound.items()}
+    user = {"username": user_of(api, "robot"), "groups": groups, "extra": extra}
+    expect(review(api, "TokenReview", {"token": token}), {"authenticated": True, "error": None, "user": user})

@@ -1,4 +1,6 @@
-"""The discovery documents, in their plain and their aggregated form."""
+"""The discovery documents, in their plain and their aggregated form, and the version."""
+
+import json
 
 from tests.conformance.newer.catalog import subject
 from tests.conformance.newer.client import root_of
@@ -6,6 +8,7 @@ from tests.conformance.newer.expectations import count, eventually, expect
 from tests.conformance.newer.routines import custom_version, define_kind
 
 machinery = subject("[sig-api-machinery]")
+kubectl = subject("[sig-cli] Kubectl client Kubectl")
 aggregated = subject("[sig-api-machinery] AggregatedDiscovery should support")
 
 ACCEPT = {"Accept": "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"}
@@ -69,3 +72,12 @@ def custom_resources(api, discover):
 def each_group(api):
     for version, plural in sorted(BUILT_IN | NOT_PREFERRED):
         expect(api.call("GET", root_of(version)), {"groupVersion": version, "resources": [{"name": plural}]})
+
+
+@kubectl("version should check is all data is printed")
+def versions(api):
+    """Release 1.20's test expects the details in the plain output, where kubectl no longer prints them."""
+    details, lines = json.loads(api.kubectl("version", "-o", "json")), api.kubectl("version").splitlines()
+    for side in ("client", "server"):
+        found = expect(details[f"{side}Version"], dict.fromkeys(("major", "minor", "gitVersion", "gitCommit"), bool))
+        expect(lines, [f"{side.capitalize()} Version: {found['gitVersion']}"])
