@@ -18,7 +18,7 @@ SIDE_BY_SIDE := --no-print-directory --keep-going --output-sync=recurse
 # Tests start hundreds of commands, and each would compile its modules anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: tour quick test soak mutants differential durations pure plain cores core-types mypy-cache test-cache check coverage sim proc bench bytecode clean
+.PHONY: tour quick test soak mutants differential conformance durations pure plain cores core-types mypy-cache test-cache check coverage sim proc bench bytecode clean
 
 tour: bytecode
 	$(BIN)/python launch.py tour
@@ -56,6 +56,10 @@ mutants: bytecode
 differential: cores
 	@if command -v kube-apiserver >/dev/null; then $(BIN)/python -m tests.differential --seed $(SEED) $(if $(MANIFESTS),--manifests $(MANIFESTS)); \
 		else echo "Skipping the comparison with Kubernetes, because kube-apiserver is not on PATH."; fi
+
+# Kubernetes' conformance tests; ARGS="73 DNS" chooses some (docs/conformance.md).
+conformance: bytecode cores
+	$(BIN)/python -m tests.conformance.suite $(ARGS)
 
 # Writes tests/durations.txt from the records of the last `make test`.
 durations: $(VENV)/.installed

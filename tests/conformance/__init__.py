@@ -1,1 +1,1 @@
-"""The contract of hosts and worlds: the same tests for the simulator and for real processes."""
+"""The contract of hosts and worlds, tested in both worlds. `suite` and `newer` have Kubernetes' conformance tests."""
