@@ -72,7 +72,7 @@ proc/test_report_browser.py three_hundred_thousand_records
 proc/testing/test_controllers.py a_careful_operator_holds_under_every_fault
 kubectl/test_kills.py a_hundred_clients
 differential/test_sample.py every_difference_is_listed create
-differential/test_sample.py a_story_of_versions without_a_webhook
+differential/test_sample.py versions_and_forms without_a_webhook
 scenarios/test_controlplane.py any_process_crashes_every_second
 
 # The long walks through pages of the manual. Run them when you change such a page. The README's and the tour stay.

@@ -4,7 +4,7 @@ MOVED: dict[str, tuple[str, str]] = {
     "cluster.api.admissionregistration.validation": ("", "MAX_MATCH_CONDITIONS=@unused_kubernetes"),
     "cluster.api.autoscaling.validation": ("", "MAX_STABILIZATION_SECONDS=@unused_kubernetes MAX_PERIOD_SECONDS=@unused_kubernetes"),
     "cluster.api.managed_fields": ("", "entries_for_change=@old_versions check_conflicts=@old_versions"),
-    "cluster.apiserver.apiextensions.served_kinds": ("", "with_version_conversion=@old_versions"),
+    "cluster.apiserver.apiextensions.served_kinds": ("cluster._kubernetes.apiserver.call", "with_version_conversion=@old_versions"),
     "cluster.apiserver.registry.field_manager": ("", "OTHER_VERSION_MANAGER=@old_versions"),
     "cluster.apiserver.admission.cel": ("", "to_cel_value=@unused_kubernetes"),
     "cluster.apiserver.admission.mutating_policies": ("", "syntax_errors=@unused_kubernetes"),

@@ -29,7 +29,7 @@ def test_every_difference_is_listed(suite, section):
 
 
 @pytest.mark.parametrize("story", versions.STORIES)
-def test_a_story_of_versions_gets_the_same_answers(suite, story, tmp_path):
+def test_versions_and_forms_get_the_same_answers(suite, story, tmp_path):
     theirs, ours = versions.Dialogue(suite.kubernetes.server), versions.Dialogue(suite.capstan.server)
     with versions.webhook(tmp_path) as config:
         story(theirs, config)

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any
 
 from cluster._kubernetes.api.apiextensions import structural_schema
 from cluster._kubernetes.api.apiextensions.structural_schema import StructuralSchema
 from cluster._kubernetes.api.apiextensions.value_validation import check
 from cluster._kubernetes.api.field_errors import ROOT, Errors
-from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.meta import Object, dict_or_empty
 from cluster._kubernetes.api.schema import REGISTRY, Struct
 
@@ -22,18 +21,6 @@ class ScalePaths:
     spec: str
     status: str
     selector: str = ""
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class DefinedVersions:
-    """All versions of one definition, served or not, by their apiVersion. Without a `webhook`, a conversion changes
-    only an object's apiVersion."""
-
-    webhook: Object | None = None
-    kinds: dict[str, Kind] = field(default_factory=dict, repr=False)
-
-    def model(self, api_version: str) -> CustomResourceSchema | None:
-        return self.kinds[api_version].model if api_version in self.kinds else None
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -51,7 +38,6 @@ class CustomResourceSchema:
     """The definition is being deleted: no new objects are accepted."""
     columns: tuple[tuple[str, str, str, str, int], ...] = ()
     """(name, type, format, description, priority) of each column of `kubectl get`."""
-    versions: DefinedVersions = field(default_factory=DefinedVersions)
     list_kind: str = ""
 
     def is_normal(self, obj: Object) -> bool:

@@ -28,6 +28,18 @@ class VersionConversion:
     """Field selectors of this version, and the stored fields that they stand for."""
 
 
+@dataclass(frozen=True, slots=True, eq=False)
+class DefinedVersions:
+    """All versions of one definition, served or not, by their apiVersion. Without a `webhook`, a conversion changes
+    only an object's apiVersion."""
+
+    webhook: Object | None = None
+    kinds: dict[str, Kind] = field(default_factory=dict, repr=False)
+
+    def model(self, api_version: str) -> CustomResourceSchema | None:
+        return self.kinds[api_version].model if api_version in self.kinds else None
+
+
 @dataclass(frozen=True, slots=True)
 class Kind:
     """One kind of object. The schema's struct of the same name has its fields."""
@@ -71,6 +83,8 @@ class Kind:
     """Rules that hold only for a new object."""
     complete_update: Callable[[Object, Object], None] | None = None
     """Completes a valid new version in place, from the old one: (new, old)."""
+    versions: DefinedVersions = field(default_factory=DefinedVersions, repr=False, compare=False)
+    """The versions of a custom kind."""
     key: str = field(init=False, repr=False, compare=False)
     """Identifies the kind in tables, caches and on the bus: "Pod", "Widget.example.com"."""
     api_version: str = field(init=False, repr=False, compare=False)

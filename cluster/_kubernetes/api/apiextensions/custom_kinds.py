@@ -9,8 +9,8 @@ from typing import Any
 
 from cluster._kubernetes.api import jsonpath
 from cluster._kubernetes.api.apiextensions.structural_schema import StructuralSchema, field_type, parse_schema
-from cluster._kubernetes.api.custom_model import CustomResourceSchema, DefinedVersions, ScalePaths
-from cluster._kubernetes.api.kind import Kind
+from cluster._kubernetes.api.custom_model import CustomResourceSchema, ScalePaths
+from cluster._kubernetes.api.kind import DefinedVersions, Kind
 from cluster._kubernetes.api.meta import Object, deleting, name_of
 from cluster._kubernetes.api.printers import Printer, creation_timestamp, format_age
 from cluster._kubernetes.api.schema import REGISTRY, Field, Struct
@@ -96,12 +96,13 @@ def kind_of(definition: Object, version: Mapping[str, Any], versions: DefinedVer
         categories=tuple(names.get("categories") or ()),
         printer=_printer(columns),
         custom=True,
-        model=_model(definition, version, columns, versions or DefinedVersions()),
+        model=_model(definition, version, columns),
+        versions=versions or DefinedVersions(),
     )
 
 
 def _model(
-    definition: Object, version: Mapping[str, Any], columns: Sequence[Mapping[str, Any]], versions: DefinedVersions
+    definition: Object, version: Mapping[str, Any], columns: Sequence[Mapping[str, Any]]
 ) -> CustomResourceSchema:
     spec = definition["spec"]
     schema = (version.get("schema") or {}).get("openAPIV3Schema") or {}
@@ -119,7 +120,6 @@ def _model(
         warning=_warning(definition, version),
         terminating=deleting(definition),
         columns=(("Name", "string", "name", NAME_DOC, 0), *(_column(column) for column in columns)),
-        versions=versions,
         list_kind=spec["names"].get("listKind") or "",
     )
 

@@ -86,7 +86,7 @@ class Conversions:
     ) -> None:
         assert kind.model is not None
         self._converter, self._kind, self._call, self._answers = converter, kind, call, answers
-        self._model, self._versions = kind.model, kind.model.versions
+        self._model, self._versions = kind.model, kind.versions
         self.kinds: Mapping[str, Kind] = self._versions.kinds
 
     def struct(self, api_version: str) -> Struct | None:

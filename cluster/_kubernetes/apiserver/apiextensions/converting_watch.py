@@ -24,7 +24,7 @@ MAX_BACKLOG = 10_000
 def before_conversion(kind: Kind, selection: Selection) -> Selection:
     """Returns the part of a selection that can be decided on stored objects. Defaults and conversion change fields,
     and a webhook may change labels."""
-    has_webhook = kind.model is not None and kind.model.versions.webhook is not None
+    has_webhook = kind.versions.webhook is not None
     fixed = tuple(each for each in selection.fields.requirements if each.path not in kind.fields)
     return Selection(selection.namespace, EVERYTHING if has_webhook else selection.labels, FieldSelector(fixed))
 
@@ -100,8 +100,8 @@ class ConvertingWatch:
     def _present_kind(self) -> Kind:
         """Follows the definition, whose schema or webhook may have changed. Raises NotFound if the version is gone."""
         latest = self._converter.kind_of(self._kind.key)
-        if latest is not None and latest.model is not None:
-            if self._kind.api_version not in latest.model.versions.kinds:
+        if latest is not None:
+            if self._kind.api_version not in latest.versions.kinds:
                 raise StatusError("NotFound", UNKNOWN)
-            self._kind = latest.model.versions.kinds[self._kind.api_version]
+            self._kind = latest.versions.kinds[self._kind.api_version]
         return self._kind
