@@ -99,6 +99,7 @@ proc/test_traffic_scenarios.py a_cut_between_workers private
 proc/test_traffic_scenarios.py a_connection_counts private
 proc/test_private_leaks.py so_is_one_from_a_process
 proc/test_private_network.py pods_that_come_and_go 500
+proc/test_calls_into_cluster.py a_partition_reaches private-machine loopback-machine
 proc/test_private_network.py two_clusters
 proc/test_private_network.py an_admission_webhook
 proc/test_private_network.py a_data_path_that_was_killed

@@ -8,6 +8,7 @@ MOVED: dict[str, tuple[str, str]] = {
     "cluster.apiserver.registry.field_manager": ("", "OTHER_VERSION_MANAGER=@old_versions"),
     "cluster.apiserver.admission.cel": ("", "to_cel_value=@unused_kubernetes"),
     "cluster.apiserver.admission.mutating_policies": ("", "syntax_errors=@unused_kubernetes"),
+    "cluster.apiserver.admission.webhooks": ("cluster.apiserver.outbound.webhook_calls", "resolve_endpoint=@unused_kubernetes"),
     "cluster.apiserver.apiextensions.strategy": ("", "cel_rule_errors=@unused_kubernetes"),
     "cluster.apiserver.auth.node_authorizer": ("cluster._kubernetes.api.meta", ""),
     "cluster.apiserver.auth.tokens": ("", "legacy_claims=@unused_kubernetes"),

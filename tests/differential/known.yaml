@@ -72,8 +72,8 @@
   why: expressions are compiled, but not held against the kinds that the policy matches
 
 - what: APIService with a Service
-  here: stored, never Available
-  why: requests are not forwarded
+  here: its API is not in `/openapi`, and controllers do not see it
+  why: only requests over HTTPS are [forwarded](apiserver-calls.md#aggregated-apis)
 
 - what: the server's own APIServices, ServiceCIDR and IPAddresses
   here: computed for each get and list and for the start of a watch, which does not report their later changes; further ServiceCIDRs are not used
@@ -245,10 +245,10 @@
     - {aspect: object, section: request, field: "bindings?", place: 'metadata.labels.\w+', kubernetes: <absent>}
 
 - what: discovery
-  here: always has metrics.k8s.io, and has no `proxy` subresources; every kind is stored in its newest version; an unknown path gets a Status instead of plain text
-  why: the apiserver serves metrics itself, and forwards no requests
+  here: always has metrics.k8s.io; every kind is stored in its newest version; an unknown path gets a Status instead of plain text
+  why: the apiserver serves metrics itself
   excuses:
-    - {aspect: object, kind: discovery, place: 'groups.metrics.k8s.io|resources.\w+/proxy'}
+    - {aspect: object, kind: discovery, place: 'groups.metrics.k8s.io'}
     - {aspect: code, section: request, kubernetes: "404", capstan: 404 NotFound}
     - {aspect: object, kind: discovery, place: 'resources.(volumeattributesclasses|customresourcedefinitions|deviceclasses|resource(claim|slice)\w+).storageVersionHash'}
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import socket
 import ssl
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime
@@ -13,7 +14,7 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-from cluster._kubernetes.apiserver.admission.webhooks import WebhookEndpoint
+from cluster._kubernetes.apiserver.outbound.webhook_calls import WebhookEndpoint
 from cluster._kubernetes.apiserver.rest.webhook_client import MAX_RESPONSE_BYTES, WebhookClient
 from cluster._kubernetes.pki.ca import CertificateKeyPair, Subject, create_ca, issue_certificate
 from tests.proc.harness import PATIENCE
@@ -99,8 +100,11 @@ def test_a_certificate_of_another_authority_or_name(tmp_path: Path, ca: Certific
 
 def test_an_unreachable_webhook(tmp_path: Path, ca: CertificateKeyPair) -> None:
     server = Server(tmp_path, ca, "127.0.0.1")
-    with pytest.raises(ValueError, match=r"dial tcp 127\.0\.0\.1:9: connect: connection refused"):
-        called(server, lambda _: WebhookEndpoint("https://127.0.0.1:9/", ca=ca.cert))
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{closed.getsockname()[1]}"
+        with pytest.raises(ValueError, match=f"dial tcp {address}: connect: connection refused"):
+            called(server, lambda _: WebhookEndpoint(f"https://{address}/", ca=ca.cert))
 
 
 def test_malformed_webhook_answers(tmp_path: Path, ca: CertificateKeyPair) -> None:

@@ -9,10 +9,13 @@ from cluster._kubernetes.api.field_errors import Errors, FieldError
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.apiserver.admission.mutating_policies import POLICY
+from cluster._kubernetes.apiserver.admission.review import Sources
+from cluster._kubernetes.apiserver.admission.webhooks import Webhook
 from cluster._kubernetes.apiserver.apiextensions import cel_rules
 from cluster._kubernetes.apiserver.auth.attributes import ACCOUNT
 from cluster._kubernetes.apiserver.auth.tokens import LEGACY, LEGACY_ISSUER
 from cluster._kubernetes.apiserver.call import Call
+from cluster._kubernetes.apiserver.outbound.webhook_calls import WebhookEndpoint, endpoint_of
 from cluster._kubernetes.apiserver.storage.watch_cache import VersionedObject
 from cluster._kubernetes.scheduler.infos import NodeInfo
 from cluster._kubernetes.scheduler.snapshot import Snapshot
@@ -74,3 +77,8 @@ class Constraint:
     def occupied(self: Any, snapshot: Snapshot) -> dict[str, NodeInfo]:
         """On other nodes `count` is 0."""
         return {node.name: node for node, _ in snapshot.candidates(self.selector)}
+
+
+def resolve_endpoint(hook: Webhook, sources: Sources) -> WebhookEndpoint:
+    """Returns the place of the first call to a webhook. Raises ValueError if there is none."""
+    return endpoint_of(hook.target, sources)

@@ -28,7 +28,7 @@ from cluster._kubernetes.apiserver.admission.rules import (
     matched_version,
     matches,
 )
-from cluster._kubernetes.apiserver.outbound.webhook_calls import WebhookEndpoint, WebhookTarget, endpoint_of
+from cluster._kubernetes.apiserver.outbound.webhook_calls import WebhookTarget
 
 MUTATING, VALIDATING = "MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"
 REVIEW_V1 = "admission.k8s.io/v1"
@@ -205,8 +205,3 @@ def call_failed(hook: Webhook, why: str) -> StatusError:
     text = f'Internal error occurred: failed calling webhook "{hook.name}": {why}'
     causes = [{"message": text.removeprefix("Internal error occurred: ")}]
     return StatusError("InternalError", text, {"causes": causes}, definite=True)
-
-
-def resolve_endpoint(hook: Webhook, sources: Sources) -> WebhookEndpoint:
-    """Returns the place of the first call to a webhook. Raises ValueError if there is none."""
-    return endpoint_of(hook.target, sources)

@@ -5,10 +5,10 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
-from cluster._kubernetes.apiserver.admission.webhooks import WebhookEndpoint
 from cluster._kubernetes.apiserver.audit.policy import DEFAULT_POLICY
 from cluster._kubernetes.apiserver.auth.attributes import AUTHENTICATED, UserInfo
 from cluster._kubernetes.apiserver.flowcontrol import FlowController, PriorityLevel
+from cluster._kubernetes.apiserver.outbound.webhook_calls import WebhookEndpoint
 from cluster._kubernetes.apiserver.rest.http_messages import HttpResponse, StreamingResponse
 from tests.cluster.kubernetes.apiserver.cluster import config_map, pod
 from tests.cluster.kubernetes.apiserver.rest.counter import Counter, standing

@@ -11,9 +11,10 @@ import pytest
 import yaml
 
 from cluster._base.errors import UsageError
-from cluster._kubernetes.pki.ca import Subject, create_ca, issue_certificate, parse_certificate
+from cluster._kubernetes.pki.ca import Subject, create_ca, defect_of, issue_certificate, parse_certificate
 from cluster._kubernetes.pki.certificate_store import CA, CertificateRequest, CertificateStore
 from cluster._kubernetes.pki.kubeconfig import kubeconfig
+from cluster._kubernetes.pki.names import FRONT_PROXY_CA, FRONT_PROXY_CLIENT
 
 NOW = datetime(2026, 11, 28, tzinfo=UTC)
 SERVER = CertificateRequest(Subject("kube-apiserver"), ("127.77.0.1", "localhost"))
@@ -87,3 +88,16 @@ def test_a_kubeconfig_has_certificates_inline(tmp_path):
     assert [c["cluster"]["server"] for c in config["clusters"]] == list(servers.values())
     user = config["users"][0]["user"]
     assert parse_certificate(b64decode(user["client-certificate-data"])).subject == ADMIN.subject
+
+
+def test_an_older_folder_gets_a_front_proxy_with_an_authority_of_its_own(tmp_path):
+    store = CertificateStore(tmp_path)
+    store.ensure_certificates("dev", {"admin": ADMIN}, NOW)
+    wanted = {"admin": ADMIN, FRONT_PROXY_CLIENT: CertificateRequest(Subject(FRONT_PROXY_CLIENT))}
+    assert store.ensure_certificates("dev", wanted, NOW) == [FRONT_PROXY_CLIENT]
+    published = store.read_pair(FRONT_PROXY_CA).cert
+    store.renew([FRONT_PROXY_CA, FRONT_PROXY_CLIENT], NOW, 5)
+    assert defect_of(store.read_pair(FRONT_PROXY_CLIENT), published) == ""
+    assert "not signed" in defect_of(store.read_pair(FRONT_PROXY_CLIENT), store.read_pair(CA).cert)
+    store.key_path(FRONT_PROXY_CA).unlink()
+    assert store.ensure_certificates("dev", wanted, NOW) == [FRONT_PROXY_CLIENT]

@@ -7,7 +7,7 @@ import pytest
 from cluster._world.container_rules import PauseContainer
 from cluster._world.faults import Partition
 from cluster._world.protocol_rules import HttpFault
-from nodes._network.datapath.routing import End, LoadBalancer, Router
+from nodes._network.datapath.routing import End, LoadBalancer, Route, Router
 from nodes._network.datapath.trace import trace
 from nodes.proxy.table import SCHEDULER, ForwardingRule, ServiceAddress, ServiceTable
 from tests.nodes.network.datapath.test_shaping import network
@@ -140,3 +140,14 @@ def test_a_fault_of_traffic_is_known_to_miss_a_pod_with_host_network():
     assert sorted(router.on_host_network(rules)) == ["cut", "http"]
     router.add_pod(End("10.244.0.2", "worker-0", "ns/h"))
     assert router.on_host_network(rules) == {}
+
+
+def test_a_confined_client_reaches_only_the_pods_and_workers_of_its_cluster():
+    router = router_of(service())
+    router.machines = {ip: End(ip, name) for ip, name in (("127.7.0.2", "master-1"), ("127.7.1.1", "worker-0"))}
+    router.add_pod(End("127.7.16.1", "worker-0", "default/a"))
+    router.add_pod(End("127.8.16.1", "east.worker-0", "east.default/a"))
+    proxy = End("127.7.0.1", "master-0", host="apiserver-0", confined=True)
+    every = (*router.machines, *router.pods, WEB.ip, "127.7.16.99", "127.0.0.1", "192.0.2.1")
+    found = [ip for ip in every if isinstance(router.route(proxy, ServiceAddress(ip, 80, "TCP"), 0.0), Route)]
+    assert found == ["127.7.1.1", "127.7.16.1"]

@@ -14,7 +14,8 @@ from cluster._base.errors import StatusError
 from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.apiserver.admission import webhooks
 from cluster._kubernetes.apiserver.admission.review import Review
-from cluster._kubernetes.apiserver.admission.webhooks import Webhook, WebhookEndpoint, resolve_endpoint
+from cluster._kubernetes.apiserver.admission.webhooks import Webhook
+from cluster._kubernetes.apiserver.outbound.webhook_calls import WebhookEndpoint, endpoint_of
 from tests.cluster.kubernetes.apiserver.admission.stand import named, sources
 from tests.cluster.kubernetes.apiserver.cluster import config_map, service
 from tests.cluster.kubernetes.apiserver.rest.counter import Counter, standing
@@ -223,17 +224,17 @@ def test_the_address_of_a_webhooks_service() -> None:
     config = {"service": {"namespace": "default", "name": "hook", "path": "/check", "port": 8443}, "caBundle": "WA=="}
     hook = Webhook("c", {"name": "h", "clientConfig": config}, False)
     with pytest.raises(ValueError, match='service "hook" not found'):
-        resolve_endpoint(hook, sources())
+        endpoint_of(hook.target, sources())
     known = service("hook", ports=[{"name": "tls", "port": 8443}])
     with pytest.raises(ValueError, match='no endpoints available for service "hook"'):
-        resolve_endpoint(hook, sources(known))
+        endpoint_of(hook.target, sources(known))
     slice_ = named("EndpointSlice", "hook-1", "default", ports=[{"name": "tls", "port": 9443}])
     slice_["metadata"]["labels"] = {"kubernetes.io/service-name": "hook"}
     slice_["endpoints"] = [
         {"addresses": ["127.1.2.3"], "conditions": {"ready": False}},
         {"addresses": ["127.1.2.4"], "conditions": {"ready": True}},
     ]
-    found = resolve_endpoint(hook, sources(known, slice_))
+    found = endpoint_of(hook.target, sources(known, slice_))
     assert found == WebhookEndpoint(
         "https://hook.default.svc:8443/check?timeout=10s", ("127.1.2.4", 9443), "hook.default.svc", b"X"
     )
