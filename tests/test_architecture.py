@@ -471,7 +471,7 @@ SHELLS_BY_FOLDER = {
         "deadlines bootstrap bus call component fault_injection offload pipeline turnstile"
     ),
     "cluster/_kubernetes/apiserver/admission": "controller quota_accessor",
-    "cluster/_kubernetes/apiserver/apiextensions": "crd_controller",
+    "cluster/_kubernetes/apiserver/apiextensions": "converter converting_watch crd_controller",
     "cluster/_kubernetes/apiserver/aggregation": "aggregator",
     "cluster/_kubernetes/apiserver/rest/forwarding": "request",
     "cluster/_kubernetes/apiserver/audit": "log",

@@ -28,10 +28,10 @@ def test_every_difference_is_listed(suite, section):
     assert report.verdicts[True][section]["same"] > 10 * report.set_aside[section], report.figures()
 
 
-@pytest.mark.parametrize("story", versions.STORIES)
-def test_versions_and_forms_get_the_same_answers(suite, story, tmp_path):
+@pytest.mark.parametrize("sequence", versions.SEQUENCES)
+def test_versions_and_forms_get_the_same_answers(suite, sequence, tmp_path):
     theirs, ours = versions.Dialogue(suite.kubernetes.server), versions.Dialogue(suite.capstan.server)
     with versions.webhook(tmp_path) as config:
-        story(theirs, config)
-        story(ours, config)
+        sequence(theirs, config)
+        sequence(ours, config)
     assert ours.answers == theirs.answers != []

@@ -1,4 +1,4 @@
-"""Stories about versions and forms of objects. Each is told to both apiservers, which share one webhook."""
+"""Sequences of requests about versions and forms of objects. Both apiservers get each, and share one webhook."""
 
 import base64
 import json
@@ -294,4 +294,4 @@ def approval(d, config):
     d.send("DELETE", f"{url}/story")
 
 
-STORIES = (approval, with_a_webhook, without_a_webhook, definitions, openapi, strict_fields, without_tables)
+SEQUENCES = (approval, with_a_webhook, without_a_webhook, definitions, openapi, strict_fields, without_tables)

@@ -48,7 +48,7 @@ def _keyword(word: str, value: Any) -> bytes:
         return varint(_VARINTS[word] << 3) + varint(int(value))
     match word:
         case "required":
-            return b"".join(_encode_text(19, name or "") for name in value)
+            return b"".join(_encode_text(19, name) for name in value)
         case "enum":
             return b"".join(_any(20, each) for each in value)
         case "additionalProperties":

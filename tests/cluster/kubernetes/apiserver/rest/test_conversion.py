@@ -236,3 +236,18 @@ def test_an_expired_continue_token_is_answered_with_one_that_goes_on():
         assert (expired["code"], [each["metadata"]["name"] for each in rest["items"]]) == (410, ["c"])
 
     with_gadgets(story)
+
+
+def test_openapi_2_in_protobuf_has_the_served_versions():
+    async def story(counter, webhook):
+        def published():
+            document = counter.handlers.catalog.openapi_v2(protobuf=True)
+            return [name in document for name in (b"com.example.versions.v2.Gadgets", b"\x05color", b"\x06colour")]
+
+        assert published() == [True, True, True]
+        versions = [{**each, "served": each["storage"]} for each in definition()["spec"]["versions"]]
+        await counter.ask("PATCH", CRD, {"spec": {"versions": versions}})
+        await counter.server.cacher.fresh(1)
+        assert published() == [False, False, True]
+
+    with_gadgets(story)
