@@ -194,7 +194,7 @@ def test_a_policy_stops_a_new_connection_to_a_webhook(cluster):
     until(lambda: cluster.trace_from(cluster.master, cluster.pod_ip, 443) == "open")
 
 
-def test_an_aggregated_server_can_verify_who_vouches_for_the_user(cluster):
+def test_an_aggregated_server_gets_the_user_and_the_front_proxys_certificate(cluster):
     spec = {"group": "toys.example.com", "version": "v1", "groupPriorityMinimum": 9, "versionPriority": 9}
     with cluster.having("APIService", "v1.toys.example.com", spec=spec | CLIENT_CONFIG):
         seen = json.loads(shows('"line"', lambda: cluster.ask("GET", f"{API}/balls", **{"X-Remote-User": "x"})[1]))

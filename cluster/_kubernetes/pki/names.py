@@ -3,5 +3,5 @@
 CA = "ca"
 KUBELET_CLIENT = "apiserver-kubelet-client"
 FRONT_PROXY_CA, FRONT_PROXY_CLIENT = "front-proxy-ca", "front-proxy-client"
-"""Aggregated servers believe this client about who the user is. It has an authority of its own, so that no
+"""Aggregated servers accept users' identities from this client. It has an authority of its own, so that no
 CertificateSigningRequest can yield such a certificate."""

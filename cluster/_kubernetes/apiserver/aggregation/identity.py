@@ -1,4 +1,4 @@
-"""Tells an aggregated server who the user is, and publishes what that server needs in order to believe it."""
+"""Names the user to an aggregated server, and publishes what that server needs in order to believe it."""
 
 from __future__ import annotations
 

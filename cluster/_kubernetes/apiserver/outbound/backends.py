@@ -1,4 +1,4 @@
-"""Says where a call of the apiserver goes, whom it trusts there, and why it can fail."""
+"""Says where a call of the apiserver goes, which certificates it trusts, and why it can fail."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ from cluster._kubernetes.apiserver.rest.forwarding.headers import response_heade
 from cluster._kubernetes.apiserver.rest.forwarding.request import ForwardedRequest, unavailable
 from cluster._kubernetes.apiserver.rest.http_messages import HttpAnswer, HttpRequest
 from cluster._kubernetes.apiserver.rest.request_attributes import CONNECT_SUBRESOURCES, attributes_of_any_group
-from cluster._kubernetes.apiserver.rest.requests import parse_timeout
+from cluster._kubernetes.apiserver.rest.requests import MAX_TIMEOUT, parse_timeout
 
 _LONG_RUNNING = (*CONNECT_SUBRESOURCES, "log", "proxy")
 
@@ -33,7 +33,8 @@ class AggregatedRequest(ForwardedRequest):
         return attributes_of_any_group(self._http.method, self._http.path, self._http.query)
 
     def decode(self) -> Call:
-        return self._new_call(self.attributes().verb, {}, parse_timeout(self._http.query.get("timeout", "")))
+        asked = self._http.query.get("timeout")
+        return self._new_call(self.attributes().verb, {}, parse_timeout(asked) if asked else MAX_TIMEOUT)
 
     async def handle(self, call: Call | None) -> HttpAnswer:
         assert call is not None

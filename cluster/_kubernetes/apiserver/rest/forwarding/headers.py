@@ -15,7 +15,7 @@ _DECODED = ("gzip", "deflate", "br", "zstd")
 
 
 def request_headers(received: Mapping[str, str], client_address: str) -> list[tuple[str, str]]:
-    """Returns the headers for the server, without the client's credentials and its claims about who it is."""
+    """Returns the headers for the server, without the client's credentials and the identities that it claims."""
     given = list(received.items())
     dropped = {*_HOP_BY_HOP, *_FOR_THE_APISERVER, *tokens(given, "connection")}
     if received.get("content-encoding", "").lower() in _DECODED:

@@ -17,7 +17,7 @@ from cluster._kubernetes.apiserver.rest.forwarding.request import READS, Forward
 from cluster._kubernetes.apiserver.rest.http_messages import HttpAnswer, HttpRequest, HttpResponse, warning_headers
 from cluster._kubernetes.apiserver.rest.request_attributes import attributes_of
 from cluster._kubernetes.apiserver.rest.request_info import ResourceInfo
-from cluster._kubernetes.apiserver.rest.requests import DEFAULT_TIMEOUT, NOT_ALLOWED
+from cluster._kubernetes.apiserver.rest.requests import MAX_TIMEOUT, NOT_ALLOWED
 from cluster._kubernetes.apiserver.rest.serialization.negotiation import media_type_of
 
 METHODS = (*READS, "POST", "PUT", "PATCH", "DELETE")
@@ -47,7 +47,7 @@ class ProxyRequest(ForwardedRequest):
         options = {"kind": f"{self.kind}ProxyOptions", "apiVersion": "v1"}
         options |= {"path": unquote(info.subpath)} if info.subpath else {}
         args = {"namespace": info.namespace, "name": self._target.name, "options": options}
-        return self._new_call("proxy", args, DEFAULT_TIMEOUT)
+        return self._new_call("proxy", args, MAX_TIMEOUT)
 
     async def handle(self, call: Call | None) -> HttpAnswer:
         assert call is not None
