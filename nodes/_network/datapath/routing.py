@@ -249,12 +249,10 @@ class Router:
         # An external IP may be a host's own address. The data path listens there, and would connect to itself for ever.
         if target.machine == OUTSIDE or (target.host and self.is_service(to)):
             return self._to_cluster_ip(source, to, now, peek)
-        if source.host and to.port == API_PORT and (machine := split(target.machine)[1]).startswith("master-"):
-            target = replace(target, host=in_world(cluster_of(target.machine), machine.replace("master", "apiserver")))
-        if (to.port, to.protocol) == (KUBELET_PORT, "TCP") and to.ip in self.machines:
-            cluster, machine = split(target.machine)
-            if machine.startswith("worker-"):
-                target = replace(target, host=in_world(cluster, machine.replace("worker", "kubelet")))
+        if source.host and to.port == API_PORT:
+            target = _as_host(target, "master-", "apiserver-")
+        elif to.port == KUBELET_PORT and to.protocol == "TCP" and not target.pod:
+            target = _as_host(target, "worker-", "kubelet-")
         if to in self.host_ports:
             pod, port = self.host_ports[to]
             return Route((source, pod), source, port, to.protocol)
@@ -349,6 +347,14 @@ class Router:
 
     def allows(self, route: Route) -> bool:
         return self.decide(route, "Egress").allowed and self.decide(route, "Ingress").allowed
+
+
+def _as_host(end: End, role: str, component: str) -> End:
+    """Names the component that listens on a machine of this role, so that faults of that host act too."""
+    machine = split(end.machine)[1]
+    if not machine.startswith(role):
+        return end
+    return replace(end, host=in_world(cluster_of(end.machine), component + machine.removeprefix(role)))
 
 
 def _some_link(rule: Rule) -> Link:
