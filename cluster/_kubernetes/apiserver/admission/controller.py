@@ -189,7 +189,7 @@ class AdmissionController:
         if isinstance(step, Webhook):
             await self._call(step, shown, call)
         else:
-            mutating_policies.mutate(step, shown, self._chain.sources)
+            await with_conversions(mutating_policies.mutate, step, shown, self._chain.sources)
         if shown is not review and shown.obj is not before:
             await with_conversions(review.take_object, shown)
 

@@ -98,7 +98,7 @@ def parameters_of(spec: Object, bound: Object, facts: CelVariables) -> list[Obje
         return [None]
     kind = key_for(str(wanted.get("kind") or ""), str(wanted.get("apiVersion") or ""))
     namespace = str(reference.get("namespace") or facts.review.namespace)
-    found: list[Object | None] = []
+    found: list[Object] = []
     if name := reference.get("name"):
         for key in (f"{namespace}/{name}", str(name)):
             obj = facts.sources.find(kind, key)
@@ -113,7 +113,10 @@ def parameters_of(spec: Object, bound: Object, facts: CelVariables) -> list[Obje
         raise CelError(
             "failed to configure binding: no params found for policy binding with `Deny` parameterNotFoundAction"
         )
-    return found
+    try:
+        return [*facts.review.show(kind, str(wanted.get("apiVersion")), found)]
+    except StatusError as error:
+        raise CelError(f"failed to configure binding: {error.message}") from None
 
 
 def _validations(

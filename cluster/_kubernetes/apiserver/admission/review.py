@@ -39,6 +39,8 @@ class Review:
     request_kind: Kind | None = None
     """The version that the client has used, where `kind` is that of `obj` and `old`."""
     versions: Versions | None = None
+    show: Callable[[str, str, Sequence[Object]], Sequence[Object]] = lambda kind, api_version, stored: stored
+    """Returns stored objects of another kind, such as a policy's parameters, in one of its versions."""
 
     def in_version(self, kind: Kind | None) -> Review:
         """Returns the review as a webhook or policy sees it whose rules name that version."""

@@ -71,6 +71,12 @@ class Converter:
             call.conversions = {}
         return Conversions(self, kind, call, call.conversions)
 
+    def show(self, call: Call, key: str, api_version: str, stored: Sequence[Object]) -> Sequence[Object]:
+        """Returns stored objects of any kind, and those of a custom one in that version. Raises ConversionPending."""
+        found = self.kind_of(key)
+        kind = found.versions.kinds.get(api_version) if found else None
+        return stored if kind is None else self.of(kind, call).show(stored)
+
     async def read_for_watch(self, kind: Kind, stored: Sequence[VersionedObject]) -> list[VersionedObject]:
         """Watches of one version take turns, so that only the first of them sends a change to the webhook."""
         call = Call(Arguments({}), asyncio.get_running_loop().time() + TIMEOUT / SHARE)
@@ -113,11 +119,13 @@ class Conversions:
         version, model, run = self._kind.version, self._model, self._converter.offload.run
         views = {each: view for each in stored if (view := each.view(version, model)) is not None}
         if missing := [each for each in dict.fromkeys(stored) if each not in views]:
-            size = sum(each.size for each in missing)
-            decoded = await run(size, list[Object], map(self._decoded, [each.obj for each in missing]))
-            converted = await with_conversions(self.convert, decoded, self._kind.api_version)
-            pruned = (new if new is old else model.prune(new) for old, new in zip(decoded, converted, strict=True))
-            for each, obj in zip(missing, await run(size, list[Object], pruned), strict=True):
+            size, objects = sum(each.size for each in missing), [each.obj for each in missing]
+            try:
+                shown = await run(size, self.show, objects)
+            except ConversionPending as pending:
+                await pending.fetch()
+                shown = await run(size, self.show, objects)
+            for each, obj in zip(missing, shown, strict=True):
                 views[each] = each.keep_view(version, model, obj)
         return [views[each] for each in stored]
 
@@ -125,8 +133,13 @@ class Conversions:
         """Returns the answer to a write, which shows what is left of the object after its way through the store."""
         if written["apiVersion"] == self._kind.api_version:
             return written
-        converted = await with_conversions(self.convert, [self._decoded(written)], self._kind.api_version)
-        return self._model.prune(converted[0])
+        return (await with_conversions(self.show, [written]))[0]
+
+    def show(self, stored: Sequence[Object]) -> list[Object]:
+        """Returns stored objects in the request's version. Raises ConversionPending."""
+        decoded = [self._decoded(obj) for obj in stored]
+        converted = self.convert(decoded, self._kind.api_version)
+        return [new if new is old else self._model.prune(new) for old, new in zip(decoded, converted, strict=True)]
 
     async def to_storage(self, obj: Object) -> Object:
         """Returns an object of the request's version as it is stored."""

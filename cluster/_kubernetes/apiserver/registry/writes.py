@@ -427,7 +427,7 @@ class WriteVerbs:
     ) -> Review | None:
         review = self._admission.review(conversion.storage_version(kind), asked, call, new, old)
         if review is not None:
-            review.request_kind = kind
+            review.request_kind, review.show = kind, partial(self.converter.show, call)
             review.versions = (
                 self.converter.of(kind, call) if kind.model else conversion.BUILT_IN_VERSIONS.get(kind.key)
             )

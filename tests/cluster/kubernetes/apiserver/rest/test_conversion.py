@@ -202,14 +202,20 @@ def test_what_an_earlier_release_stored_opens_whole(stored_as):
 
 
 @pytest.mark.parametrize(("policy", "code"), [("Equivalent", 422), ("Exact", 201)])
-def test_a_policy_sees_objects_in_the_version_of_its_rule(policy, code):
+def test_a_policy_sees_objects_and_parameters_in_the_versions_that_it_names(policy, code):
     async def story(counter, webhook):
         rule = {"operations": ["CREATE"], "apiGroups": ["*"], "resources": ["gadgets"], "apiVersions": ["v2"]}
         rules = [rule, {**rule, "resources": ["horizontalpodautoscalers"], "apiVersions": ["v1"]}]
-        holds = {"expression": "!has(object.spec.count) && !has(object.spec.targetCPUUtilizationPercentage)"}
+        seen = "has(object.spec.count) || has(object.spec.targetCPUUtilizationPercentage)"
+        holds = {"expression": f"!(({seen}) && has(params.spec.count))"}
+        kind = {"paramKind": {"apiVersion": f"{GROUP}/v2", "kind": "Gadget"}}
+        parameter = {"name": "a", "parameterNotFoundAction": "Allow"}
         for plural, spec in (
-            ("policies", {"matchConstraints": {"matchPolicy": policy, "resourceRules": rules}, "validations": [holds]}),
-            ("policybindings", {"policyName": "a", "validationActions": ["Deny"]}),
+            (
+                "policies",
+                {"matchConstraints": {"matchPolicy": policy, "resourceRules": rules}, "validations": [holds], **kind},
+            ),
+            ("policybindings", {"policyName": "a", "validationActions": ["Deny"], "paramRef": parameter}),
         ):
             path = f"/apis/admissionregistration.k8s.io/v1/validatingadmission{plural}"
             assert (await counter.ask("POST", path, {"metadata": {"name": "a"}, "spec": spec})).status == 201
