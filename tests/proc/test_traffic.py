@@ -71,6 +71,41 @@ def test_a_server_on_port_80_sees_the_clients_pod(cluster, pod_network, target):
     assert cluster.do("a", "udp", ip) == cluster.do("a", "udp", ip, connected=True) == f"{expected} x"
 
 
+SCRAPE = """
+import http.client, ssl
+def scrape(ip, path, timeout):
+    folder = "/var/run/secrets/kubernetes.io/serviceaccount/"
+    tls = ssl.create_default_context(cafile=folder + "ca.crt")
+    connection = http.client.HTTPSConnection(ip, 10250, timeout=timeout, context=tls)
+    try:
+        connection.request("GET", path, headers={"Authorization": "Bearer " + open(folder + "token").read()})
+        return connection.getresponse().read().decode()
+    except TimeoutError:
+        return "timeout"
+"""
+
+
+def test_a_pod_scrapes_a_kubelet_with_its_token_unless_a_fault_names_that(cluster):
+    def scrape(path, timeout=30):
+        return cluster.evaluate("a", f"{SCRAPE}scrape({ip!r}, {path!r}, {timeout})")
+
+    head = {"apiVersion": "rbac.authorization.k8s.io/v1", "metadata": {"name": "scrape"}}
+    rule = {"apiGroups": [""], "resources": ["nodes/metrics"], "resourceNames": ["worker-1"], "verbs": ["get"]}
+    role = {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "scrape"}
+    account = {"kind": "ServiceAccount", "namespace": "default", "name": "default"}
+    binding = {**head, "kind": "ClusterRoleBinding", "roleRef": role, "subjects": [account]}
+    cluster.apply({**head, "kind": "ClusterRole", "rules": [rule]}, binding)
+    ip = cluster.data("get", "pod", "c")["status"]["hostIP"]
+    spent = cluster.evaluate("c", "import os\nwhile os.times().user < 0.05: pass\nos.times().user")
+    lines = scrape("/metrics/cadvisor").splitlines()
+    (cpu,) = (line for line in lines if line.startswith("container_cpu_usage_seconds_total") and 'pod="c"' in line)
+    assert spent <= float(cpu.split()[1]) <= cluster.evaluate("c", "sum(os.times()[:4])") + 1
+    assert scrape("/pods").startswith("Forbidden (user=system:serviceaccount:default:default")
+    cluster.fault(faults.Partition(src=("worker-0",), dst=("kubelet-1",)))
+    assert scrape("/metrics", NEVER) == "timeout"
+    assert cluster.do("a", "ask", cluster.ip["c"]).startswith("c ")
+
+
 def test_localhost_is_the_own_pod(cluster):
     assert [cluster.do(name, "ask", "127.0.0.1")[0] for name in "ab"] == ["a", "b"]
 
