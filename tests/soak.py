@@ -57,6 +57,11 @@ cluster/experiments/survival/test_flaws.py all_faults_show
 proc/test_survive.py all_faults_on_real
 proc/test_survive.py a_flaw_of_a_program liveness address
 
+# Twelve published bugs of operators, their twins, and operators in pods. One trial of each class stays.
+proc/testing/test_published_bugs.py a_bug_is_found
+proc/testing/test_published_bugs.py a_twin_holds
+proc/testing/test_published_bugs.py an_operator_in_a_pod
+
 # The same advice of `run` stays.
 proc/test_pod_network_advice.py survive_names
 
