@@ -38,6 +38,7 @@ def test_a_webhook_that_is_cut_off_blocks_writes(tmp_path, network):
     said = play(tmp_path, "webhook-cut-off", "", "", "--pod-network", network)
     assert "The validating webhook no-passwords.example.com failed from" in said
     assert "as `failurePolicy: Fail` says" in said
+    assert "not tested" not in said
 
 
 def test_a_webhook_that_fails_open_blocks_nothing(tmp_path):

@@ -241,8 +241,20 @@ def _unjudged(run: Run, subjects: Subjects, applications: Sequence[Application])
     judged = {name for application in applications for name in application.workloads}
     if idle := [name for name in subjects.asking_pods if name not in judged]:
         yield f"no check judges the answers to {', '.join(idle)}"
-    if not run.meta.asks_pods and any(_meets_any_pod(run, subjects, fault) for fault in _hitting(run)):
+    unasked = (fault for fault in _hitting(run) if not _asked_through_api(run, fault))
+    if not run.meta.asks_pods and any(_meets_any_pod(run, subjects, fault) for fault in unasked):
         yield "no client asked the pods"
+
+
+def _asked_through_api(run: Run, fault: InjectedFault) -> bool:
+    """Returns whether the pods were asked as an operator is: by an apiserver's call, or by a change of an object after
+    the fault whose result was awaited."""
+    if any(
+        link.hit and link.src.startswith("apiserver-") and link.dst.startswith(f"tcp:{POD}") for link in fault.links
+    ):
+        return True
+    changed = min((m.time for m in run.moments if m.role == "change" and m.time >= fault.since), default=math.inf)
+    return any(m.condition and m.condition.subject == "object" and m.time >= changed for m in run.moments)
 
 
 def _meets_any_pod(run: Run, subjects: Subjects, fault: InjectedFault) -> bool:

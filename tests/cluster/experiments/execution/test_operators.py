@@ -180,3 +180,9 @@ def test_a_missing_chart_or_helm_is_named_before_the_run(tmp_path, monkeypatch):
     (tmp_path / "helm").touch(0o700)
     with pytest.raises(UsageError, match="no file or folder '--debug'"):
         helm.refuse_impossible(scenario)
+
+
+@pytest.mark.parametrize(("texts", "untested"), [((), ("no client asked the pods",)), (("b",), ())])
+def test_an_operator_counts_as_asked_only_if_an_object_changed_after_the_fault(texts, untested):
+    timeline = [{"pause": "pod:a", "for": 1}, *writes(*texts), {"await": "object note/n has .spec.text"}]
+    assert play([pod("a"), *NOTE], *timeline)[1].untested == untested
