@@ -9,7 +9,7 @@ from ipaddress import IPv4Network
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cluster._base.addresses import API_PORT, BALANCER, host_ip, machine_ip, split_machine
+from cluster._base.addresses import API_PORT, BALANCER, CLUSTER_DOMAIN, host_ip, machine_ip, split_machine
 from cluster._base.cluster_names import HUB
 from cluster._base.config import ClusterSpec
 from cluster._base.durable import replace_file
@@ -42,7 +42,7 @@ def certificate_requests(spec: ClusterSpec) -> dict[str, CertificateRequest]:
 
     first = str(IPv4Network(spec.addresses.service_cidr)[1])
     named = ("kubernetes", "kubernetes.default", "kubernetes.default.svc", "localhost", BALANCER)
-    inside = (*named, first, "127.0.0.1", *_addresses(spec, BALANCER))
+    inside = (*named, f"kubernetes.default.svc.{CLUSTER_DOMAIN}", first, "127.0.0.1", *_addresses(spec, BALANCER))
     found = {ADMIN: CertificateRequest(Subject("kubernetes-admin", ("system:masters",)))}
     for component in ("kube-controller-manager", "kube-scheduler", "kube-proxy"):
         found[component] = CertificateRequest(Subject(f"system:{component}"))
