@@ -18,7 +18,17 @@ TARGETS = {
     "sample-apiserver": ("build", "k8s.io/sample-apiserver"),
     "e2e.test": ("test", "-c", "-vet=off", "./test/e2e"),
 }
+EXEC_BY_KUBECTL = """_ = config
+    words := []string{"exec", options.PodName, "--container=" + options.ContainerName}
+    if options.Stdin != nil {
+        words = append(words, "--stdin")
+    }
+    kubectl := NewKubectlCommand(options.Namespace, append(append(words, "--"), options.Command...)...).cmd
+    kubectl.Stdin, kubectl.Stdout, kubectl.Stderr = options.Stdin, &stdout, &stderr
+    err = kubectl.Run()"""
 EDITS = (
+    # The client of 1.20 speaks only raw SPDY, which Capstan does not serve. A current kubectl uses a WebSocket.
+    ("framework/exec_util.go", r'err = execute\("POST".*', EXEC_BY_KUBECTL),
     # Since release 1.24 a service account gets no Secret, so the framework waits only for the account.
     ("framework/util.go", r"return len\(t\.Secrets\) > 0, nil", "return t != nil, nil"),
     # The package lacks the generated copy of the manifests. They are read from --repo-root instead.

@@ -28,7 +28,9 @@ class Run:
         """Runs `jobs` tests at a time on the cluster `shared`, and serial tests one at a time on each of `others`.
 
         The shared cluster takes serial tests too, once it has no other ones left."""
-        slow_first = sorted(chosen, key=lambda each: not re.search(r"\[Slow\]|Probing|CronJob|Scheduler", each.name))
+        slow_first = sorted(
+            chosen, key=lambda each: not re.search(r"\[Slow\]|Probing|CronJob|Scheduler|Taint", each.name)
+        )
         serial = deque(each for each in slow_first if each.alone)
         parallel = deque(each for each in slow_first if not each.alone)
         threads = [self._start(serial, kubeconfig) for kubeconfig in others]
