@@ -83,7 +83,8 @@ class Run:
         with self.log(entry).open("w") as log:
             streams = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log}
             try:
-                ended = subprocess.run(command, cwd=self._directory, env=environment, timeout=PATIENCE, **streams)
+                # The suite looks for the files that a kubeconfig names in its working directory.
+                ended = subprocess.run(command, cwd=kubeconfig.parent, env=environment, timeout=PATIENCE, **streams)
             except subprocess.TimeoutExpired:
                 log.write(f"\nThe test was ended after {PATIENCE} s.\n")
                 return Verdict.NONE
