@@ -1,4 +1,4 @@
-"""Decides who may read a kubelet's pages, as a kubelet of kubeadm does: nobody is anonymous, and the apiserver reviews
+"""Guards a kubelet's pages as kubeadm sets it up: anonymous requests are refused, and the apiserver reviews
 tokens and permissions.
 
 Its answers are kept for a kubelet's default times, so scrapes outlast a short loss of the masters, but not a long one.

@@ -1,4 +1,4 @@
-"""Who may read a kubelet's pages, and how its counters count. tests/proc/test_kubelet_port.py has the real port."""
+"""Access to a kubelet's pages, and how its counters count. tests/proc/test_kubelet_port.py has the real port."""
 
 import asyncio
 from dataclasses import replace
