@@ -156,6 +156,6 @@ def run(reconcile, watches=(), on_cache=lambda cache: None):
         if len(cache) > len(watches):
             with suppress(Conflict):
                 on_cache(cache)
-            with suppress(Conflict):  # whoever came first has caused another event
+            with suppress(Conflict):  # the other write causes an event, and so another attempt
                 if updates.empty() and (db := get("Database", "db")):
                     reconcile({"status": {}, **db})

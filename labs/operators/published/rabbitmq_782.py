@@ -1,4 +1,4 @@
-"""Intermediate state: it deletes the StatefulSet before it enlarges the claims, and only that told it to do so.
+"""Intermediate state: it detects a new size by the StatefulSet, which it deletes before it enlarges the claims.
 
 The twin looks at the size of each claim.
 The cause is that of https://github.com/rabbitmq/cluster-operator/issues/782.

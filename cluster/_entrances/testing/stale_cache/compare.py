@@ -32,6 +32,7 @@ ASSIGNED = (
     "*.nodePort",
     "*.kubernetes.io/revision",
 )
+UNSET = "not set"
 METADATA = ("labels", "annotations", "finalizers", "ownerReferences", "deletionTimestamp")
 
 
@@ -49,6 +50,10 @@ class Write:
     seen: int = 0
     """The newest revision that the operator's watches had delivered."""
 
+    def values(self) -> Fields:
+        """Returns `changes`, and UNSET for each field that it removed."""
+        return {**dict.fromkeys(sorted(self.overwrote), UNSET), **self.changes}
+
     def what(self) -> str:
         fields = _shown(self.changes, self.overwrote) if self.verb == "changed" else ""
         return f"{self.verb} {full_name(self.object)}{fields}"
@@ -59,7 +64,7 @@ class Write:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """An event for one of the operator's watches, whoever caused it, and whether or not it was delivered."""
+    """An event for one of the operator's watches, whether or not it was delivered."""
 
     time: float
     step: int
@@ -191,7 +196,7 @@ class Reference:
             if path == "kind":
                 sentences.append(f"{name}: there are {len(there)}, and {len(due)} without the fault")
             elif name not in miscounted:
-                now, then = (", ".join(values)[:100] or "not set" for values in (there, due))
+                now, then = (", ".join(values)[:100] or UNSET for values in (there, due))
                 sentences.append(f"{name}: {path} is {now}, and {then} without the fault")
         return sentences
 
@@ -239,23 +244,31 @@ class Reference:
         return uids
 
     def _reverted(self, writes: Sequence[Write]) -> list[str]:
-        """A field goes from a value back to one that, without the fault, it has in earlier steps only."""
+        """Finds a field that goes back to a value which, without the fault, belongs to earlier steps."""
         steps = defaultdict(list)
         for write in (write for run in self.runs for write in run.writes):
-            for path, value in write.changes.items():
+            for path, value in write.values().items():
                 steps[self.name(write.object), path, value].append(write.step)
-        latest: dict[tuple[str, str], Write] = {}
+        latest: dict[tuple[str, str], tuple[Write, str]] = {}
         for write in writes:
             name = self.name(write.object)
-            for path, value in write.changes.items():
-                before = latest.get((uid_of(write.object), path))
-                latest[uid_of(write.object), path] = write
-                if before and (name, path) not in self._chance:
-                    old, new = steps[name, path, value], steps[name, path, before.changes[path]]
-                    if old and new and max(old) < min(new):
-                        how = f"it set {path} of {name} from {before.changes[path]:.100} back to {value:.100}"
+            for path, value in write.values().items():
+                before, had = latest.get((uid_of(write.object), path), (None, UNSET))
+                latest[uid_of(write.object), path] = write, value
+                old, new = steps[name, path, value], steps[name, path, had]
+                if before and old and new and (name, path) not in self._chance:
+                    only_earlier = UNSET not in (value, had) and max(old) < min(new)
+                    if only_earlier or (write.step not in old and self._undoes(write.step, name, path, had, value)):
+                        how = f"it set {path} of {name} from {had:.100} back to {value:.100}"
                         return [f"reverted its own write: {how}", str(before), str(write)]
         return []
+
+    def _undoes(self, step: int, name: str, path: str, had: str, value: str) -> bool:
+        """Returns whether the field had the step's result, and gets that of an earlier step.
+
+        After the sizes 2, 1, 2, a moment at 1 costs a member, although the operator soon puts the 2 back."""
+        results = [(name, "kind") in state and state.get((name, path), [UNSET]) for state in self._expected[:step]]
+        return results[-1:] == [[had]] and [value] in results[:-1]
 
 
 def _objects(run: Trace) -> list[Object]:

@@ -164,8 +164,9 @@ def _ending(pod: Object) -> str:
     main = {container["name"] for container in pod["spec"]["containers"]}
     for status in container_statuses(pod):
         match status.get("state"):
-            case {"terminated": {"exitCode": code}} if code or status["name"] in main:
-                return f"ended with status {code} in the container {status['name']}"
+            case {"terminated": {"exitCode": code, **rest}} if code or status["name"] in main:
+                why = rest.get("message") or rest.get("reason")
+                return f"ended with status {code} in the container {status['name']} ({why})"
             case {"waiting": {"reason": reason, **rest}} if reason not in STARTING:
                 return f"cannot start: {reason}: {rest.get('message', '')}"
     return f"has failed: {pod['status'].get('message', '')}" if pod["status"].get("phase") == "Failed" else ""

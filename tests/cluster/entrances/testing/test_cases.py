@@ -109,6 +109,14 @@ def test_an_object_that_was_not_replaced_is_noticed_although_its_fields_are_righ
     assert reference.spared({1: RUN.present[1], 2: RUN.present[1]}, 2)[0].startswith("Secret a was never deleted")
 
 
+def test_a_moment_at_the_result_of_an_earlier_step_is_a_reverted_write():
+    steps = ["user:x=2 operator:a=2", "user:x=1 operator:a=1", "user:x=2 operator:a=2"]
+    reference = Reference(run_of(*steps), run_of(*steps))
+    assert reference.violation(run_of(*steps).writes, 3) == []
+    steps[2] += " operator:a=1 operator:a=2"
+    assert reference.violation(run_of(*steps).writes, 3)[0].endswith('Secret a from "2" back to "1"')
+
+
 def finding(effective=lambda batch: batch, violates=lambda batch: False, **options):
     def aim(batch, reference):
         faults = SimpleNamespace(begun={case: [] for case in batch}, effective=set(effective(batch)), lasting=set())
