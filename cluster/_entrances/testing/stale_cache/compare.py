@@ -228,7 +228,12 @@ class Reference:
 
     def _repeated(self, writes: Sequence[Write], step: int) -> list[str]:
         usual = [self._counts(write for write in run.writes if write.step <= step) for run in self.runs]
-        for (name, verb), uids in self._counts(writes).items():
+        so_far: dict[tuple[str, str], set[str]] = defaultdict(set)
+        # The first write too many is the cause. Later ones may only repair it.
+        for write in (write for write in writes if write.verb != "changed"):
+            name, verb = self.name(write.object), write.verb
+            uids = so_far[name, verb]
+            uids.add(uid_of(write.object))
             if len(uids) > (most := max(len(counts.get((name, verb), ())) for counts in usual)):
                 proof = [w for w in writes if w.verb != "changed" and self.name(w.object) == name]
                 undone = verb == "deleted" and any(w.verb == "created" for w in proof)

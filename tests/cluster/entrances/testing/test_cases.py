@@ -117,6 +117,11 @@ def test_a_moment_at_the_result_of_an_earlier_step_is_a_reverted_write():
     assert reference.violation(run_of(*steps).writes, 3)[0].endswith('Secret a from "2" back to "1"')
 
 
+def test_a_wrong_deletion_is_named_and_not_its_repair():
+    usual, harmed = run_of("user:x=1 operator:a=1"), run_of("user:x=1 operator:a=1 operator:a= operator:a=1")
+    assert "it deleted Secret a 1 time" in Reference(usual, usual).violation(harmed.writes, 1)[0]
+
+
 def finding(effective=lambda batch: batch, violates=lambda batch: False, **options):
     def aim(batch, reference):
         faults = SimpleNamespace(begun={case: [] for case in batch}, effective=set(effective(batch)), lasting=set())
