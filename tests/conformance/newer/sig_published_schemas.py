@@ -39,7 +39,7 @@ EXPLAINED = {
 def with_schema(api):
     """Release 1.20's test expects the errors of kubectl's own validation, which the server has taken over."""
     (objects,) = define_kind(api, custom_version("v1", {"description": "A machine.", "properties": {"spec": SPEC}}))
-    eventually(lambda: root_of(objects.version)[1:] in api.call("GET", "/openapi/v3")["paths"])
+    eventually(lambda: root_of(objects.version)[1:] in api.kubectl("get", "--raw", "/openapi/v3"))
     file = Path(api.cleanup.enter_context(tempfile.TemporaryDirectory())) / "it.json"
 
     def send(verb, spec):
