@@ -21,6 +21,8 @@ MAX_SESSIONS = 4096
 """Beyond it the least recently used is forgotten."""
 MAX_DELAYED = 16 * 1024 * 1024
 """Bytes that faults hold back. Further datagrams are dropped."""
+_TIMER_ERROR = 0.0015
+"""The most by which uvloop fires a timer too soon, since it rounds both the delay and its clock to milliseconds."""
 
 
 class Entry(Protocol):
@@ -146,7 +148,7 @@ class Datagrams:
                 self._deliver(session, direction, data, 0)
             elif self._delayed < MAX_DELAYED:
                 self._delayed += cost
-                self._loop.call_later(delay, self._deliver, session, direction, data, cost)
+                self._loop.call_later(delay + _TIMER_ERROR, self._deliver, session, direction, data, cost)
 
     def _deliver(self, session: _Session, direction: int, data: bytes, cost: int) -> None:
         self._delayed -= cost

@@ -7,6 +7,7 @@ import math
 import select
 import socket
 import struct
+import time
 from collections.abc import Callable, Sequence
 
 from cluster._world.faults import HalfOpen
@@ -16,6 +17,8 @@ from nodes._network.datapath.shaping import BACK, FORTH, Flow, Stream
 CHUNK = 64 * 1024
 WINDOW = 512 * 1024
 """Bytes of one direction that faults hold back before the sender has to wait."""
+_now = time.monotonic
+"""uvloop's own clock counts whole milliseconds, by which a delay would end up to one of them too soon."""
 
 
 def reset(sock: socket.socket) -> None:
@@ -66,7 +69,7 @@ class Relay:
         self.readers = readers
         self.flow = flow
         self._on_close = on_close
-        start = readers.loop.time() + handshake
+        start = _now() + handshake
         self._pipes = [
             _Pipe(self, client, server, Stream(flow, FORTH, start)),
             _Pipe(self, server, client, Stream(flow, BACK, start)),
@@ -164,7 +167,7 @@ class _Pipe:
         if self._straight:  # nothing waits
             self._straight = not any(self._relay.flow.effects) and self.filter is None
         else:
-            self.stream.rules_changed(self._loop.time())
+            self.stream.rules_changed(_now())
             self.advance()
 
     def _read(self) -> None:
@@ -203,7 +206,7 @@ class _Pipe:
         if self.done:
             return
         self._stop_waiting()
-        now = self._loop.time()
+        now = _now()
         try:
             for piece in self.filter.take(now) if self.filter else ():
                 self.stream.put(piece)
