@@ -421,6 +421,7 @@ REAL_BY_NATURE = (
     "cluster/_base/durable.py",
     "cluster/_base/trees.py",
     "cluster/_base/program.py",  # asks PATH how the program is called
+    "cluster/_experiments/execution/helm.py",
     "cluster/_experiments/execution/user_function.py",
     "cluster/_experiments/execution/user_program.py",
     "cluster/_experiments/execution/workloads/clients/",
@@ -490,9 +491,9 @@ SHELLS_BY_FOLDER = {
     "cluster/_kubernetes/controllers/federation": "manager probe runner watches",
     "cluster/_kubernetes/controllers/cloud": "manager",
     "cluster/_experiments/execution": "container_logs federation injector membership pod_answers cluster_setup "
-    "cluster_hosts conditions context final_state observer register runner timeline",
+    "cluster_hosts conditions context final_state followed_object observer register runner timeline",
     "cluster/_experiments/execution/cap": "clients experiment pacelc",
-    "cluster/_experiments/execution/nemesis": "store clock containers disk evictions machine power process",
+    "cluster/_experiments/execution/nemesis": "store clock containers disk evictions machine objects power process",
     "cluster/_experiments/execution/nemesis/ambush": "action elections logs members reads scene",
     "cluster/_experiments/execution/inspection": "inspector member recovery",
     "cluster/_experiments/execution/workloads": "mixed own own_final generator past client services lock objects "
@@ -539,8 +540,8 @@ PROGRAMS = (
 PARSES_OPTIONS, PRINTS_NOTICES = "cluster/_entrances/admin/options.py", "cluster/_entrances/admin/notices.py"
 """The fixture takes the words of `up`, and the Python API warns on standard error."""
 TERMINAL = ("click", "sys.exit", "sys.stdout", "sys.stderr", "sys.__stdout__", "sys.__stderr__")
-REAL_PROCESSES = ("proc", "kubectl", "clients", "differential")
-"""Folders of tests that start real processes."""
+REAL_PROCESSES = ("proc", "kubectl", "clients", "differential", "newer")
+"""Folders of tests that need real processes. `newer` has the tests that `make conformance` runs against a cluster."""
 DRAWERS = ("utils", "common", "helpers", "types", "misc")
 
 

@@ -235,7 +235,8 @@ def test_a_federation_with_images_and_a_volume(later_releases):
         placement = earlier.data("get", "clusters,propagationpolicies,resourcebindings,works", "-A")["items"]
         earlier.run("federation", "down")
 
-        assert today.data("image", "ls") == images
+        new_fields = [{"volumes": []} if "layers" in image else {} for image in images]
+        assert today.data("image", "ls") == [image | new for image, new in zip(images, new_fields, strict=True)]
         today.run("federation", "up")
         shown_starts(today, 2)
         for cluster, objects in before.items():

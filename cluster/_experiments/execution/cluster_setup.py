@@ -47,14 +47,8 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
         remedy = f"--world {scenario.worlds[0]}"
         text = f"this scenario runs in {' and '.join(scenario.worlds)} only"
         raise UsageError(text, place=scenario.place, remedy=remedy)
-    if world != "proc" and (addon := next((name for name in scenario.shape.addons if name in POD_ADDONS), "")):
-        raise UsageError(f"the add-on {addon} needs real processes", place=scenario.place, remedy="--world proc")
-    if world != "proc" and (programs := programs_of(scenario.shape)):
-        raise UsageError(f"the simulator cannot run {programs[0]}", place=scenario.place, remedy="--world proc")
-    if world != "proc" and scenario.shape.charts:
-        raise UsageError("helm cannot reach the simulator", place=scenario.place, remedy="--world proc")
-    if world != "proc" and scenario.real_images:
-        raise UsageError("the simulator runs no real images", place=scenario.place, remedy="--world proc")
+    if world != "proc":
+        _check_simulated(scenario)
     if (world != "proc" or (joined and joined.runtime == "simulated")) and (places := queries(scenario)):
         remedy = "--world proc" if world != "proc" else "a cluster whose workers are neither packed nor simulated"
         raise UsageError(NO_COMMANDS, place=places[0], remedy=remedy)
@@ -68,6 +62,19 @@ def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None =
         _check_fits(scenario, joined)
     for step in scenario.timeline:
         _check_step(step, scenario, world, joined is not None)
+
+
+def _check_simulated(scenario: Scenario) -> None:
+    """Raises UsageError if the scenario's cluster has a part that needs real processes."""
+    shape = scenario.shape
+    reasons = [f"the add-on {name} needs real processes" for name in shape.addons if name in POD_ADDONS]
+    reasons += [f"the simulator cannot run {program}" for program in programs_of(shape)]
+    if shape.charts:
+        reasons.append("helm cannot reach the simulator")
+    if scenario.real_images:
+        reasons.append("the simulator runs no real images")
+    if reasons:
+        raise UsageError(reasons[0], place=scenario.place, remedy="--world proc")
 
 
 def check_pod_network_fits(wanted: str | None, spec: ClusterSpec, place: str) -> None:

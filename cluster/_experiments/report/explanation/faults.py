@@ -62,7 +62,7 @@ def victims(
         yield f"  It struck the clients' own machine: {some_of(own)}."
     for history in sorted(scope.services, key=lambda each: len(each.ready_at(fault.since)) != 1):
         ready = history.ready_at(fault.since)
-        hit = [key for key in sorted(ready) if key in known and _names_of(known[key], fault) & struck]
+        hit = [key for key in sorted(ready) if key in known and names_of(known[key], fault) & struck]
         share = "the only ready endpoint" if len(ready) == 1 else f"one of {len(ready)} ready endpoints"
         for key in hit[:MAX_NAMED]:
             left = history.left_at(key, fault.since)
@@ -85,7 +85,7 @@ def struck_by(fault: InjectedFault) -> set[str]:
     return {name for group in fault.groups if len(group) != spared for name in group}
 
 
-def _names_of(pod: Object, fault: InjectedFault) -> set[str]:
+def names_of(pod: Object, fault: InjectedFault) -> set[str]:
     """Returns the names by which the fault's targets may mean this pod. `delete` has the namespace as an argument."""
     names = {f"pod/{meta.key_of(pod)}", (pod.get("spec") or {}).get("nodeName", "")}
     in_namespace = fault.args.get("namespace", "default") == meta.namespace_of(pod)

@@ -17,7 +17,6 @@ from cluster._experiments.report.templates import some_of
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.api.coordination.holding_pods import holding_pods
-from cluster._world.faults import POD
 from cluster._world.journal import JOURNAL_SPOOLING
 
 MAX_SECTIONS = 3
@@ -74,7 +73,7 @@ def _leader(run: Run, fault: InjectedFault, events: Sequence[ObjectEvent], seen:
     if not lease or len(holders) != 1:
         return
     name, end = meta.key_of(holders[0]), fault_end(fault, run)
-    if faults.struck_by(fault).isdisjoint((POD + name, holders[0]["spec"].get("nodeName"))):
+    if faults.struck_by(fault).isdisjoint(faults.names_of(holders[0], fault)):
         return
     later = [each for each in events if each.time > fault.since]
     taken = next((each for each in later if holder_of(each.object) not in ("", holder_of(lease))), None)
@@ -84,9 +83,9 @@ def _leader(run: Run, fault: InjectedFault, events: Sequence[ObjectEvent], seen:
         sentences.append("No other pod took the Lease.")
     else:
         successors = holding_pods(taken.object, seen)[:1]
-        who = f"Pod {meta.key_of(successors[0])}" if successors else repr(holder_of(taken.object))
+        successor = f"Pod {meta.key_of(successors[0])}" if successors else repr(holder_of(taken.object))
         sentences.append(
-            f"{who} took it at {taken.time:.1f} s, {taken.time - fault.since:.1f} s after the fault began."
+            f"{successor} took it at {taken.time:.1f} s, {taken.time - fault.since:.1f} s after the fault began."
         )
         holders = [*successors, *holders]
     logs = pods.excerpts(run, [pods.Replicas(each, 1) for each in holders], fault.since)

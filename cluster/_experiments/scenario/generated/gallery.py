@@ -20,8 +20,8 @@ These [scenarios](scenarios.md) come with Capstan. Run one by its name, or save 
 Some scenarios show how something breaks. They expect a check to be *violated*, and the run holds if that check finds
 the violation.
 
-Further scenarios are named `scale/NAME`, for [large clusters](scale.md), and `hunt/NAME`, for
-[hunts](campaigns.md#hunting).
+Further scenarios are named `scale/NAME`, for [large clusters](scale.md), `operator/NAME`, for
+[operators](operators.md), and `hunt/NAME`, for [hunts](campaigns.md#hunting).
 """
 TABLE = "| scenario | what happens | faults | worlds |\n| --- | --- | --- | --- |"
 

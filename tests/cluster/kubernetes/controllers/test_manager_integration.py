@@ -268,10 +268,11 @@ def test_a_namespaces_contents_are_deleted_before_it(monkeypatch: pytest.MonkeyP
         found = await client.get("Namespace", "team")
         assert found["status"]["phase"] == "Terminating"
         await refused(client.create(config_map("late", "team")), "Forbidden")
-        assert await scene.items("Service", "team") == []
         assert meta.deleting((await scene.items("Pod", "team"))[0])
+        assert await scene.items("Service", "team") == [made], "the rest stays until the pods are gone"
         await client.delete("Pod", "p", "team", grace=0)
         await asyncio.sleep(5)
+        assert await scene.items("Service", "team") == []
         assert meta.name_of(await client.get("Namespace", "team")) == "team"
         await client.patch("ConfigMap", "held", {"metadata": {"finalizers": None}}, namespace="team")
 
