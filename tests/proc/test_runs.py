@@ -213,6 +213,10 @@ def test_on_a_cluster_that_is_up_it_heals_even_when_it_is_killed(tmp_path: Path)
         (tmp_path / "short.yaml").write_text(SHORT)
         for out in ("first", "second"):  # nothing of the first is met by the second
             Shell(tmp_path).run("run", "short.yaml", "--on", "mine", "--out", out)
+        shell.run("pause", "scheduler-2")
+        said = Shell(tmp_path).run("run", "short.yaml", "--on", "mine", "--no-report")
+        assert "scheduler-2 was paused before the run" in said
+        shell.run("heal", "--all")
         left = Shell(tmp_path).run("get", "configmaps", "--name", "mine", "-l", "experiments=objects")
         assert "things" not in left
         (tmp_path / "crashes.yaml").write_text(CRASHES)

@@ -92,7 +92,9 @@ class Transport:
             if response.status not in (301, 302, 303, 307, 308):
                 return response
             response.close()
-            url = urljoin(url, response.getheader("Location") or "")
+            if not (location := response.getheader("Location")):
+                raise BadImage(f"{server} answers with a redirect that has no Location")
+            url = urljoin(url, location)
         raise BadImage(f"{self._host} redirects more than {MAX_REDIRECTS} times")
 
     def _send(self, request: Request) -> HTTPResponse:

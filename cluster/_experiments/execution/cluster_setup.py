@@ -195,6 +195,13 @@ async def delete_workload_data(context: RunContext) -> None:
             await delete_workload_data(context.in_cluster(name))
 
 
+def stopped_before(context: RunContext) -> str:
+    """Returns a sentence about the hosts that did not run when the run joined its cluster, or ""."""
+    names = [name for name, state in context.initial_states.items() if state != "running"]
+    listed = ", ".join(f"{name} was {context.initial_states[name]}" for name in names[:5]) + ", ..." * (len(names) > 5)
+    return f"{listed} before the run, which leaves that as it is (`heal --all` ends it)" if names else ""
+
+
 async def wait_ready(context: RunContext, observer: Observer) -> None:
     """Wait until the store has a leader and every node is Ready. TimeoutError says what is missing."""
     loop = asyncio.get_running_loop()
@@ -208,7 +215,8 @@ async def wait_ready(context: RunContext, observer: Observer) -> None:
         return
     while missing := _not_ready(context, observer):
         if loop.time() >= end:
-            raise TimeoutError(f"not Ready within {READY_TIMEOUT:g} s: {', '.join(missing)}")
+            cause = f"; {stopped}" if (stopped := stopped_before(context)) else ""
+            raise TimeoutError(f"not Ready within {READY_TIMEOUT:g} s: {', '.join(missing)}{cause}")
         await observer.wait_change(end - loop.time())
     if context.spec.federation is not None:
         await _wait_members(context, observer)

@@ -91,7 +91,7 @@ class ConditionEvaluator:
         self.unready: dict[str, list[str]] = {}
         """The pods that each condition `pods ... are Ready` last found missing, by its text."""
         self.printed: dict[str, str] = {}
-        """The latest answers of the pods to each condition with `prints`, by its text."""
+        """The latest answers of the pods to each condition with `prints`, or why its kind is unknown, by its text."""
         self.outdated: dict[str, str] = {}
         """The object whose status each condition last found to be from before a fault, by its text."""
         self._streaks: dict[int, tuple[int, float | None]] = {}
@@ -237,7 +237,7 @@ class ConditionEvaluator:
         return outcome
 
     def _unmatched(self, condition: Condition) -> str:
-        kind = CACHED_KINDS.get(condition.subject)
+        kind = "Lease" if condition.subject == "role" else CACHED_KINDS.get(condition.subject)
         context = self.observer.context
         if kind and condition.cluster:  # what one member lacks may be in another, or in the hub
             return unmatched(condition, kind, [event for each in context.clusters() for event in each.log.events])
@@ -285,8 +285,8 @@ class ConditionEvaluator:
         if self.is_behind(condition):
             missing = max(part.observer.missing_revision() for part in self.parts(condition))
             return f"; the observer has not seen {f'revision {missing}' if missing else 'any objects'} yet"
-        if outcome == "ok":
-            return ""
+        if outcome == "ok":  # by an absence, which a misspelt name would cause too
+            return "".join(f"; {each.reading.seen}" for each in self._objects(condition) if each.reading.is_absent)
         if outcome == "unknown" and (name := self._outdated(condition)):
             ended = "a boot" if condition.subject in ("node", "nodes") else "containers"
             return f"; the status of {name} still describes {ended} that a fault has ended"
@@ -506,12 +506,16 @@ class ConditionEvaluator:
         word, _, rest = c.name.partition("/")
         where, _, name = rest.rpartition("/")
         client = await self.observer.context.client()
+        self.printed.pop(c.text, None)
         try:
             kind = await kind_named(client, word)
             found = await client.get(kind.key, name, (where or "default") if kind.namespaced else "")
             self.observer.saw_revision(revision_of(found))
         except StatusError as error:
             return False if error.reason == "NotFound" else None
+        except UsageError as error:  # an operator may yet define the kind
+            self.printed[c.text] = str(error)
+            return None
         return True
 
     async def event(self, c: Condition) -> ConditionValue:

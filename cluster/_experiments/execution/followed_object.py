@@ -7,7 +7,7 @@ import asyncio
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.kinds import kind_named
 from cluster._experiments.scenario.model import Condition
-from cluster._experiments.scenario.object_condition import Reading, read
+from cluster._experiments.scenario.object_condition import Reading, impossible_field, read
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.api.meta import Object, revision_of
 from cluster._kubernetes.client.client import Client
@@ -51,6 +51,8 @@ class FollowedObject:
         self.reading = Reading(None, f"there is no {kind.kind} {self._condition.name.partition('/')[2]}")
         for state in states:
             self.reading = read(self._condition, state)
+            if self.reading.is_absent and (why := impossible_field(self._condition, kind)):
+                self.reading = Reading(None, why, is_vacuous=True)
             self._has_compared |= not self.reading.is_vacuous
             if negated and not self._has_compared:
                 self.reading = self.reading._replace(has=None)

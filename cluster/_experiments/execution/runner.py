@@ -102,6 +102,8 @@ class Runner:
             await cluster_setup.boot(self.context)
         else:
             self.context.initial_states = {name: s.state for name, s in (await self.world.host_statuses()).items()}
+            if stopped := cluster_setup.stopped_before(self.context):
+                self.log.add_timeline_event(stopped)
         await self.log.traffic.begin(self.context.environment.folders)
         await self._record_machines()
         await self._observer.start(whole_history=True)

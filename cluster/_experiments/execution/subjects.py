@@ -9,6 +9,7 @@ from typing import Any
 from cluster._experiments.execution.federation_conditions import binding_of
 from cluster._experiments.history.run import ObjectEvent
 from cluster._experiments.scenario.model import Condition
+from cluster._experiments.scenario.target import parse
 from cluster._kubernetes.api.federation.names import BINDING, CLUSTER_BINDING
 from cluster._kubernetes.api.kinds import lookup
 from cluster._kubernetes.api.meta import labels_of, name_of, namespace_of
@@ -29,10 +30,10 @@ def unmatched(condition: Condition, kind: str, events: Sequence[ObjectEvent]) ->
             return _absent("Service", name, "default", events)
         case "lease":
             return _absent(kind, name, None, events)
+        case "role":
+            return _no_lease(name, events)
         case "event":
-            word, _, rest = where.partition("/")
-            about = lookup(word).kind if where else ""
-            return _absent(about, rest, None, events) if any(event.kind == about for event in events) else ""
+            return _no_object_of_event(where, events)
         case "node":
             return "" if ":" in name else _absent(kind, name, "", events)
         case "nodes":
@@ -58,6 +59,17 @@ def _absent(kind: str, name: str, default: str | None, events: Sequence[ObjectEv
     others = sorted(f"{namespace}/{each}" if namespace else each for namespace, each in seen if each == bare)
     others = others or sorted(each for namespace, each in seen if wanted in (None, namespace))
     return f"the run has seen no {kind} {name}{_but(others)}"
+
+
+def _no_object_of_event(where: str, events: Sequence[ObjectEvent]) -> str:
+    word, _, rest = where.partition("/")
+    about = lookup(word).kind if where else ""
+    return _absent(about, rest, None, events) if any(event.kind == about for event in events) else ""
+
+
+def _no_lease(target: str, events: Sequence[ObjectEvent]) -> str:
+    leases = (term.arg for term in parse(target).included if term.role == "holder")
+    return next(filter(None, (_absent("Lease", each, None, events) for each in leases)), "")
 
 
 def _no_pods(text: str, events: Sequence[ObjectEvent]) -> str:

@@ -9,13 +9,19 @@ from __future__ import annotations
 import json
 import operator
 import re
-from collections.abc import Mapping
-from typing import Any, NamedTuple
+from collections.abc import Mapping, Sequence
+from decimal import Decimal
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from cluster._base.errors import UsageError
 from cluster._experiments.scenario.model import Condition
 from cluster._kubernetes.api import jsonpath
 from cluster._kubernetes.api.meta import dict_or_empty, generation_of, list_or_empty
+from cluster._kubernetes.api.wire import messages
+
+if TYPE_CHECKING:
+    from cluster._kubernetes.api.apiextensions.structural_schema import StructuralSchema
+    from cluster._kubernetes.api.kinds import Kind
 
 BY_CONDITION, BY_PATH = "has condition", "has"
 MAX_LENGTH = 1000
@@ -33,11 +39,13 @@ _FORMS = "such as `has condition Ready`, `has condition Ready=False` or `has .st
 class Reading(NamedTuple):
     """Says whether an object has what a condition asks for, before any negation, and what was `seen` in it.
 
-    It `is_vacuous` if a field that was to be compared is absent, as it would be with a misspelt path."""
+    What the condition names `is_absent` if the object lacks it. The reading then `is_vacuous` too if that field was to
+    be compared, as it would be with a misspelt path."""
 
     has: bool | None
     seen: str
     is_vacuous: bool = False
+    is_absent: bool = False
 
 
 def looks_into_object(condition: Condition) -> bool:
@@ -76,7 +84,9 @@ def _by_condition(condition: Condition, obj: Mapping[str, Any]) -> Reading:
     found = next((each for each in listed if str(each.get("type")).lower() == condition.where.lower()), None)
     if found is None:
         types = ", ".join(str(each.get("type")) for each in listed[:10])
-        return Reading(False, f"it has only the conditions {types}" if types else "it has no conditions")
+        return Reading(
+            False, f"it has only the conditions {types}" if types else "it has no conditions", is_absent=True
+        )
     observed = found.get("observedGeneration", status.get("observedGeneration"))
     if isinstance(observed, int) and observed < generation_of(obj):
         text = f"its condition {found['type']} describes generation {observed}, and its spec has {generation_of(obj)}"
@@ -89,15 +99,62 @@ def _by_condition(condition: Condition, obj: Mapping[str, Any]) -> Reading:
 def _by_path(condition: Condition, obj: Mapping[str, Any]) -> Reading:
     path, sign = condition.where, condition.operator
     if not (values := [each for each in jsonpath.find(path, obj) if each is not None]):
-        return Reading(False, f"it has no {path}", is_vacuous=bool(sign))
+        return Reading(False, f"it has no {path}", is_vacuous=bool(sign), is_absent=True)
     seen = f"{path} is {json.dumps(values[0] if len(values) == 1 else values, ensure_ascii=False)[:200]}"
     if not sign:
         return Reading(True, seen)
     if len(values) > 1 or isinstance(values[0], dict | list):
         return Reading(None, f"{seen}, and only a single text, number or flag can be compared")
-    text = jsonpath.format_value(values[0]).strip()
-    if sign not in _ORDERS:
-        return Reading((text == condition.value) == (sign == "="), seen)
-    if not _NUMBER.fullmatch(text):
-        return Reading(None, f"{seen}, which is no number")
-    return Reading(_ORDERS[sign](float(text), float(condition.value)), seen)
+    return _compared(values[0], sign, condition.value, seen)
+
+
+def _compared(value: Any, sign: str, wanted: str, seen: str) -> Reading:
+    """The reading is unknown if the field could never have the wanted value, or if that is most likely misspelt."""
+    text = jsonpath.format_value(value).strip()
+    if sign in _ORDERS:
+        if not _NUMBER.fullmatch(text):
+            return Reading(None, f"{seen}, which is no number")
+        return Reading(_ORDERS[sign](float(text), float(wanted)), seen)
+    if isinstance(value, bool):
+        if (wanted := wanted.lower()) not in ("true", "false"):
+            return Reading(None, f"{seen}, and a flag is true or false")
+    elif isinstance(value, int | float):
+        if not _NUMBER.fullmatch(wanted):
+            return Reading(None, f"{seen}, and {wanted!r} is no number")
+        return Reading((Decimal(text) == Decimal(wanted)) == (sign == "="), seen)
+    elif text != wanted and text.lower() == wanted.lower():
+        return Reading(None, f"{seen}, which differs from {wanted!r} only in its capitals")
+    return Reading((text == wanted) == (sign == "="), seen)
+
+
+def impossible_field(condition: Condition, kind: Kind) -> str:
+    """Returns a sentence if the condition's path begins with a field that no object of the kind can have, or ""."""
+    names = jsonpath.leading_names(condition.where) if condition.predicate == BY_PATH else []
+    if names[:1] in ([], ["apiVersion"], ["kind"]):
+        return ""
+    if names[0] == "metadata":
+        missing = _missing_in_message("meta.ObjectMeta", names, 1)
+    elif kind.model is not None:
+        missing = _missing_in_schema(kind.model.node, names)
+    else:
+        missing = _missing_in_message(messages.known_message(kind.api_version, kind.kind), names, 0)
+    return f"a {kind.kind} has no field .{'.'.join(names[:missing])}" if missing else ""
+
+
+def _missing_in_schema(node: StructuralSchema, names: Sequence[str]) -> int:
+    """Returns how many of the names lead to the first one that is unknown, or 0 if none is."""
+    for count, name in enumerate(names, 1):
+        if (inner := node.properties.get(name) or node.additional) is None:
+            return 0 if node.preserve_unknown_fields or node.embedded else count
+        node = inner
+    return 0
+
+
+def _missing_in_message(message: str, names: Sequence[str], start: int) -> int:
+    for count, name in enumerate(names[start:], start + 1):
+        if message not in messages.rows():
+            return 0
+        if (field := messages.json_fields(message).get(name)) is None:
+            return count
+        message = "" if field.map else field.type
+    return 0

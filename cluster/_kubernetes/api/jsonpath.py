@@ -45,6 +45,15 @@ def parse(path: str) -> tuple[Step, ...]:
     return tuple(steps)
 
 
+def leading_names(path: str) -> list[str]:
+    """Returns the fields with which a path begins, up to its first index, filter or wildcard."""
+    text, names, at = path.strip().removeprefix("{").removeprefix("$"), [], 0
+    while (match := _STEP.match(text, at)) and match["name"]:
+        names.append(re.sub(r"\\(.)", r"\1", match["name"]))
+        at = match.end()
+    return names
+
+
 def _step(match: re.Match[str]) -> Step:
     found = match.groupdict()
     if found["name"] is not None:

@@ -78,7 +78,8 @@ def _parts(run: Run, holds: bool) -> dict[str, Run]:
 
 
 def explanation_lines(run: Run, verdict: Verdict) -> list[str]:
-    """Returns the explanation for the terminal. It is empty if the run holds and no violation was expected."""
+    """Returns the explanation for the terminal. If the run holds and no violation was expected, it has only the
+    webhooks that failed, since requests may have passed them unchecked."""
     if verdict.outcome == "holds" and all(result.finding.outcome == "ok" for result in verdict.results):
-        return []
+        return as_lines(webhooks(run))
     return as_lines(explain(run, verdict))

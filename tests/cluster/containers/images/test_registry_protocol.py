@@ -166,6 +166,11 @@ def test_redirects_that_lead_nowhere(mock, target, text):
         pulls(mock(redirect("/v2", target)).image)
 
 
+def test_a_redirect_without_a_target(mock):
+    with pytest.raises(UsageError, match="a redirect that has no Location"):
+        pulls(mock(lambda request: (307, {}, b"")).image)
+
+
 @pytest.mark.parametrize("part", ["/token", "manifests/1", "manifests/sha", *map(oci.digest_of, (CONFIG, LAYER))])
 def test_every_request_waits_and_tries_again(mock, pauses, part):
     left = [(429, {"Retry-After": "7"}, b""), (503, {}, b""), (429, {"Retry-After": "soon"}, b"")]

@@ -9,7 +9,7 @@ from cluster._base.errors import UsageError
 from cluster._experiments.checkers.registry import CHECKS, evaluate
 from cluster._experiments.execution import helm
 from cluster._experiments.execution.runner import simulate
-from cluster._experiments.report.explanation import explain
+from cluster._experiments.report.explanation import explain, explanation_lines
 from cluster._experiments.scenario import condition, files, object_condition, writer
 from cluster._experiments.scenario.parse_context import SHIPPED
 from cluster._experiments.scenario.reader import read
@@ -68,6 +68,11 @@ CONDITIONS = [
         (".status.absent != down", False),
         (".status.count >= 9", True),
         (".status.paused = false", True),
+        (".status.paused = False", True),
+        (".status.paused != no", None),
+        (".status.count = 10.0", True),
+        (".status.count != ten", None),
+        (".status.phase != 'Up in east'", None),
         (".status.paused", True),
         ('.status.conditions[?(@.type == "Synced")].status == False', True),
         (".status.conditions[*].status = True", None),
@@ -107,9 +112,16 @@ def writes(*texts):
         ("note/n has .spec.text = brief", "yes", "holds", ""),
         ("note/n has .spec.text = brief", "never", "violated", '.spec.text is "brief"'),
         ("note/n has .spec.text = other", "never", "holds", ""),
-        ("note/n has .spec.txet = brief", "never", "unknown", "it has no .spec.txet"),
-        ("note/n has no .spec.txet = brief", "yes", "unknown", "it has no .spec.txet"),
-        ("note/n has no .spec.more", "yes", "holds", ""),
+        ("note/n has .spec.txet = brief", "never", "unknown", "a Note has no field .spec.txet"),
+        ("note/n has no .spec.txet = brief", "yes", "unknown", "a Note has no field .spec.txet"),
+        ("note/n has no .status.words = 4", "yes", "unknown", "it has no .status.words"),
+        ("note/n has no .status.words", "yes", "holds", ""),
+        ("note/n has no .staus.words", "yes", "unknown", "a Note has no field .staus"),
+        ("note/n has .metadata.lables.a", "never", "unknown", "a Note has no field .metadata.lables"),
+        ("note/n has .metadata.labels.a", "never", "holds", ""),
+        ("node/worker-0 has .spec.taint[0]", "never", "unknown", "a Node has no field .spec.taint"),
+        ("node/worker-0 has .spec.taints[0].key", "never", "holds", ""),
+        ("nothing/n is gone", "yes", "unknown", "nothing"),
         ("note/n has condition Ready", "yes", "violated", "it has no conditions"),
         ("note/m has no condition Ready", "yes", "unknown", "there is no Note m"),
         ("nothing/n has condition Ready", "never", "unknown", "nothing"),
@@ -119,6 +131,26 @@ def test_a_wait_sees_every_state_of_a_custom_resource_and_no_misspelling_is_gree
     waiting = {"await": f"object {asked}", "expect": expect, "within": 1}
     _, verdict = play(NOTE, {"parallel": [waiting, {"sequence": [{"wait": 0.02}, *writes("brief", "last")]}]})
     assert (verdict.outcome, said in verdict.reason) == (outcome, True), verdict.reason
+
+
+def test_a_condition_that_holds_by_an_absence_says_what_there_is():
+    run, _ = play([], {"await": "object node/worker-0 has no condition Redy"})
+    assert [each.outcome for each in run.moments if "; it has only the conditions " in each.text] == ["ok"]
+
+
+@pytest.mark.parametrize(("name", "outcome"), [("lock", "holds"), ("lok", "unknown")])
+def test_a_misspelt_lease_is_not_one_without_a_holder(name, outcome):
+    assert play([lease("")], {"await": f"not holder:default/{name} exists", "within": 1})[1].outcome == outcome
+
+
+def test_a_webhook_that_fails_open_is_named_although_the_run_holds():
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["secrets"]}
+    hook = {"name": "a.example.com", "failurePolicy": "Ignore", "sideEffects": "None", "rules": [rule]}
+    hook |= {"admissionReviewVersions": ["v1"], "clientConfig": {"service": {"namespace": "default", "name": "a"}}}
+    hooks = thing("admissionregistration.k8s.io/v1", "ValidatingWebhookConfiguration", "a", webhooks=[hook])
+    run, verdict = play([hooks], {"wait": 1}, {"apply": {"object": thing("v1", "Secret", "s")}})
+    assert verdict.outcome == "holds"
+    assert "let 1 request pass unchecked" in " ".join(explanation_lines(run, verdict))
 
 
 def test_an_operator_that_did_not_really_run_is_not_blamed():
