@@ -7,12 +7,16 @@ import json
 import socket
 import ssl
 from collections.abc import Awaitable, Callable
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
 import pytest
 from aiohttp import web
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
 from cluster._kubernetes.apiserver.outbound.webhook_calls import WebhookEndpoint
 from cluster._kubernetes.apiserver.rest.webhook_client import MAX_RESPONSE_BYTES, WebhookClient
@@ -95,6 +99,60 @@ def test_a_certificate_of_another_authority_or_name(tmp_path: Path, ca: Certific
         called(
             server, lambda port: WebhookEndpoint("https://a.b.svc:443/", ("127.0.0.1", port), "a.b.svc", b"nonsense")
         )
+    assert server.asked == []
+
+
+def present_namesake(server: Server, folder: Path, ca: CertificateKeyPair, days: int = 1) -> None:
+    """Gives the server a certificate for a.b.svc that has the subject of `ca` and no key identifier."""
+    subject = x509.load_pem_x509_certificate(ca.cert).subject
+    own = create_ca("only its key is used", NOW, 1).key
+    key, signer = load_pem_private_key(own, None), load_pem_private_key(ca.key, None)
+    assert isinstance(key, ec.EllipticCurvePrivateKey)
+    assert isinstance(signer, ec.EllipticCurvePrivateKey)
+    times = NOW - timedelta(days=9), NOW + timedelta(days=days)
+    builder = x509.CertificateBuilder(subject, subject, key.public_key(), x509.random_serial_number(), *times)
+    builder = builder.add_extension(x509.SubjectAlternativeName([x509.DNSName("a.b.svc")]), critical=False)
+    (folder / "hook.pem").write_bytes(builder.sign(signer, hashes.SHA256()).public_bytes(Encoding.PEM) + own)
+    server.context.load_cert_chain(folder / "hook.pem")
+
+
+def test_a_certificate_with_the_subject_of_its_authority(tmp_path: Path, ca: CertificateKeyPair) -> None:
+    server = Server(tmp_path, ca, "a.b.svc")
+    impostor = create_ca("hooks", NOW, 1)
+
+    async def answer_and_close(_: web.BaseRequest) -> web.StreamResponse:
+        response = web.json_response(HEARD)
+        response.force_close()
+        return response
+
+    async def ask(port: int) -> None:
+        hooks = WebhookClient()
+        place = WebhookEndpoint("https://a.b.svc:443/", ("127.0.0.1", port), "a.b.svc", ca.cert)
+        try:
+            for _renewal in range(2):
+                present_namesake(server, tmp_path, ca)
+                assert [await hooks.call(place, {}, PATIENCE) for _ in range(2)] == [HEARD, HEARD]
+            present_namesake(server, tmp_path, impostor)
+            with pytest.raises(ValueError, match="failed to verify certificate"):
+                await hooks.call(place, {}, PATIENCE)
+        finally:
+            await hooks.close()
+
+    asyncio.run(server(answer_and_close, ask))
+    assert len(server.asked) == 4
+
+
+@pytest.mark.parametrize("defect", ["another name", "expired", "expired authority", "no authority"])
+def test_such_a_certificate_is_still_verified(tmp_path: Path, ca: CertificateKeyPair, defect: str) -> None:
+    server = Server(tmp_path, ca, "a.b.svc")
+    signer = {
+        "expired authority": create_ca("hooks", NOW - timedelta(days=3), 1),
+        "no authority": issue_certificate(ca, Subject("a server"), NOW, 1, ("c.d.svc",)),
+    }.get(defect, ca)
+    present_namesake(server, tmp_path, signer, days=-1 if defect == "expired" else 1)
+    name = "c.d.svc" if defect == "another name" else "a.b.svc"
+    with pytest.raises(ValueError, match="failed to verify certificate"):
+        called(server, lambda port: WebhookEndpoint(f"https://{name}:443/", ("127.0.0.1", port), name, signer.cert))
     assert server.asked == []
 
 

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from ipaddress import ip_address
@@ -131,6 +132,33 @@ def defect_of(pair: CertificateKeyPair, ca: bytes = b"") -> str:
     except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
         return "it is not signed by the cluster's authority" if ca else "the certificate is damaged"
     return ""
+
+
+def is_signed_by_bundle(pem: bytes, bundle: bytes, now: datetime) -> bool:
+    """Returns whether an authority in `bundle` has directly signed the certificate, and may sign servers' at `now`."""
+    try:
+        cert, authorities = x509.load_pem_x509_certificate(pem), x509.load_pem_x509_certificates(bundle)
+    except (ValueError, x509.InvalidVersion):
+        return False
+    for authority in authorities:
+        with suppress(ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm, x509.DuplicateExtension):
+            cert.verify_directly_issued_by(authority)
+            if _may_sign_for_servers(authority, now):
+                return True
+    return False
+
+
+def _may_sign_for_servers(authority: x509.Certificate, now: datetime) -> bool:
+    is_ca = False
+    for extension in authority.extensions:
+        match extension.value:
+            case x509.BasicConstraints(ca=True):
+                is_ca = True
+            case x509.KeyUsage(key_cert_sign=False) | x509.NameConstraints():  # no caller checks such constraints
+                return False
+            case x509.ExtendedKeyUsage() as usages if ExtendedKeyUsageOID.SERVER_AUTH not in usages:
+                return False
+    return is_ca and authority.not_valid_before_utc <= now <= authority.not_valid_after_utc
 
 
 def _private_key(pem: bytes) -> PrivateKeyTypes | None:

@@ -9,7 +9,9 @@ import socket
 import ssl
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
+from dataclasses import replace
+from datetime import UTC, datetime
 from functools import lru_cache, partial
 from pathlib import Path
 
@@ -17,6 +19,7 @@ from cluster._base.address_plan import is_private
 from cluster._kubernetes.apiserver.outbound import messages
 from cluster._kubernetes.apiserver.outbound.backends import Backend, CallFailed, Tls, is_cluster_address
 from cluster._kubernetes.apiserver.outbound.messages import CHUNKED, SWITCHING_PROTOCOLS, Headers, Request, Response
+from cluster._kubernetes.pki.ca import is_signed_by_bundle
 from cluster._world.proc.layout import NETWORK_SOCKET
 from cluster._world.proc.network.client import connect_as_host
 
@@ -25,6 +28,13 @@ MAX_CALLS = 500
 """One server may have this many open calls, so that one that hangs cannot use up the apiserver's descriptors."""
 MAX_IDLE, IDLE_SECONDS = 25, 90.0
 """This many connections to one server are kept open for this long, as in client-go."""
+MAX_NAMESAKES = 128
+"""This many certificates that have their authority's name are remembered. Another one costs two more handshakes."""
+_DEPTH_ZERO_SELF_SIGNED_CERT = 18
+
+
+class _SeemsSelfSigned(CallFailed):
+    """OpenSSL has refused the server's certificate as self-signed, which it decides without checking the signature."""
 
 
 class Transport:
@@ -38,6 +48,8 @@ class Transport:
         self._own_ip, self._host, self._pki = own_ip, host, pki
         self._idle: dict[Backend, dict[_Connection, asyncio.Task[None]]] = {}
         self._calls: Counter[Backend] = Counter()
+        self._namesakes: dict[Backend, bytes] = {}
+        """The certificate (PEM) of each server that has the same subject as its authority."""
 
     async def send(self, backend: Backend, request: Request) -> Response:
         """Returns the response once its head is there. Raises CallFailed."""
@@ -105,7 +117,39 @@ class Transport:
     # ── new connections ──────────────────────────────────────────────────────────────────────────────────────
 
     async def _open(self, backend: Backend) -> _Connection:
-        context = _tls_context(backend.tls, self._pki) if backend.tls else None
+        """Connects, and accepts a certificate that has its authority's subject and no key identifier, as Go does.
+
+        Knative's webhooks make such certificates, and OpenSSL takes them for self-signed. So we check the signature
+        ourselves, and then let OpenSSL trust that one certificate. It still checks the name, dates and usage."""
+        tls = backend.tls
+        if tls is None or not tls.ca:
+            return await self._connect(backend, tls)
+        known = self._namesakes.get(backend)
+        if known and is_signed_by_bundle(known, tls.ca, datetime.now(UTC)):
+            try:
+                return await self._connect(backend, replace(tls, ca=known))
+            except CallFailed as error:
+                if error.reason != "tls":  # otherwise the server may have renewed its certificate
+                    raise
+        self._namesakes.pop(backend, None)
+        try:
+            return await self._connect(backend, tls)
+        except _SeemsSelfSigned:
+            shown = await self._fetch_certificate(backend, tls)
+            if not is_signed_by_bundle(shown, tls.ca, datetime.now(UTC)):
+                raise
+        if len(self._namesakes) >= MAX_NAMESAKES:
+            del self._namesakes[next(iter(self._namesakes))]
+        self._namesakes[backend] = shown
+        return await self._connect(backend, replace(tls, ca=shown))
+
+    async def _fetch_certificate(self, backend: Backend, tls: Tls) -> bytes:
+        """Returns the server's certificate, from an unverified connection that carries no request."""
+        with closing(await self._connect(backend, replace(tls, name=""))) as connection:
+            return connection.certificate
+
+    async def _connect(self, backend: Backend, tls: Tls | None) -> _Connection:
+        context = _tls_context(tls, self._pki) if tls else None
         try:
             sock = await self.dial(backend)
         except (socket.gaierror, UnicodeError):
@@ -154,6 +198,13 @@ class _Connection:
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._reader, self._writer = reader, writer
+
+    @property
+    def certificate(self) -> bytes:
+        """The server's certificate as PEM, or b"" if the connection has ended already."""
+        session = self._writer.get_extra_info("ssl_object")
+        der = session.getpeercert(binary_form=True) if session else None
+        return ssl.DER_cert_to_PEM_cert(der).encode() if der else b""
 
     async def read(self, size: int) -> bytes:
         with _as_failed_call():
@@ -270,7 +321,8 @@ def _as_failed_call() -> Iterator[None]:
     try:
         yield
     except ssl.SSLCertVerificationError as error:
-        raise CallFailed("tls", f"tls: failed to verify certificate: x509: {error.verify_message}") from None
+        failure = _SeemsSelfSigned if error.verify_code == _DEPTH_ZERO_SELF_SIGNED_CERT else CallFailed
+        raise failure("tls", f"tls: failed to verify certificate: x509: {error.verify_message}") from None
     except ssl.SSLError as error:
         raise CallFailed("tls", f"tls: {str(error.reason or error).lower().replace('_', ' ')}") from None
     except asyncio.LimitOverrunError:
