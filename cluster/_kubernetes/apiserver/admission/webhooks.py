@@ -157,12 +157,14 @@ def apply_response(hook: Webhook, uid: str, answer: Any, review: Review) -> None
 
 
 def _apply_patch(review: Review, patch: str) -> None:
-    if review.obj is None:
-        raise ValueError("webhook returned a patch of an object that is being deleted")
     try:
         operations = json.loads(base64.b64decode(patch, validate=True))
     except (binascii.Error, ValueError, TypeError, RecursionError) as error:
         raise ValueError(f"the patch cannot be read: {error}") from None
+    if operations in (None, []):  # a webhook in Go that has nothing to change may encode its empty list as null
+        return
+    if review.obj is None:
+        raise ValueError("webhook returned a patch of an object that is being deleted")
     try:
         new = apply(review.obj, operations, "json")
     except StatusError as error:

@@ -196,6 +196,19 @@ def test_invalid_webhook_responses(response: Object, message: str) -> None:
     standing(scenario, caller=hooks.call)
 
 
+@pytest.mark.parametrize("text", [b"null", b"[]"])
+def test_a_patch_without_operations_changes_nothing(text: bytes) -> None:
+    hooks = Hooks(idle=lambda _: {**patch(), "patch": base64.b64encode(text).decode()})
+
+    async def scenario(counter: Counter) -> None:
+        await register(counter, "MutatingWebhookConfiguration", "idle", rules=[{**RULE, "operations": ["*"]}])
+        assert (await counter.ask("POST", MAPS, config_map("a"))).status == 201
+        assert (await counter.ask("DELETE", f"{MAPS}/a")).status == 200
+        assert [request["operation"] for _, request in hooks.asked] == ["CREATE", "DELETE"]
+
+    standing(scenario, caller=hooks.call)
+
+
 def test_a_policy_on_bus_and_https_and_in_a_dry_run() -> None:
     async def scenario(counter: Counter) -> None:
         spec = {
