@@ -51,6 +51,7 @@ class PodVolumes:
         self._tokens: dict[TokenRequest, Token] = {}
         self._reported: dict[str, float] = {}
         self._tasks: list[asyncio.Task[None]] = []
+        self._outdated: asyncio.Event | None = None
 
     def start(self) -> None:
         worker = self._worker
@@ -69,6 +70,13 @@ class PodVolumes:
             if limit and quantity.parse(limit) > 0:
                 self._tasks.append(self._context.spawn(self._enforce_limit(volume["name"], limit)))
 
+    def observe(self, before: Object, pod: Object) -> None:
+        """Refreshes the files at once if the pod's labels or annotations have changed, as Kubernetes' kubelet does.
+
+        Tekton relies on that: it starts a step by an annotation that the step reads from a downwardAPI volume."""
+        if self._outdated and any(read(before) != read(pod) for read in (meta.labels_of, meta.annotations_of)):
+            self._outdated.set()
+
     def unmount(self) -> None:
         """Call it when no container runs, and none will."""
         if not self._tasks:
@@ -84,7 +92,9 @@ class PodVolumes:
         context, worker, failures = self._context, self._worker, 0
         timing, clock = context.config.timing, context.host.clock
         patience = clock.monotonic() + timing.volume_wait
+        outdated = self._outdated = asyncio.Event()
         while True:
+            outdated.clear()
             problems, unattached = await self._set_up_all()
             if unattached and clock.monotonic() >= patience:
                 patience = clock.monotonic() + timing.volume_wait
@@ -101,7 +111,9 @@ class PodVolumes:
                 worker.schedule_sync()
             if complete:
                 await self._finish_resizes()
-                await asyncio.sleep(timing.volume_refresh)
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(timing.volume_refresh):
+                        await outdated.wait()
             elif problems or not unattached:
                 failures += 1
                 await asyncio.sleep(context.rules.settle.delay(failures))

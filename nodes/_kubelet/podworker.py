@@ -94,6 +94,7 @@ class PodWorker:
             if self._context.config.packed:
                 share_parts(self._status, pod.get("status") or {})
             before = self.view()
+            self._volumes.observe(self.pod, pod)
             self.pod = self._resizer.observe(pod)
             self._status_manager.observe(pod)
             if self._resizer.settled and _unversioned(self.view()) == _unversioned(before):

@@ -194,6 +194,20 @@ def test_files_wait_for_their_sources_and_follow_them(run, tmp_path):
         assert pod_ready(c.get("Pod", "p"))
 
 
+@pytest.mark.parametrize("field", ["annotations", "labels"])
+def test_a_change_of_the_pod_reaches_its_files_at_once(run, tmp_path, field):
+    item = {"path": "turn", "fieldRef": {"fieldPath": f"metadata.{field}['turn']"}}
+
+    @run
+    async def scenario(c):
+        await create(c, mounting("p", {"downwardAPI": {"items": [item]}}))
+        file = folder(tmp_path, await runs(c, "p")) / "turn"
+        for turn in "123":
+            await c.patch("Pod", "p", {"metadata": {field: {"turn": turn}}})
+            await asyncio.sleep(0.2)
+            assert file.read_text() == turn
+
+
 def test_a_pod_over_its_size_limit_is_evicted(run, tmp_path):
     @run
     async def scenario(c):
