@@ -220,7 +220,14 @@ def check_apply_configuration(kind: Kind, config: Object, subresource: str = "")
 def _check_custom(model: CustomResourceSchema, config: Object, errors: Errors) -> None:
     for path in model.unknown_fields(config):
         errors.add((ROOT, path), UNKNOWN_FIELD, "unknown field")
-    model.validate(model.prune(config), errors)
+    model.validate(_without_null_fields(model.prune(config)), errors)
+
+
+def _without_null_fields(value: Any) -> Any:
+    """An applied null fits every type. Go's clients send one for each empty list that lacks `omitempty`."""
+    if isinstance(value, dict):
+        return {name: _without_null_fields(item) for name, item in value.items() if item is not None}
+    return [_without_null_fields(item) for item in value] if isinstance(value, list) else value
 
 
 def apply_configuration(kind: Kind, old: Object, config: Object, manager: Manager, *, force: bool) -> PreparedWrite:

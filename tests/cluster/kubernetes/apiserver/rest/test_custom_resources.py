@@ -167,6 +167,23 @@ def test_apply_merges_lists_by_the_schemas_keys() -> None:
     browse(scenario)
 
 
+def test_apply_takes_null_for_a_field_of_any_type() -> None:
+    async def scenario(browser: Browser) -> None:
+        await define(browser, definition())
+
+        async def apply(path: str, body: Object) -> Object:
+            return await browser.ask("PATCH", f"{HERE}/{path}", body, {"fieldManager": path}, content_type=APPLY)
+
+        assert "parts" not in (await apply("a", widget("a", parts=None)))["spec"]
+        spec = (await apply("a", widget("a", parts=[{"name": "x", "count": None}])))["spec"]
+        assert spec["parts"] == [{"name": "x", "count": 1}]
+        reported = await apply("a/status", {**widget("a"), "spec": {"parts": None}, "status": {"made": 1}})
+        assert (reported["spec"], reported["status"]) == (spec, {"made": 1})
+        assert (await apply("a", widget("a", parts="x")))["code"] == 400
+
+    browse(scenario)
+
+
 def test_cel_validation_rules() -> None:
     async def scenario(browser: Browser) -> None:
         schema = copy.deepcopy(SCHEMA)
