@@ -138,7 +138,7 @@ def apply_response(hook: Webhook, uid: str, answer: Any, review: Review) -> None
         )
     if strict and response.get("uid") != uid:
         raise ValueError(f'expected response.uid="{uid}", got "{response.get("uid")}"')
-    for field, form in (("warnings", list), ("auditAnnotations", dict)):
+    for field, form in (("allowed", bool), ("status", dict), ("warnings", list), ("auditAnnotations", dict)):
         if not isinstance(response.get(field) or form(), form):
             raise ValueError(f"response.{field} has the wrong type")
     for warning in (response.get("warnings") or ())[:MAX_WARNINGS]:

@@ -178,6 +178,8 @@ def test_reinvocation_after_another_webhook_changed_the_object() -> None:
 
 BAD: tuple[tuple[Object, str], ...] = (
     ({"uid": "other", "allowed": True}, "expected response.uid="),
+    ({"allowed": "false"}, "response.allowed has the wrong type"),
+    ({"allowed": False, "status": "no"}, "response.status has the wrong type"),
     ({"allowed": True, "patch": "!!"}, 'response.patchType is not "JSONPatch"'),
     ({"allowed": True, "patch": "!!", "patchType": "JSONPatch"}, "the patch cannot be read"),
     (patch({"op": "remove", "path": "/nothing"}), "the patch cannot be applied"),
