@@ -6,29 +6,49 @@ gRPC needs: no server push, no priorities, uncompressed request headers; `hpack`
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import NamedTuple
 
 from hpack import Decoder
 from hpack.exceptions import HPACKError
 
-PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
-DATA, HEADERS, PRIORITY, RST_STREAM, SETTINGS, PUSH_PROMISE, PING, GOAWAY, WINDOW_UPDATE, CONTINUATION = range(10)
-END_STREAM, ACK, END_HEADERS, PADDED, PRIORITIZED = 0x1, 0x1, 0x4, 0x8, 0x20
-SET_PUSH, SET_WINDOW, SET_FRAME = 2, 4, 5
-REFUSED_STREAM, CANCEL = 7, 8
-DEFAULT_WINDOW, DEFAULT_FRAME = 65535, 16384
+from cluster._base.http2 import (
+    ACK,
+    CANCEL,
+    CONTINUATION,
+    DATA,
+    DEFAULT_FRAME,
+    DEFAULT_WINDOW,
+    END_HEADERS,
+    END_STREAM,
+    GOAWAY,
+    HEADERS,
+    PING,
+    PREFACE,
+    PRIORITIZED,
+    PUSH_PROMISE,
+    RST_STREAM,
+    SET_FRAME,
+    SET_PUSH,
+    SET_WINDOW,
+    SETTINGS,
+    WINDOW_UPDATE,
+    frame,
+    number_in,
+    settings_frame,
+    unpadded,
+)
+from cluster._base.http2 import PADDED as PADDED
+from cluster._base.http2 import PRIORITY as PRIORITY
+from cluster._base.http2 import REFUSED_STREAM as REFUSED_STREAM
+from cluster._base.http2 import Header as Header
+from cluster._base.http2 import ProtocolError as ProtocolError
+from cluster._base.http2 import header_block as header_block
+
 WINDOW = 4 << 20
 """The receive window of a stream in bytes. That of the connection is four times as large."""
 MAX_HEADERS = 1 << 18
 LAST_STREAM = 1 << 30
-
-Header = tuple[bytes, bytes]
-
-
-class ProtocolError(Exception):
-    """The server violates HTTP/2. The connection has to be closed."""
 
 
 class Headers(NamedTuple):
@@ -79,29 +99,6 @@ class _Stream:
     """Bytes read since the last WINDOW_UPDATE."""
 
 
-def header_block(headers: Iterable[Header]) -> bytes:
-    """Encode headers as literals without indexing (RFC 7541 6.2.2). The result can be reused, as it depends on no
-    state."""
-    return b"".join(b"\0" + _text(name) + _text(value) for name, value in headers)
-
-
-def _text(text: bytes) -> bytes:
-    size = len(text)
-    if size < 127:
-        return bytes((size,)) + text
-    size -= 127
-    out = bytearray(b"\x7f")
-    while size > 127:
-        out.append(size & 127 | 128)
-        size >>= 7
-    out.append(size)
-    return bytes(out) + text
-
-
-def _frame(kind: int, flags: int, stream: int, payload: bytes) -> bytes:
-    return len(payload).to_bytes(3, "big") + bytes((kind, flags)) + stream.to_bytes(4, "big") + payload
-
-
 class Connection:
     def __init__(self) -> None:
         self.going_away = False
@@ -117,10 +114,7 @@ class Connection:
         self._known_blocks: dict[bytes, tuple[Header, ...]] = {}
         self._block: tuple[int, int, bytearray] | None = None
         self._received = 0
-        settings = b"".join(
-            key.to_bytes(2, "big") + value.to_bytes(4, "big") for key, value in ((SET_PUSH, 0), (SET_WINDOW, WINDOW))
-        )
-        self._out += _frame(SETTINGS, 0, 0, settings)
+        self._out += settings_frame((SET_PUSH, 0), (SET_WINDOW, WINDOW))
         self._update_window(0, 4 * WINDOW - DEFAULT_WINDOW)
 
     def outgoing(self) -> bytes:
@@ -140,7 +134,7 @@ class Connection:
         if self._next_stream > LAST_STREAM:
             self.going_away = True
         self._streams[number] = _Stream(self._initial_window, bytearray())
-        self._out += _frame(HEADERS, END_HEADERS, number, block)
+        self._out += frame(HEADERS, END_HEADERS, number, block)
         return number
 
     def send(self, number: int, data: bytes, end: bool = False) -> None:
@@ -158,11 +152,11 @@ class Connection:
     def reset(self, number: int, code: int = CANCEL) -> None:
         """Cancel a stream."""
         if self._streams.pop(number, None) is not None:
-            self._out += _frame(RST_STREAM, 0, number, code.to_bytes(4, "big"))
+            self._out += frame(RST_STREAM, 0, number, code.to_bytes(4, "big"))
 
     def ping(self, payload: bytes) -> None:
         """`payload`: 8 bytes, which the `Pong` returns."""
-        self._out += _frame(PING, 0, 0, payload)
+        self._out += frame(PING, 0, 0, payload)
 
     def consumed(self, number: int, credit: int) -> None:
         """Extend the stream's receive window after `credit` bytes were read."""
@@ -175,7 +169,7 @@ class Connection:
             stream.consumed = 0
 
     def _update_window(self, number: int, size: int) -> None:
-        self._out += _frame(WINDOW_UPDATE, 0, number, size.to_bytes(4, "big"))
+        self._out += frame(WINDOW_UPDATE, 0, number, size.to_bytes(4, "big"))
 
     def _send_pending(self, number: int, stream: _Stream) -> None:
         while stream.pending and (room := min(self._window, stream.window, self._max_frame)) > 0:
@@ -184,10 +178,10 @@ class Connection:
             self._window -= len(part)
             stream.window -= len(part)
             stream.ended = stream.ending and not stream.pending
-            self._out += _frame(DATA, END_STREAM if stream.ended else 0, number, part)
+            self._out += frame(DATA, END_STREAM if stream.ended else 0, number, part)
         if stream.ending and not stream.ended and not stream.pending:
             stream.ended = True
-            self._out += _frame(DATA, END_STREAM, number, b"")
+            self._out += frame(DATA, END_STREAM, number, b"")
 
     def _send_all_pending(self) -> None:
         for number, stream in self._streams.items():
@@ -222,7 +216,7 @@ class Connection:
         if kind == DATA:
             self._data(flags, number, payload, events)
         elif kind == HEADERS:
-            body = _unpadded(flags, payload)
+            body = unpadded(flags, payload)
             self._block = (number, flags, bytearray(body[5:] if flags & PRIORITIZED else body))
             self._headers(flags, events)
         elif kind == CONTINUATION:
@@ -232,7 +226,7 @@ class Connection:
             self._headers(flags, events)
         elif kind == RST_STREAM:
             if self._streams.pop(number, None) is not None:
-                events.append(Reset(number, _number(payload, 4)))
+                events.append(Reset(number, number_in(payload)))
         elif kind == SETTINGS:
             if not flags & ACK:
                 self._settings(payload)
@@ -242,13 +236,13 @@ class Connection:
             if flags & ACK:
                 events.append(Pong(payload))
             else:
-                self._out += _frame(PING, ACK, 0, payload)
+                self._out += frame(PING, ACK, 0, payload)
         elif kind == GOAWAY:
             self.going_away = True
-            last, code = _number(payload[:4], 4) & 0x7FFFFFFF, _number(payload[4:8], 4)
+            last, code = number_in(payload[:4]) & 0x7FFFFFFF, number_in(payload[4:8])
             events.append(GoAway(last, code, payload[8:].decode("utf-8", "replace")))
         elif kind == WINDOW_UPDATE:
-            self._window_updated(number, _number(payload, 4) & 0x7FFFFFFF)
+            self._window_updated(number, number_in(payload) & 0x7FFFFFFF)
 
     def _data(self, flags: int, number: int, payload: bytes, events: list[Event]) -> None:
         size = len(payload)
@@ -261,7 +255,7 @@ class Connection:
         ended = bool(flags & END_STREAM)
         if ended:
             del self._streams[number]
-        events.append(Data(number, _unpadded(flags, payload), ended, size))
+        events.append(Data(number, unpadded(flags, payload), ended, size))
 
     def _headers(self, flags: int, events: list[Event]) -> None:
         assert self._block is not None
@@ -304,7 +298,7 @@ class Connection:
                 self._initial_window = value
             elif key == SET_FRAME:
                 self._max_frame = value
-        self._out += _frame(SETTINGS, ACK, 0, b"")
+        self._out += frame(SETTINGS, ACK, 0, b"")
         self._send_all_pending()
 
     def _window_updated(self, number: int, size: int) -> None:
@@ -314,17 +308,3 @@ class Connection:
         elif (stream := self._streams.get(number)) is not None:
             stream.window += size
             self._send_pending(number, stream)
-
-
-def _unpadded(flags: int, payload: bytes) -> bytes:
-    if not flags & PADDED:
-        return payload
-    if not payload or payload[0] >= len(payload):
-        raise ProtocolError("more padding than payload")
-    return payload[1 : len(payload) - payload[0]]
-
-
-def _number(payload: bytes, size: int) -> int:
-    if len(payload) != size:
-        raise ProtocolError("a frame of the wrong size")
-    return int.from_bytes(payload, "big")

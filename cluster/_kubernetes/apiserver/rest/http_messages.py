@@ -69,6 +69,11 @@ def error_response(error: StatusError) -> HttpResponse:
     )
 
 
+def failure_response(error: BaseException | None) -> HttpResponse:
+    """Returns the answer to a request whose handler has a bug."""
+    return error_response(StatusError("InternalError", f"the request could not be served: {type(error).__name__}"))
+
+
 def warning_headers(texts: Sequence[str]) -> Mapping[str, str]:
     """The header Warning (RFC 7234). The texts may quote the client, so control characters are replaced."""
     short = [text[:MAX_WARNING_LENGTH].translate(_CONTROL) for text in texts[:MAX_WARNINGS]]

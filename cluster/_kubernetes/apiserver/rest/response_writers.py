@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import socket
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 
 from aiohttp import WSCloseCode, WSMsgType, web
@@ -20,7 +20,7 @@ from cluster._kubernetes.apiserver.rest.http_messages import (
     StreamingResponse,
     error_response,
 )
-from cluster._kubernetes.apiserver.rest.simple_http import CACHE_CONTROL, MAX_UNCOMPRESSED, ending
+from cluster._kubernetes.apiserver.rest.simple_http import CACHE_CONTROL, MAX_UNCOMPRESSED, body_parts
 from cluster._kubernetes.apiserver.rest.streaming import websocket
 
 MAX_BUFFERED_BYTES = 16 << 20
@@ -42,26 +42,23 @@ TrackTask = Callable[[Awaitable[None]], asyncio.Future[None]]
 
 
 def build_response(answer: HttpResponse, request: web.BaseRequest) -> web.Response:
-    body = answer.body + b"".join(answer.chunks or ()) + ending(answer)
-    response = web.Response(status=answer.status, body=body, headers=_headers(answer))
-    if len(body) > MAX_UNCOMPRESSED and "gzip" in request.headers.get("Accept-Encoding", ""):
-        response.enable_compression(web.ContentCoding.gzip)
-    return response
+    is_long = answer.chunks is not None or len(answer.body) > MAX_UNCOMPRESSED
+    headers, parts = body_parts(answer, request.headers.get("Accept-Encoding", "") if is_long else "")
+    return web.Response(status=answer.status, body=b"".join(parts), headers=_headers(answer, headers))
 
 
 async def write_chunked(request: web.BaseRequest, answer: HttpResponse) -> web.StreamResponse:
     """A long response in chunks, with other requests in between. A client that does not read is disconnected."""
-    response = web.StreamResponse(status=answer.status, headers=_headers(answer))
+    headers, parts = body_parts(answer, request.headers.get("Accept-Encoding", ""))
+    response = web.StreamResponse(status=answer.status, headers=_headers(answer, headers))
     response.enable_chunked_encoding()
-    if "gzip" in request.headers.get("Accept-Encoding", ""):
-        response.enable_compression(web.ContentCoding.gzip)
     try:
         await response.prepare(request)
-        for part in answer.chunks or ():
+        for part in parts:
             async with asyncio.timeout(WRITE_TIMEOUT):
                 await response.write(part)
             await asyncio.sleep(0)
-        await response.write_eof(ending(answer))
+        await response.write_eof()
     except ConnectionError:
         pass  # the client has left
     except TimeoutError:
@@ -69,8 +66,8 @@ async def write_chunked(request: web.BaseRequest, answer: HttpResponse) -> web.S
     return response
 
 
-def _headers(answer: HttpResponse) -> dict[str, str]:
-    return {"Content-Type": answer.content_type, "Cache-Control": CACHE_CONTROL, **answer.headers}
+def _headers(answer: HttpResponse, further: Mapping[str, str]) -> dict[str, str]:
+    return {"Content-Type": answer.content_type, "Cache-Control": CACHE_CONTROL, **further}
 
 
 def _abort_connection(request: web.BaseRequest) -> None:
@@ -78,10 +75,11 @@ def _abort_connection(request: web.BaseRequest) -> None:
         request.transport.abort()
 
 
-def _enable_keepalive(request: web.BaseRequest) -> None:
+def enable_keepalive(transport: asyncio.BaseTransport | None) -> None:
     """Let the system probe an idle connection."""
-    end = None if request.transport is None else request.transport.get_extra_info("socket")
+    end = None if transport is None else transport.get_extra_info("socket")
     if end is not None:
+        end.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
         for option, value in KEEPALIVE_OPTIONS.items():
             end.setsockopt(socket.IPPROTO_TCP, option, value)
 
@@ -106,7 +104,7 @@ async def write_stream(request: web.BaseRequest, source: StreamingResponse, trac
     except ConnectionError:
         await abandon(source)
         return response
-    _enable_keepalive(request)
+    enable_keepalive(request.transport)
     buffer = _SendBuffer()
     work = track(source.run(buffer.write))
     work.add_done_callback(lambda _: buffer.close())
@@ -142,7 +140,7 @@ async def write_forwarded(request: web.BaseRequest, source: ForwardedResponse, t
     except ConnectionError:
         await abandon(source)
         return response
-    _enable_keepalive(request)
+    enable_keepalive(request.transport)
     work = asyncio.ensure_future(_forward(source, client))
     try:
         await asyncio.sleep(0)  # work that is cancelled before its first step would not close the server's connection

@@ -21,6 +21,7 @@ from cluster._kubernetes.apiserver.config import HttpsConfig
 from cluster._kubernetes.apiserver.outbound.messages import SWITCHING_PROTOCOLS
 from cluster._kubernetes.apiserver.rest import response_writers
 from cluster._kubernetes.apiserver.rest.handlers import Handlers
+from cluster._kubernetes.apiserver.rest.http2 import connection as http2
 from cluster._kubernetes.apiserver.rest.http_messages import (
     ByteTunnel,
     ChannelSession,
@@ -28,6 +29,7 @@ from cluster._kubernetes.apiserver.rest.http_messages import (
     HttpRequest,
     HttpResponse,
     error_response,
+    failure_response,
 )
 from cluster._kubernetes.apiserver.rest.request_metrics import InstrumentedHandlers, RequestMetrics, metrics_renderer
 from cluster._kubernetes.apiserver.rest.serialization import bodies
@@ -102,6 +104,8 @@ def tls_context(config: HttpsConfig) -> ssl.SSLContext | None:
         return None
     made = AlertFlushingSSLContext(ssl.PROTOCOL_TLS_SERVER)
     made.minimum_version = ssl.TLSVersion.TLSv1_2
+    made.set_alpn_protocols([http2.PROTOCOL, "http/1.1"])
+    made.num_tickets = 0  # client-go resumes no session, and with a client's certificate they take half of a handshake
     made.load_cert_chain(config.cert, config.key)
     if config.client_ca:
         made.load_verify_locations(config.client_ca)
@@ -171,22 +175,36 @@ class _ConnectionHandler(web.RequestHandler):
         self, request: web.BaseRequest, status: int = 500, exc: BaseException | None = None, message: str | None = None
     ) -> web.StreamResponse:
         if status < 500:
-            error = StatusError("BadRequest", f"this is not valid HTTP: {' '.join(str(message).split())[:300]}")
+            text = f"this is not valid HTTP: {' '.join(str(message).split())[:300]}"
+            answer = error_response(StatusError("BadRequest", text))
         else:
             super().handle_error(request, status, exc, message)  # which logs it
-            error = StatusError("InternalError", f"the request could not be served: {type(exc).__name__}")
-        response = response_writers.build_response(error_response(error), request)
+            answer = failure_response(exc)
+        response = response_writers.build_response(answer, request)
         response.force_close()
         return response
 
 
+class _NewConnection(asyncio.Protocol):
+    """Gives a connection to the protocol that the client has chosen. One of HTTP/1.1 begins as a simple one."""
+
+    def __init__(self, server: _HttpServer) -> None:
+        self._server = server
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        tls, server = transport.get_extra_info("ssl_object"), self._server
+        is_http2 = tls is not None and tls.selected_alpn_protocol() == http2.PROTOCOL
+        protocol = http2.Http2Connection(server.multiplexed) if is_http2 else SimpleConnection(server.simple)
+        transport.set_protocol(protocol)
+        protocol.connection_made(transport)
+
+
 class _HttpServer(web.Server):
-    """Each connection begins as a simple one."""
-
     simple: SimpleServer
+    multiplexed: http2.Http2Server
 
-    def __call__(self) -> SimpleConnection:  # type: ignore[override]
-        return SimpleConnection(self.simple)
+    def __call__(self) -> _NewConnection:  # type: ignore[override]
+        return _NewConnection(self)
 
     def general(self, outcome: Outcome | None) -> _ConnectionHandler:
         handler = _ConnectionHandler(self, loop=self._loop, **self._kwargs)
@@ -257,6 +275,8 @@ class HttpsServer:
             max_field_size=MAX_HEAD_BYTES,
         )
         server.simple = SimpleServer(self._handlers.handle, server.general, HEADER_TIMEOUT, IDLE_TIMEOUT)
+        timeouts = BODY_TIMEOUT, response_writers.WRITE_TIMEOUT, IDLE_TIMEOUT
+        server.multiplexed = http2.Http2Server(self._handlers.handle, MAX_HEAD_BYTES, *timeouts)
         runner = web.ServerRunner(server, shutdown_timeout=SHUTDOWN_TIMEOUT)
         await runner.setup()
         config = self._config
@@ -268,7 +288,8 @@ class HttpsServer:
             await site.stop()
             server.pre_shutdown()
         finally:
-            await server.simple.shut_down(SHUTDOWN_TIMEOUT)  # first, since these may still hand over their answers
+            # These come first, since a simple connection may still hand over its answer.
+            await asyncio.gather(*(each.shut_down(SHUTDOWN_TIMEOUT) for each in (server.simple, server.multiplexed)))
             await runner.cleanup()
 
     async def _serve(self, request: web.BaseRequest) -> web.StreamResponse:
@@ -302,10 +323,8 @@ class HttpsServer:
 
 async def _read_request(request: web.BaseRequest) -> HttpRequest:
     """The whole request. TooLarge before more than the limit is read."""
-    limit = bodies.MAX_BODY_BYTES
-    if (request.content_length or 0) > limit:
-        raise StatusError("TooLarge", f"Request entity too large: limit is {limit}")
-    body = await _read_body(request, limit) if request.can_read_body else b""
+    bodies.check_size(request.content_length or 0)
+    body = await _read_body(request) if request.can_read_body else b""
     url = request.rel_url
     query: dict[str, str] = {}
     values: dict[str, list[str]] = {}
@@ -323,19 +342,18 @@ async def _read_request(request: web.BaseRequest) -> HttpRequest:
     )
 
 
-async def _read_body(request: web.BaseRequest, limit: int) -> bytes:
+async def _read_body(request: web.BaseRequest) -> bytes:
     parts, size = [], 0
     try:
-        if request.content.is_eof() and 0 < (request.content_length or 0) <= limit:
+        if request.content.is_eof() and request.content_length:
             return request.content.read_nowait()  # it arrived together with the head
         async with asyncio.timeout(BODY_TIMEOUT):
             async for part in request.content.iter_any():
                 size += len(part)
-                if size > limit:
-                    raise StatusError("TooLarge", f"Request entity too large: limit is {limit}")
+                bodies.check_size(size)
                 parts.append(part)
     except TimeoutError:
-        raise StatusError("BadRequest", f"the body did not come within {BODY_TIMEOUT:g} seconds") from None
+        raise bodies.too_slow(BODY_TIMEOUT) from None
     except (BadHttpMessage, RequestPayloadError) as error:
         raise StatusError("BadRequest", f"the body cannot be read: {error}") from None
     return b"".join(parts)

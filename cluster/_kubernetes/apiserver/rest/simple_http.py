@@ -7,9 +7,11 @@ refuse (`simple_connection.py`).
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+import zlib
+from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from http import HTTPStatus
+from itertools import chain
 from urllib.parse import parse_qsl
 
 from cluster._kubernetes.apiserver.auth.attributes import UserInfo
@@ -20,6 +22,8 @@ MAX_HEAD, MAX_BODY, MAX_HEADERS = 4 << 10, 64 << 10, 50
 """The limits of a simple request. The first also bounds the caches below."""
 MAX_UNCOMPRESSED = 128 << 10
 """A longer answer is compressed if the client accepts that."""
+_GZIP_LEVEL = 1
+"""The fastest level, which kube-apiserver uses too."""
 CACHE_CONTROL = "no-cache, private"
 
 _REQUEST_LINE = re.compile(
@@ -51,7 +55,7 @@ def read_request(data: bytes, user: UserInfo, address: str) -> tuple[HttpRequest
     if found is None:
         return None
     method, uri, path, text = line.groups()
-    query, values = _read_query(text) if text else _NO_QUERY
+    query, values = read_query(text.decode()) if text else _NO_QUERY
     headers, length = found
     body = data[end + 4 : end + 4 + length]
     request = HttpRequest(method.decode(), path.decode(), query, headers, body, user, values, uri.decode(), address)
@@ -71,10 +75,15 @@ def _read_headers(block: bytes) -> tuple[Mapping[str, str], int] | None:
     return (headers, int(length)) if length.isdecimal() and len(length) < 7 and int(length) <= MAX_BODY else None
 
 
+def read_query(text: str) -> Query:
+    """Returns the first value of each parameter, and all its values. They are shared, and must not be changed."""
+    return _read_query(text) if len(text) <= MAX_HEAD else _read_query.__wrapped__(text)
+
+
 @lru_cache(maxsize=256)
-def _read_query(text: bytes) -> Query:
+def _read_query(text: str) -> Query:
     values: dict[str, list[str]] = {}
-    for name, value in parse_qsl(text.decode(), keep_blank_values=True):
+    for name, value in parse_qsl(text, keep_blank_values=True):
         values.setdefault(name, []).append(value)
     return {name: several[0] for name, several in values.items()}, values
 
@@ -91,6 +100,22 @@ def write_response(answer: HttpResponse, date: str, server: str) -> bytes | None
             return None
         head += f"{name}: {value}\r\n"
     return b"".join((f"{head}Content-Length: {length}\r\nDate: {date}\r\nServer: {server}\r\n\r\n".encode(), body, end))
+
+
+def body_parts(answer: HttpResponse, accepted: str) -> tuple[Mapping[str, str], Iterator[bytes]]:
+    """Returns the headers and the pieces of a long answer. It is compressed if the encodings `accepted` allow that."""
+    body = answer.body
+    slices = (body[at : at + MAX_UNCOMPRESSED] for at in range(0, len(body), MAX_UNCOMPRESSED))
+    parts = chain(slices, answer.chunks or (), (ending(answer),))
+    if "gzip" not in accepted:
+        return answer.headers, parts
+    return {**answer.headers, "Content-Encoding": "gzip"}, _compressed(parts)
+
+
+def _compressed(parts: Iterator[bytes]) -> Iterator[bytes]:
+    compressor = zlib.compressobj(_GZIP_LEVEL, wbits=16 + zlib.MAX_WBITS)
+    yield from map(compressor.compress, parts)
+    yield compressor.flush()
 
 
 def ending(answer: HttpResponse) -> bytes:

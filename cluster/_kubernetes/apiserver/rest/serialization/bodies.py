@@ -29,10 +29,18 @@ _YAML = (negotiation.YAML, "application/apply-patch+yaml", "text/yaml")
 _YAML_RULES = Rules(MAX_DEPTH, MAX_YAML_NODES, second_parser=False)
 
 
+def check_size(size: int) -> None:
+    if size > MAX_BODY_BYTES:
+        raise StatusError("TooLarge", f"Request entity too large: limit is {MAX_BODY_BYTES}")
+
+
+def too_slow(seconds: float) -> StatusError:
+    return bad_request(f"the body did not come within {seconds:g} seconds")
+
+
 def decode_body(body: bytes, content_type: str) -> Any:
     """None for an empty body. TooLarge, UnsupportedMediaType, or BadRequest with the place of the syntax error."""
-    if len(body) > MAX_BODY_BYTES:
-        raise StatusError("TooLarge", f"Request entity too large: limit is {MAX_BODY_BYTES}")
+    check_size(len(body))
     if not body or not body.strip():
         return None
     media = negotiation.media_type_of(content_type)
