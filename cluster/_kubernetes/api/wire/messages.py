@@ -33,6 +33,12 @@ class MessageField:
     pointer: bool = False
     omit_empty: bool = True
 
+    @property
+    def is_dropped_if_zero(self) -> bool:
+        """Whether JSON lacks the field if its value is "", 0 or false."""
+        is_single = not (self.pointer or self.repeated or self.map)
+        return is_single and self.omit_empty and self.type in ("string", "int", "bool")
+
 
 Message = dict[int, MessageField]
 

@@ -59,21 +59,20 @@ def decode(data: bytes) -> dict[str, Any]:
 def _fields(data: bytes) -> Iterator[tuple[int, int, Any]]:
     """(number, wire type, value) of each field; the value is an int or bytes. BadRequest for truncated or invalid
     data."""
-    at = 0
-    while at < len(data):
-        key, at = _varint(data, at)
+    at, end = 0, len(data)
+    while at < end:
+        key, at = (data[at], at + 1) if data[at] < 128 else _varint(data, at)
         number, wire = key >> 3, key & 7
-        if wire == VARINT:
-            value, at = _varint(data, at)
-            yield number, wire, value
-            continue
-        if wire == BYTES:
-            size, at = _varint(data, at)
+        if wire in (VARINT, BYTES):
+            size, at = (data[at], at + 1) if at < end and data[at] < 128 else _varint(data, at)
+            if wire == VARINT:
+                yield number, wire, size
+                continue
         elif wire in (FIXED64, FIXED32):
             size = 8 if wire == FIXED64 else 4
         else:
             raise bad_request(f"the protobuf body has a field of wire type {wire} at byte {at}")
-        if at + size > len(data):
+        if at + size > end:
             raise bad_request(f"the protobuf body ends within field {number}")
         yield number, wire, data[at : at + size]
         at += size
@@ -103,7 +102,8 @@ def _message(message: Message, data: bytes, depth: int) -> dict[str, Any]:
         if (wire == VARINT) != (field.type in VARINTS and not field.map):
             if not (field.type in VARINTS and wire == BYTES and field.repeated):
                 raise bad_request(f"the protobuf field {field.name} has wire type {wire}")
-        _set_field(result, field, raw, depth)
+        if raw or not field.is_dropped_if_zero:  # Go writes those too, and they are most fields of a body
+            _set_field(result, field, raw, depth)
     return result
 
 
