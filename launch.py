@@ -19,9 +19,15 @@ def main() -> None:
         sys.path.append(root)
     from cluster._base import compiled
     from cluster._base.program import split_folder
+    from cluster._entrances.cli.command_server.client import delegate
 
     if warning := compiled.unmet_wish():
         print(f"warning: {warning}", file=sys.stderr)
+    try:
+        if (served := delegate(sys.argv[1:])) is not None:
+            sys.exit(served)
+    except KeyboardInterrupt:  # while the server was starting
+        sys.exit(130)
     words = split_folder(sys.argv[1:])[1]
     command = words[:1]
     if command in (["lab"], ["zoo"]):  # they patch and extend the cores

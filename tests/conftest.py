@@ -6,6 +6,7 @@ Must not hold anything that only one folder needs.
 from __future__ import annotations
 
 import gc
+import os
 import signal
 from collections import Counter
 from collections.abc import Generator
@@ -14,6 +15,7 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
+from cluster._entrances.cli.command_server import client as command_client
 from tests import examples, lanes, soak
 
 pytest_plugins = ["tests.accounts", "tests.pod_networks", "tests.skips"]
@@ -35,6 +37,8 @@ def pytest_configure(config: pytest.Config) -> None:
     # A simulated cluster has about 100,000 objects. With a lower threshold, the collector goes through each world
     # as soon as it is closed, while the test still holds it, and then once more to free it.
     gc.set_threshold(400_000, 2, 5)
+    # The tests' commands are forked from a process that has their imports already (tests/proc/command_server.py).
+    os.environ[command_client.VARIABLE] = command_client.OFF
     # A shell has what it starts in the background ignore Ctrl-C, and so would the commands that are tried here.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)

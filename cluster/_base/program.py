@@ -9,6 +9,7 @@ import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache
+from itertools import pairwise, takewhile
 from pathlib import Path
 from urllib.parse import unquote
 
@@ -66,6 +67,12 @@ def split_folder(args: Sequence[str]) -> tuple[Path | None, list[str]]:
     while rest and rest[0].startswith("-C") and rest != ["-C"]:
         folder = Path(folder or "", rest.pop(0).removeprefix("-C") or rest.pop(0))
     return folder, rest
+
+
+def named_cluster(args: Sequence[str]) -> str:
+    """Returns the name of the cluster that a command and its arguments mean."""
+    words = [part for word in takewhile(lambda word: word != "--", args) for part in word.split("=", 1)]
+    return dict(pairwise(words)).get("--cluster" if words[:1] == ["container"] else "--name", "dev")
 
 
 @cache

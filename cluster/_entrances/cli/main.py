@@ -15,14 +15,13 @@ import threading
 import traceback
 from collections.abc import Iterator, Sequence
 from contextlib import chdir, contextmanager, nullcontext
-from itertools import pairwise, takewhile
 from pathlib import Path
 
 import click
 
 from cluster._base import compiled
 from cluster._base.errors import StatusError, UsageError
-from cluster._base.program import cluster_command, program, split_folder
+from cluster._base.program import cluster_command, named_cluster, program, split_folder
 from cluster._entrances.cli.exit_status import INTERRUPTED
 from cluster._world.proc.os_errors import explain
 from cluster._world.proc.platform import require_linux
@@ -259,11 +258,8 @@ def _describe(error: StatusError, doing: str, args: Sequence[str]) -> str:
 
 def _status_command(args: Sequence[str]) -> str:
     """Returns the command `status` for the cluster that the arguments name."""
-    words = [part for word in takewhile(lambda word: word != "--", args) for part in word.split("=", 1)]
-    option = "--cluster" if words[:1] == ["container"] else "--name"
-    name = dict(pairwise(words)).get(option, "dev")
     try:
-        return cluster_command(Path(".capstan", name), "status")
+        return cluster_command(Path(".capstan", named_cluster(args)), "status")
     except OSError:  # the current folder was deleted
         return f"{program()} status"
 

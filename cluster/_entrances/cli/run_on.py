@@ -15,6 +15,7 @@ from cluster._base.addresses import SEARCH_LIKE_A_POD
 from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.session import folder, load_spec, suggest
+from cluster._entrances.cli.command_server import client as command_client
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.netns.guest import start_on_node
 from cluster._world.proc.network import seccomp
@@ -65,6 +66,7 @@ def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dn
         raise UsageError(f"faults cannot reach a command here: {why}", remedy="see docs/faults.md", status=1)
     adopt_orphans()
     env, ip = {**os.environ, **resolver, "KUBECONFIG": str(layout.root / "kubeconfig")}, addresses[machine]
+    env[command_client.VARIABLE] = command_client.OFF  # a command server would not be on that machine
     listener = None
     if spec.addresses.private:
         child = start_on_node(argv, env, layout.netns, spec.addresses.inside(ip), nameserver)

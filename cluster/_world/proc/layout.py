@@ -3,7 +3,7 @@
 Below the folder DIR:
 
     VERSION   lock   log/NAME.log   data/NAME/...   boots/NAME   journal/NAME.BOOT   pki/bus/NAME.key
-    run/{control,containers,network,netns}.sock
+    run/{control,containers,network,netns}.sock   run/commands-CHECKSUM.sock (of the command servers)
     run/rules.page   run/socket-folder (only if the path of DIR is too long for unix sockets: where they are instead)
 
 The hub of a federation also has members/MEMBER, which is a member's folder or a link to it. Logs, data and boots of the
@@ -212,6 +212,8 @@ class Layout:
         for name in SOCKETS:
             (self.own_sockets / name).unlink(missing_ok=True)
         self.page.unlink(missing_ok=True)
+        for path in self.root.glob("run/commands-*.sock"):
+            path.unlink(missing_ok=True)
 
     def clear_all(self) -> None:
         """Remove the sockets, and the folder that was made for them."""

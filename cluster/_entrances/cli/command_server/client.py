@@ -1,0 +1,119 @@
+"""Hands a command to the command server of its cluster, and starts that server if there is none."""
+
+from __future__ import annotations
+
+import marshal
+import os
+import signal
+import socket
+import sys
+import zlib
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from cluster._base.program import named_cluster, split_folder
+
+VARIABLE, OFF = "CAPSTAN_COMMAND_SERVER", "off"
+SERVED = frozenset(
+    "get describe apply delete scale label rollout status faults kill pause resume restart poweroff poweron "
+    "partition isolate delay loss heal".split()
+)
+"""These commands only talk to a running cluster. None needs a terminal, or starts a process."""
+_READ_AT_START = ("CAPSTAN_", "PYTHON", "LANG", "LC_", "TZ", "TMPDIR")
+"""Variables that begin so have their effect before a command runs, so other values need another server."""
+_ROOT = Path(__file__).absolute().parents[4]
+
+
+def delegate(args: Sequence[str]) -> int | None:
+    """Returns the command's exit status, or None if it has not begun and has to run in this process."""
+    folder, words = split_folder(args)
+    if not _may_be_served(words):
+        return None
+    home = Path(folder or "", ".capstan", named_cluster(words))
+    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as server:
+        try:
+            _connect(server, home)
+            pid = _hand_over(server, args)
+        except OSError:
+            return None
+        return _wait(server, pid) if pid else None
+
+
+def _may_be_served(words: Sequence[str]) -> bool:
+    if sys.platform != "linux" or os.environ.get(VARIABLE) == OFF or "CAPSTAN_CONTAINER" in os.environ:
+        return False
+    names_own_file = any("/fd/" in word or "/dev/tty" in word for word in words)  # such as the shell's <(...)
+    return bool(words) and words[0] in SERVED and not names_own_file and None not in (sys.stdin, sys.stdout, sys.stderr)
+
+
+def _connect(server: socket.socket, home: Path) -> None:
+    """Raises OSError if the cluster is not up."""
+    run = os.open(home / "run", os.O_PATH | os.O_DIRECTORY)
+    try:
+        os.stat("rules.page", dir_fd=run)
+        name = f"commands-{_circumstances():08x}.sock"
+        address = f"/proc/self/fd/{run}/{name}"  # the folder's own path may be too long for a socket
+        if server.connect_ex(address):
+            with suppress(FileNotFoundError):
+                os.unlink(name, dir_fd=run)
+            _start(address, home)
+            server.connect(address)
+    finally:
+        os.close(run)
+
+
+def _circumstances() -> int:
+    """Returns a checksum of all that a process cannot take over from another."""
+    variables = sorted(each for each in os.environ.items() if each[0].startswith(_READ_AT_START))
+    namespaces = [os.readlink(f"/proc/self/ns/{name}") for name in ("mnt", "net", "pid", "user")]
+    account = os.geteuid(), os.getegid(), os.getgroups()
+    return zlib.crc32(ascii((sys.executable, sys.flags, _ROOT, variables, namespaces, account)).encode())
+
+
+def _start(address: str, home: Path) -> None:
+    """The socket listens before the server runs, so commands wait in its queue while the server imports."""
+    import subprocess
+
+    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
+        listener.bind(address)
+        listener.listen()
+        path = os.pathsep.join(filter(None, (str(_ROOT), os.environ.get("PYTHONPATH"))))
+        process = subprocess.Popen(
+            [sys.executable, "-P", f"-Xutf8={sys.flags.utf8_mode}", "-m", str(__package__), home.absolute()],
+            stdin=listener.fileno(),
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            cwd="/",
+            env={**os.environ, "PYTHONPATH": path},
+            start_new_session=True,
+        )
+        process.returncode = 0  # it outlives this process, of which Popen would warn
+
+
+def _hand_over(server: socket.socket, args: Sequence[str]) -> int:
+    """Returns the pid of the process that carries the command out, or 0 if the server has declined."""
+    umask = os.umask(0o077)
+    os.umask(umask)
+    here = os.open(".", os.O_PATH)
+    try:
+        socket.send_fds(server, [marshal.dumps((list(args), dict(os.environ), umask))], [0, 1, 2, here])
+    finally:
+        os.close(here)
+    return int(server.recv(32) or 0)
+
+
+def _wait(server: socket.socket, pid: int) -> int:
+    """Passes on the signals after which a command cleans up. Any other end of this process ends the command too."""
+
+    def pass_on(number: int, frame: object) -> None:
+        with suppress(ProcessLookupError):
+            os.kill(pid, number)
+
+    for number in (signal.SIGINT, signal.SIGTERM):
+        if signal.getsignal(number) is not signal.SIG_IGN:
+            signal.signal(number, pass_on)
+    with suppress(OSError, ValueError):
+        return int(server.recv(32))
+    print(f"error: the process of this command ({pid}) was killed; it may have had its effect", file=sys.stderr)
+    return 1

@@ -1,0 +1,125 @@
+"""A command that the command server carries out behaves as one that runs by itself."""
+
+import json
+import os
+import pty
+import shutil
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from cluster._entrances.cli.command_server.client import OFF, VARIABLE
+from cluster._world.proc.process_table import name_of
+from cluster._world.proc.supervisor.os_process import children, is_alive
+from tests.proc.harness import LAUNCH, PATIENCE, running, until
+from tests.subnets import free_subnet
+
+pytestmark = pytest.mark.proc
+
+MAP = "{apiVersion: v1, kind: ConfigMap, metadata: {name: %s}, data: {k: ä}}"
+
+
+@pytest.fixture(scope="module")
+def shell(tmp_path_factory):
+    with running(tmp_path_factory.mktemp("served"), "--runtime", "simulated") as shell:
+        yield shell
+
+
+def start(shell, *words, served=True, launch=LAUNCH, **options):
+    options = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **options}
+    env = {**os.environ, VARIABLE: "" if served else OFF}
+    return subprocess.Popen([sys.executable, launch, *words], env=env, **{"cwd": shell.folder, **options})
+
+
+def call(shell, *words, stdin="", **options):
+    with start(shell, *words, **options) as process:
+        out, error = process.communicate(stdin.encode(), PATIENCE)
+    return process.returncode, out and out.decode(), error.decode()
+
+
+def servers(shell):
+    """Returns the pids of the cluster's command servers, and of the commands that they run."""
+    found = []
+    for pid in (int(name) for name in os.listdir("/proc") if name.isdecimal()):
+        if name_of(pid) == "command-server" and is_alive(pid):
+            try:
+                found += [pid] * (os.fsencode(shell.home) in Path(f"/proc/{pid}/cmdline").read_bytes())
+            except OSError:
+                continue
+    return found
+
+
+def only_server(shell):
+    return until(lambda: len(found := servers(shell)) == 1 and found)[0]
+
+
+@pytest.mark.parametrize(
+    ("words", "status"), [("get namespaces -o name", 0), ("get pod absent", 1), ("isolate", 2), ("status --help", 0)]
+)
+def test_output_and_status_are_the_same(shell, words, status):
+    served = call(shell, *words.split())
+    assert served == call(shell, *words.split(), served=False)
+    assert served[0] == status
+    assert only_server(shell)
+
+
+def test_a_command_has_its_callers_input_folder_and_other_descriptors(shell):
+    assert call(shell, "apply", "-f", "-", stdin=MAP % "piped") == (0, "configmap/piped created\n", "")
+    server = only_server(shell)
+    (shell.folder / "below").mkdir()
+    shell.file("map.yaml", MAP % "filed")
+    assert call(shell, "-C", "..", "apply", "-f", "map.yaml", cwd=shell.folder / "below")[0] == 0
+    with open(shell.folder / shell.file("map.yaml", MAP % "substituted")) as file:
+        assert call(shell, "apply", "-f", f"/dev/fd/{file.fileno()}", pass_fds=[file.fileno()])[0] == 0
+    listed = json.loads(call(shell, "get", "configmap", "piped", "filed", "substituted", "-o", "json")[1])
+    assert [each["data"] for each in listed["items"]] == [{"k": "ä"}] * 3
+    assert only_server(shell) == server
+
+
+def test_output_that_cannot_be_written_is_a_failure(shell):
+    with open("/dev/full", "w") as full:
+        status, _, error = call(shell, "get", "nodes", stdout=full)
+    assert status != 0
+    assert "No space left" in error or "full" in error
+
+
+@pytest.mark.parametrize(("number", "status"), [(signal.SIGINT, 130), (signal.SIGTERM, 130), (signal.SIGKILL, -9)])
+def test_a_watch_on_a_terminal_ends_with_its_caller(shell, number, status):
+    ours, theirs = pty.openpty()
+    with open(ours, "rb", 0) as terminal, open(theirs), start(shell, "get", "nodes", "-w", stdout=theirs) as process:
+        assert terminal.readline().startswith(b"NAME")
+        (command,) = [child for pid in servers(shell) for child in children(pid)]
+        until(lambda: int(Path(f"/proc/{process.pid}/status").read_text().split("SigCgt:")[1].split()[0], 16) >> 14 & 1)
+        process.send_signal(number)
+        assert process.wait(PATIENCE) == status
+        until(lambda: not is_alive(command))
+
+
+def test_a_killed_server_is_replaced(shell):
+    call(shell, "get", "nodes")
+    os.kill(first := only_server(shell), signal.SIGKILL)
+    until(lambda: not is_alive(first))
+    assert call(shell, "get", "nodes", "-o", "name") == (0, "node/worker-0\n", "")
+    assert only_server(shell) != first
+
+
+def test_an_edit_of_the_source_counts_at_once_and_the_server_ends_with_its_cluster(tmp_path):
+    copy, work = tmp_path / "copy", tmp_path / "work"
+    for package in ("cluster", "nodes", "store"):
+        shutil.copytree(Path(LAUNCH).with_name(package), copy / package, ignore=shutil.ignore_patterns("lib"))
+    launch, source = shutil.copy(LAUNCH, copy), copy / "cluster/_entrances/cli/session.py"
+    work.mkdir()
+    with free_subnet() as subnet, running(work, "--runtime", "simulated", "--subnet", subnet) as shell:
+        assert "Name of the cluster" in call(shell, "status", "--help", launch=launch)[1]
+        first = only_server(shell)
+        source.write_text(source.read_text().replace("Name of the cluster", "Edited"))
+        assert ["Edited" in call(shell, "status", "--help", launch=launch)[1] for _ in range(2)] == [True, True]
+        assert only_server(shell) != first
+        shell.run("down")
+        until(lambda: not servers(shell))
+        assert not [path for path in shell.home.rglob("*") if path.is_socket()]
+        assert "no cluster is up here" in call(shell, "get", "pods")[2]
+        assert not servers(shell)
