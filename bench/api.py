@@ -1,6 +1,7 @@
 """What one apiserver with its store of three does over HTTPS, on 32 connections that stay open.
 
-The part `kubernetes` compares a whole control plane with Kubernetes' own (`api_comparison.py`).
+The part `kubernetes` compares a whole control plane with Kubernetes' own (`api_comparison.py`). The name of one of its
+clients chooses that client alone.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from bench._harness.api_comparison import compare
+from bench._harness.api_comparison import CLIENTS, compare
 from bench.api_server import ApiServer
 from bench.processes import cpu, memory, on_disk
 from bench.rows import Options, Row, row
@@ -252,15 +253,16 @@ async def _answer(process: asyncio.subprocess.Process) -> dict[str, Any]:
 
 
 def run(options: Options) -> list[Row]:
-    parts = (_COMPARISON, *NAMES)
+    parts = (_COMPARISON, *CLIENTS, *NAMES)
     unknown = [name for name in options.only if name not in parts]
     if unknown:
         raise UsageError(f"no part {unknown[0]!r}", place="--only", remedy=f"of {', '.join(parts)}")
     chosen = options.only or parts
+    clients = [name for name in CLIENTS if {name, _COMPARISON} & set(chosen)]
     with tempfile.TemporaryDirectory(dir=Path.cwd(), prefix=".bench-api-") as folder:
         on_disk(Path(folder))
-        rows = compare(Path(folder), options.times(5)) if _COMPARISON in chosen else []
-        if others := tuple(name for name in chosen if name != _COMPARISON):
+        rows = compare(Path(folder), options.times(5), clients) if clients else []
+        if others := tuple(name for name in chosen if name in NAMES):
             rows += asyncio.run(_run(Path(folder) / "c", replace(options, only=others)))
         return rows
 

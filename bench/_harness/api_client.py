@@ -1,4 +1,4 @@
-"""The load client of the comparison with Kubernetes. It sends prepared requests and reads only the head of an answer.
+"""The light client of the comparison with Kubernetes. It sends prepared requests and reads only the head of an answer.
 
 It uses no event loop, so that it takes as little as possible of the cores that it shares with the servers.
 """
@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import select
 import socket
-from collections.abc import Iterable
+import time
+from collections.abc import Iterator
 from contextlib import ExitStack
 
+from bench._harness.api_loads import Batch, Timing
 from bench.api_load import CHUNKED, HEAD_END, LAST_CHUNK, LENGTH, ServerAddress
 from cluster._base.errors import UsageError
 
@@ -59,19 +61,26 @@ class Client:
     """Connections to one server, which stay open until `stack` is closed."""
 
     def __init__(self, place: ServerAddress, connections: int, stack: ExitStack) -> None:
+        self._place = place
         opened = [_Connection(place, stack) for _ in range(connections)]
         self._connections = {each.socket.fileno(): each for each in opened}
         self._poll = stack.enter_context(select.epoll())
         for each in opened:
-            each.socket.sendall(place.request("GET", "/version"))  # TLS sends its session tickets before this answer
+            each.socket.sendall(place.request("GET", "/version"))  # any session tickets of TLS come before this answer
             while not each.read():
                 pass
             self._poll.register(each.socket, select.EPOLLIN)
 
-    def send_all(self, requests: Iterable[bytes]) -> None:
-        """Returns when all are answered. Each connection sends its next request as soon as it has an answer."""
-        left, waiting = iter(requests), 0
-        for connection, first in zip(self._connections.values(), left, strict=False):
+    def send(self, batch: Batch) -> Timing:
+        """Returns when all requests are answered. Each of the batch's callers has a connection."""
+        requests = [self._place.request(each.method, each.path, each.body) for each in batch.requests]
+        began, used = time.perf_counter(), time.process_time()
+        self._send_all(iter(requests), batch.callers)
+        return Timing(time.perf_counter() - began, time.process_time() - used, "")
+
+    def _send_all(self, left: Iterator[bytes], callers: int) -> None:
+        waiting = 0
+        for connection, first in zip(list(self._connections.values())[:callers], left, strict=False):
             connection.socket.sendall(first)
             waiting += 1
         while waiting:

@@ -1,7 +1,7 @@
 """The part `kubernetes` of `bench api`: Capstan's control plane and Kubernetes' own take the same load in turn.
 
-Each round starts both anew, with one master, a controller manager and a scheduler. Capstan is reached through its
-balancer, as its kubeconfig says.
+Each round starts both anew for each client, with one master, a controller manager and a scheduler. Capstan is reached
+through its balancer, as its kubeconfig says.
 """
 
 from __future__ import annotations
@@ -16,8 +16,10 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from bench._harness import api_loads, go_client
 from bench._harness import kubernetes as kubernetes_peer
 from bench._harness.api_client import Client
+from bench._harness.api_loads import NAMESPACE
 from bench.api_load import ServerAddress
 from bench.boot import NAME, launch
 from bench.processes import cpu
@@ -27,9 +29,9 @@ from cluster._base.errors import UsageError
 from cluster._entrances.admin import session
 from cluster._entrances.admin.certificates import ADMIN, PKI
 
-CONNECTIONS, CONFIG_MAPS, PODS, GETS, LISTS = 32, 4000, 3000, 10_000, 5
+LIGHT, GO, COMPONENT = CLIENTS = ("light", "go", "component")
+"""The clients: one that costs as little as possible, Go's with HTTP/1.1, and Go's as Kubernetes' programs set it up."""
 UP = ("--masters", "1", "--workers", "1", "--profile", "kubernetes", "--runtime", "simulated")
-NAMESPACE = "/api/v1/namespaces/default"
 QUIET_SHARE, QUIET_SECONDS, QUIET_LOOKS = 0.25, 0.2, 25
 """A side is quiet when it uses less than this share of a core for so long. After so many looks the wait ends."""
 
@@ -64,24 +66,26 @@ class Measurement:
     unit: str
     servers: Mapping[str, float]
     client: float
+    answers: str = ""
 
 
 Round = dict[str, Measurement]
 
 
-def compare(folder: Path, rounds: int) -> list[Row]:
-    """Returns the rows of the comparison. Kubernetes keeps its files below `folder`."""
-    absent = kubernetes_peer.missing()
-    ours: list[Round] = []
-    peers: list[Round] = []
-    for _ in range(rounds):
-        if not absent:
-            with kubernetes(folder) as side:
-                peers.append(measure(side))
-        with capstan() as side:
-            ours.append(measure(side))
-    rows = rows_of(ours, peers)
-    return [*rows, missing("kube-apiserver", f"there is no peer; {absent}")] if absent else rows
+def compare(folder: Path, rounds: int, clients: Sequence[str] = CLIENTS) -> list[Row]:
+    """Returns the rows of the comparison. Kubernetes and the Go client keep their files below `folder`."""
+    absent, no_go = kubernetes_peer.missing(), go_client.missing() if set(clients) != {LIGHT} else ""
+    ours: list[Round] = [{} for _ in range(rounds)]
+    peers: list[Round] = [] if absent else [{} for _ in range(rounds)]
+    for number in range(rounds):
+        for client in (each for each in clients if each == LIGHT or not no_go):
+            if not absent:
+                with kubernetes(folder) as side:
+                    peers[number] |= measure(side, client, folder)
+            with capstan() as side:
+                ours[number] |= measure(side, client, folder)
+    gaps = [missing("kube-apiserver", f"there is no peer; {absent}")] if absent else []
+    return [*rows_of(ours, peers), *gaps, *([missing("Go's client", no_go)] if no_go else ())]
 
 
 @contextmanager
@@ -113,44 +117,24 @@ def kubernetes(folder: Path) -> Iterator[Side]:
         raise UsageError(str(error), place="bench api", status=1) from None
 
 
-def loads(place: ServerAddress) -> dict[str, list[bytes]]:
-    """Returns the requests of each load whose rate is measured. No scheduler is responsible for the pods."""
-
-    def create(kind: str, name: str, labels: Mapping[str, str], **rest: object) -> bytes:
-        obj = {"apiVersion": "v1", "kind": kind, "metadata": {"name": name, "labels": labels}, **rest}
-        return place.request("POST", f"{NAMESPACE}/{kind.lower()}s", json.dumps(obj).encode())
-
-    spec = {"schedulerName": "none", "containers": [{"name": "main", "image": "nginx"}]}
-    return {
-        "ConfigMap creates": [create("ConfigMap", f"c{i}", {}, data={"k": f"{i:0256}"}) for i in range(CONFIG_MAPS)],
-        "pod creates": [create("Pod", f"p{i}", {"app": "bench"}, spec=spec) for i in range(PODS)],
-        "pod GETs": [place.request("GET", f"{NAMESPACE}/pods/p{i % PODS}") for i in range(GETS)],
-    }
-
-
-def measure(side: Side) -> Round:
+def measure(side: Side, client: str, folder: Path) -> Round:
     found: Round = {}
+    loads = api_loads.component_loads() if client == COMPONENT else api_loads.plain_loads(", Go" * (client == GO))
     with ExitStack() as stack:
-        client = Client(side.place, CONNECTIONS, stack)
+        sender: Client | go_client.GoClient
+        if client == LIGHT:
+            sender = Client(side.place, api_loads.CALLERS, stack)
+        else:
+            program = go_client.build(folder)
+            sender = go_client.GoClient(program, side.place, api_loads.CALLERS, stack, http2=client == COMPONENT)
         used = side.cpu_when_quiet()
-
-        def run(batches: Sequence[Sequence[bytes]]) -> tuple[float, dict[str, float], float]:
-            """Returns the median seconds of a batch, and the CPU for a request of the servers and of the client."""
-            nonlocal used
-            took, own, count = [], time.process_time(), sum(map(len, batches))
-            for batch in batches:
-                began = time.perf_counter()
-                client.send_all(batch)
-                took.append(time.perf_counter() - began)
-            own, before, used = time.process_time() - own, used, side.cpu_when_quiet()
+        for what, batches in loads.items():
+            timings, count = [sender.send(batch) for batch in batches], sum(batch.count for batch in batches)
+            before, used = used, side.cpu_when_quiet()
             servers = {name: 1000 * spent / count for name, spent in (used - before).most_common()}
-            return statistics.median(took), servers, 1e6 * own / count
-
-        for what, requests in loads(side.place).items():
-            seconds, servers, own = run([requests])
-            found[what] = Measurement(len(requests) / seconds, "/s", servers, own)
-        seconds, servers, own = run([[side.place.request("GET", f"{NAMESPACE}/pods")]] * LISTS)
-        found[f"list of {PODS} pods"] = Measurement(1000 * seconds, "ms", servers, own)
+            seconds, own = statistics.median(each.seconds for each in timings), sum(each.cpu for each in timings)
+            value, unit = (count / seconds, "/s") if len(batches) == 1 else (1000 * seconds, "ms")
+            found[what] = Measurement(value, unit, servers, 1e6 * own / count, timings[-1].answers)
     return found
 
 
@@ -159,7 +143,8 @@ def rows_of(ours: Sequence[Round], peers: Sequence[Round]) -> list[Row]:
     rows = []
     for what, first in ours[0].items():
         own, other = [each[what] for each in ours], [each[what] for each in peers]
-        rows.append(against("api", what, [m.value for m in own], [m.value for m in other], first.unit))
+        answers = "; peer: ".join(side[0].answers for side in (own, other) if side and side[0].answers)
+        rows.append(against("api", what, [m.value for m in own], [m.value for m in other], first.unit, answers))
         own_cpu, other_cpu = ([sum(m.servers.values()) for m in side] for side in (own, other))
         detail = "; peer: ".join(_shares(side) for side in (own, other) if side)
         # A load that is shorter than a tick of the kernel's accounting has no CPU, and so no ratio.

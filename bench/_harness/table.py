@@ -53,9 +53,18 @@ PARTS = {
             Figure("Memory of that cluster's 19 processes", "memory of all processes"),
         ),
     ),
+    "commands": Part(
+        "--rounds 5",
+        (
+            Figure("`capstan get pods`", "get pods", "`kubectl get pods`"),
+            Figure("`capstan status`", "status", "`kubectl get pods`"),
+            Figure("`capstan isolate`", "isolate", "`kubectl get pods`"),
+            Figure("`capstan run master-lost --world sim`", "run of a simulated scenario, with its report"),
+        ),
+    ),
     "links": Part("--rounds 5", (Figure("A partition is in force in all processes", "partition installed"),)),
     "store": Part(
-        "--rounds 3 --seconds 1 --clients 1,64 --only puts,watch,failover,etcd",
+        "--rounds 5 --seconds 1 --clients 1,64 --only puts,watch,failover,etcd",
         (
             Figure("Writes to the store, 1 client", "puts, 1 client", "etcd", headline=True),
             Figure("Writes to the store, 64 clients", "puts, 64 clients", "etcd", headline=True),
@@ -67,10 +76,20 @@ PARTS = {
     "api": Part(
         "--rounds 5 --seconds 1.5 --only kubernetes,watch,large",
         (
-            Figure("API: creations of pods", "pod creates", "Kubernetes", headline=True),
+            Figure("API: creations of pods", "pod creates", "Kubernetes"),
             Figure("API: creations of ConfigMaps", "ConfigMap creates", "Kubernetes"),
             Figure("API: GETs of a pod", "pod GETs", "Kubernetes"),
             Figure("API: list of 3,000 pods", "list of 3000 pods", "Kubernetes"),
+            Figure("API, Go's client: creations of pods", "pod creates, Go", "Kubernetes"),
+            Figure("API, Go's client: creations of ConfigMaps", "ConfigMap creates, Go", "Kubernetes"),
+            Figure("API, Go's client: the same, one at a time", "ConfigMap creates, one at a time, Go", "Kubernetes"),
+            Figure("API, Go's client: GETs of a pod", "pod GETs, Go", "Kubernetes"),
+            Figure("API, HTTP/2: creations of pods", "pod creates, HTTP/2", "Kubernetes"),
+            Figure("API, HTTP/2: the same in protobuf", "pod creates, protobuf", "Kubernetes"),
+            Figure("API, HTTP/2: GETs of a pod", "pod GETs, HTTP/2", "Kubernetes"),
+            Figure("API, HTTP/2: list of 3,000 pods with gzip", "list of 3000 pods, gzip", "Kubernetes"),
+            Figure("API, HTTP/2: server-side applies", "server-side applies that change", "Kubernetes"),
+            Figure("API, HTTP/2: events to 100 watches", "events to 100 watches with bookmarks", "Kubernetes"),
             Figure("API: CPU of the whole control plane for a created pod", "pod creates, CPU each", "Kubernetes"),
             Figure("API: a change reaches 1,000 watchers, p99", "1000 watchers, 100 changes a second: p99 to each"),
             Figure("API: memory of an idle watcher", "memory of an idle watcher"),

@@ -2,19 +2,33 @@
 
 import pytest
 
-from bench._harness import api_comparison
+from bench._harness import api_comparison, api_loads, api_protobuf, go_client
 from bench._harness.api_comparison import Measurement, rows_of
 from bench.boot import NAME
 from cluster._base.errors import UsageError
+from cluster._kubernetes.apiserver.rest.serialization import protobuf
 from tests.bench.test_commands import forked_launch
+from tests.cluster.kubernetes.apiserver.rest.serialization.test_protobuf import CONFIG_MAP
 from tests.kubernetes_binaries import require_kubernetes
 from tests.proc import harness
 
 
 @pytest.fixture
 def small(monkeypatch):
-    for name, value in {"CONNECTIONS": 4, "CONFIG_MAPS": 10, "PODS": 110, "GETS": 20, "QUIET_LOOKS": 1}.items():
-        monkeypatch.setattr(api_comparison, name, value)
+    sizes = {"CALLERS": 4, "CONFIG_MAPS": 10, "LONE_CREATES": 3, "PODS": 110, "GETS": 20, "WATCHERS": 3, "CHANGES": 9}
+    for name, value in sizes.items():
+        monkeypatch.setattr(api_loads, name, value)
+    monkeypatch.setattr(api_comparison, "QUIET_LOOKS", 1)
+    if why := go_client.missing():
+        pytest.skip(why)
+
+
+def test_protobuf_is_written_as_kubectl_writes_it():
+    obj = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "x1"}, "data": {"a": "b"}}
+    assert api_protobuf.encode(obj) + b"\x1a\x00\x22\x00" == CONFIG_MAP  # its envelope has two more empty fields
+    spec = {"containers": [{"name": "c", "stdin": True}], "priority": 0}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p", "labels": {"a": "b"}}, "spec": spec}
+    assert protobuf.decode(api_protobuf.encode(pod)) == pod
 
 
 def test_a_bar_is_judged_by_the_median_of_the_rounds_ratios():
@@ -34,17 +48,23 @@ def test_without_kubernetes_programs_there_is_no_peer_and_no_verdict(tmp_path, m
     monkeypatch.setattr(api_comparison, "launch", forked_launch(harness.Shell(tmp_path, NAME), ("--no-dns",)))
     *rows, peer = api_comparison.compare(tmp_path, 1)
     assert peer.detail.startswith("there is no peer; not on PATH: no-such-program")
-    assert [row.what for row in rows[::2]] == ["ConfigMap creates", "pod creates", "pod GETs", "list of 110 pods"]
+    answers = {row.what: row.detail for row in rows[::2]}
+    assert len(answers) == 19
+    assert (answers["pod GETs"], answers["pod GETs, Go"]) == ("", "HTTP/1.1 json")
+    assert answers["list of 110 pods, gzip"] == "HTTP/2.0 json gzip"
+    assert answers["events to 3 watches with bookmarks"] == "HTTP/2.0 json"
     assert all(row.value > 0 for row in rows[::2])
     assert {(row.peer, row.holds) for row in rows} == {(None, None)}
 
 
 @pytest.mark.proc
-def test_kubernetes_takes_the_same_load_and_a_refusal_ends_the_run(tmp_path, small):
+@pytest.mark.parametrize(("client", "loads"), [("light", 5), ("component", 9)])
+def test_kubernetes_takes_the_same_load_and_a_refusal_ends_the_run(tmp_path, small, client, loads):
     require_kubernetes()
-    with api_comparison.kubernetes(tmp_path) as side:
+    (folder := tmp_path / "kubernetes").mkdir()
+    with api_comparison.kubernetes(folder) as side:
         assert len(side.processes) == 4
-        assert [each.value > 0 for each in api_comparison.measure(side).values()] == [True] * 4
+        assert [each.value > 0 for each in api_comparison.measure(side, client, tmp_path).values()] == [True] * loads
         with pytest.raises(UsageError, match="a request was answered 409"):
-            api_comparison.measure(side)
-    assert not list(tmp_path.iterdir())
+            api_comparison.measure(side, client, tmp_path)
+    assert not list(folder.iterdir())

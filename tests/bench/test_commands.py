@@ -6,10 +6,12 @@ import pytest
 
 import bench.api
 import bench.check
+import bench.commands
 import bench.containers
 import bench.dns
 import bench.failover
 import bench.federation
+import bench.hops
 import bench.links
 import bench.memory
 import bench.scale
@@ -31,6 +33,8 @@ from tests.subnets import SUBNET
 SMALL = {
     bench.api: {"PODS": 20, "WATCHERS": 5, "CONNECTIONS": 4, "KEYS": 5000, "SCHEMA_FIELDS": (200,)},
     bench.check: {"MANY": 400, "FEW": 100, "READ": 200},
+    bench.commands: {"_CALLS": 1},
+    bench.hops: {"_PUTS": 20},
     bench.containers: {"_PODS": 3, "_REQUESTS": 500},
     bench.federation: {
         "MEMBERS": ("only",),
@@ -60,6 +64,7 @@ OPTIONS = {
     "day": ("--minutes", "6"),
 }
 SMALL_UP = {
+    bench.commands: ("--masters", "1", "--workers", "1", "--profile", "kubernetes", "--no-dns"),
     bench.dns: ("--profile", "kubernetes"),
     bench.failover: ("--workers", "1", "--profile", "kubernetes", "--no-dns"),
     bench.links: ("--workers", "1", "--profile", "kubernetes", "--no-dns"),
@@ -92,6 +97,7 @@ def test_a_benchmark_gives_rows_with_figures(name, tmp_path, monkeypatch, capsys
             pytest.skip(why)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(bench.store, "on_disk", lambda path: "a test's")
+    monkeypatch.setattr(bench.hops, "on_disk", lambda path: "a test's")
     monkeypatch.setattr(bench.api, "on_disk", lambda path: "a test's")
     for module, constants in SMALL.items():
         for constant, value in constants.items():

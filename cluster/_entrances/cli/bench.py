@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 
 NAMES = (
     "boot",
+    "commands",
     "failover",
     "links",
     "traffic",
@@ -22,6 +23,7 @@ NAMES = (
     "volumes",
     "sim",
     "store",
+    "hops",
     "api",
     "workloads",
     "dns",
@@ -72,8 +74,9 @@ def _numbers(_: click.Context, parameter: click.Parameter, value: str) -> tuple[
 )
 @out.as_json
 def bench_command(name: str, output: str, **chosen: Any) -> int:
-    """Measure NAME: boot, failover, links, traffic, containers, volumes, sim, store, api, workloads, dns, ui, memory,
-    check, federation, or all of these; or scale, survive, hunt, soak, idle or day, which take longer.
+    """Measure NAME: boot, commands, failover, links, traffic, containers, volumes, sim, store, hops, api, workloads,
+    dns, ui, memory, check, federation, or all of these; or scale, survive, hunt, soak, idle or day, which take
+    longer.
 
     Exit status 1 if a figure misses its target (docs/benchmarks.md)."""
     if name != "all" and name not in NAMES:
