@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._entrances.cli.command_server.client import OFF, VARIABLE
+from cluster._entrances.cli.command_server.client import OFF, VARIABLE, delegate
 from cluster._world.proc.process_table import name_of
 from cluster._world.proc.supervisor.os_process import children, is_alive
 from tests.proc.harness import LAUNCH, PATIENCE, running, until
@@ -96,6 +96,15 @@ def test_a_watch_on_a_terminal_ends_with_its_caller(shell, number, status):
         process.send_signal(number)
         assert process.wait(PATIENCE) == status
         until(lambda: not is_alive(command))
+
+
+def test_no_server_is_started_in_the_folder_of_another_account(tmp_path, monkeypatch):
+    (run := tmp_path / ".capstan/dev/run").mkdir(parents=True)
+    (run / "rules.page").touch()
+    monkeypatch.setenv(VARIABLE, "")
+    monkeypatch.setattr(os, "geteuid", lambda: run.stat().st_uid + 1)
+    assert delegate(["-C", str(tmp_path), "get", "pods"]) is None
+    assert os.listdir(run) == ["rules.page"]
 
 
 def test_a_killed_server_is_replaced(shell):

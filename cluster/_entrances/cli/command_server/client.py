@@ -48,10 +48,11 @@ def _may_be_served(words: Sequence[str]) -> bool:
 
 
 def _connect(server: socket.socket, home: Path) -> None:
-    """Raises OSError if the cluster is not up."""
+    """Raises OSError if the cluster is not up, or is another account's, which must not get this one's variables."""
     run = os.open(home / "run", os.O_PATH | os.O_DIRECTORY)
     try:
-        os.stat("rules.page", dir_fd=run)
+        if {os.fstat(run).st_uid, os.stat("rules.page", dir_fd=run).st_uid} != {os.geteuid()}:
+            raise PermissionError
         name = f"commands-{_circumstances():08x}.sock"
         address = f"/proc/self/fd/{run}/{name}"  # the folder's own path may be too long for a socket
         if server.connect_ex(address):

@@ -32,7 +32,7 @@ class AimedFaults:
         """The cases in the order in which they began, each with the sentences that say what was done."""
         self.effective: set[Case] = set()
         self.lasting: set[Case] = set()
-        """Those whose state stayed for as long as it was hidden. It waits for the operator, which cannot miss it."""
+        """The trials whose state stayed while it was hidden. It waits for the operator, which cannot miss it."""
         self._cases, self._trial, self._reference = cases, trial, reference
         self._restarts: dict[tuple[int, int], bool] = {}
         if any(case.family == INTERRUPTED for case in cases):

@@ -101,7 +101,7 @@ class Trace:
     states: list[list[Object]] = field(default_factory=list)
     """After each step, the objects that steps or operator have written."""
     eventful: list[set[str]] = field(default_factory=list)
-    """For each step, the resources of which the operator had events."""
+    """Has the resources of which the operator had events in each step."""
     changes: list[Change] = field(default_factory=list)
     acted: list[Object] = field(default_factory=list)
     """The object of each step, as the API returned it."""

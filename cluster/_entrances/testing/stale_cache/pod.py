@@ -151,7 +151,7 @@ class PodOperator:
                     file.write(f"{event['reason']}: {event['message']}\n".encode())
 
     async def close(self) -> None:
-        """Also removes the webhooks of its namespace, which would now refuse the reset. That puts them back."""
+        """Removes the webhooks of its namespace too, which would now refuse the reset. That puts them back."""
         await self.kill()
         for kind in ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"):
             for obj in (await self._client.list(kind))["items"]:

@@ -89,7 +89,7 @@ class Proxy:
         self.failure = ""
         """Why a request of the operator did not get through to the API."""
         self.on_event: Callable[[str, str, Object], None] = lambda resource, type, obj: None
-        """It gets each event before the operator does."""
+        """This callback gets each event before the operator does."""
         self.on_lease: Callable[[Object], None] = lambda lease: None
         self.seen = 0
         """The newest revision that a watch has delivered."""

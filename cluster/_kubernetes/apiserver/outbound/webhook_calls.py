@@ -27,7 +27,7 @@ class WebhookTarget:
 
     @property
     def service(self) -> str:
-        """Its Service as "namespace/name", or "" if it has a URL."""
+        """Names the webhook's Service as "namespace/name", or is "" if it has a URL."""
         service = self.client_config.get("service")
         return f"{service.get('namespace')}/{service.get('name')}" if service else ""
 

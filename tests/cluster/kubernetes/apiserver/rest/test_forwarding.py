@@ -199,8 +199,8 @@ def test_the_proxy_is_authorized_and_audited():
         for path, method in ((PROXY, "GET"), (PROXY, "POST"), ("/api/v1/nodes/web/proxy", "GET")):
             await scene.ask(f"{path}/", method, JANE)
         lines = [each for each in await scene.counter.lines() if each["stage"] == "ResponseComplete"]
-        told = [(each["verb"], each["objectRef"]["subresource"], each["responseStatus"]["code"]) for each in lines]
-        assert (told, len(scene.seen)) == ([("get", "proxy", 418), ("create", "proxy", 403), ("get", "proxy", 403)], 1)
+        seen = [(each["verb"], each["objectRef"]["subresource"], each["responseStatus"]["code"]) for each in lines]
+        assert (seen, len(scene.seen)) == ([("get", "proxy", 418), ("create", "proxy", 403), ("get", "proxy", 403)], 1)
 
     rules = [{"level": "Metadata", "users": ["jane"]}]
     play(story, audit={"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": rules})
@@ -276,8 +276,8 @@ def test_an_available_api_is_discovered_and_called_in_the_users_name():
         backend, request = scene.seen[-1]
         assert backend == Backend(IP, 8443, Tls("web.default.svc", client="front-proxy-client"))
         assert request.target == f"{TOYS}/balls?limit=1"
-        told = " ".join(f"{name[9:]}={value}" for name, value in request.headers if name.startswith("X-Remote-"))
-        assert told == "User=jane Uid=7 Group=devs Group=ops Extra-example.com%2Fteam=a Extra-example.com%2Fteam=b"
+        seen = " ".join(f"{name[9:]}={value}" for name, value in request.headers if name.startswith("X-Remote-"))
+        assert seen == "User=jane Uid=7 Group=devs Group=ops Extra-example.com%2Fteam=a Extra-example.com%2Fteam=b"
         await scene.counter.ask("DELETE", API_SERVICES)
         await asyncio.sleep(1)
         assert (await scene.ask(TOYS))[0] == 404
