@@ -265,6 +265,14 @@ def test_dns_and_http_faults_reach_only_their_pods_and_also_open_connections(clu
     assert cluster.do("a", "say", request) == "ConnectionResetError"
 
 
+def test_a_delay_is_never_shorter_than_its_name(cluster):
+    """An event loop whose clock counts whole milliseconds would end some of these too soon."""
+    cluster.fault(HttpFault(dst=("pod/default/c",), phase="request", seconds=0.01))
+    for _ in range(100):
+        cluster.do("a", "connect", cluster.ip["far"])
+        assert cluster.timed("a", "say", "GET / HTTP/1.1\r\nHost: c\r\n\r\n")[1] >= 0.01
+
+
 def test_a_fault_on_one_pod_in_faults_and_trace(cluster):
     cluster.run("delay", "100ms", "--from", "pods:name=b")
     assert cluster.timed("a", "ask", cluster.ip["b"])[1] >= 0.19, "handshake and answer, on one machine"
@@ -374,11 +382,3 @@ def test_node_ports_end_with_their_machine(cluster):
     cluster.control("poweroff", machine="worker-0")
     with pytest.raises(ConnectionRefusedError):
         from_outside(WORKERS[0], cluster.specs["far"]["ports"][0]["nodePort"])
-
-
-def test_a_delay_is_never_shorter_than_its_name(cluster):
-    """An event loop whose clock counts whole milliseconds would end some of these too soon."""
-    cluster.fault(HttpFault(dst=("pod/default/c",), phase="request", seconds=0.01))
-    for _ in range(100):
-        cluster.do("a", "connect", cluster.ip["far"])
-        assert cluster.timed("a", "say", "GET / HTTP/1.1\r\nHost: c\r\n\r\n")[1] >= 0.01
