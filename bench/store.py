@@ -10,9 +10,11 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections.abc import Sequence
+from dataclasses import replace
 from itertools import groupby
 from pathlib import Path
 
+from bench._harness import hops
 from bench.peers import etcd_tool, pysyncobj
 from bench.peers.etcd import EtcdCluster, program
 from bench.processes import on_disk, sync_milliseconds
@@ -30,6 +32,7 @@ from store.engines import ENGINES
 CLIENTS = (1, 16, 64, 256)
 WATCHERS = (1, 100)
 PARTS = (*KINDS, "watch", "failover")
+_HOPS = "hops"
 PEERS = ("etcd", "pysyncobj", "raftos")
 SECONDS = 2.0
 ROUNDS = 5
@@ -46,7 +49,7 @@ def chosen(options: Options) -> tuple[list[str], list[str]]:
     """(parts, peers) that `--only` names; all where it names none. UsageError for an unknown word."""
     for word in options.only:
         if word not in (*PARTS, *PEERS):
-            raise UsageError(f"no part {word!r}", place="--only", remedy=f"of {', '.join((*PARTS, *PEERS))}")
+            raise UsageError(f"no part {word!r}", place="--only", remedy=f"of {', '.join((*PARTS, _HOPS, *PEERS))}")
     parts = [part for part in PARTS if part in options.only]
     peers = [peer for peer in PEERS if peer in options.only]
     return parts or list(PARTS), peers or list(PEERS)
@@ -211,4 +214,8 @@ class Comparison:
 
 
 def run(options: Options) -> list[Row]:
-    return asyncio.run(Comparison(options, Path.cwd() / STATE / BENCH_STORE).run())
+    """The part `hops` has no peer, and is measured only if `--only` names it."""
+    others = replace(options, only=tuple(word for word in options.only if word != _HOPS))
+    comparison = Comparison(others, Path.cwd() / STATE / BENCH_STORE)
+    rows = hops.run(options) if _HOPS in options.only else []
+    return rows if options.only and not others.only else [*rows, *asyncio.run(comparison.run())]

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+import bench._harness.hops
 import bench.api
 import bench.check
 import bench.commands
@@ -11,7 +12,6 @@ import bench.containers
 import bench.dns
 import bench.failover
 import bench.federation
-import bench.hops
 import bench.links
 import bench.memory
 import bench.scale
@@ -34,7 +34,7 @@ SMALL = {
     bench.api: {"PODS": 20, "WATCHERS": 5, "CONNECTIONS": 4, "KEYS": 5000, "SCHEMA_FIELDS": (200,)},
     bench.check: {"MANY": 400, "FEW": 100, "READ": 200},
     bench.commands: {"_CALLS": 1},
-    bench.hops: {"_PUTS": 20},
+    bench._harness.hops: {"_PUTS": 20},
     bench.containers: {"_PODS": 3, "_REQUESTS": 500},
     bench.federation: {
         "MEMBERS": ("only",),
@@ -52,7 +52,7 @@ SMALL = {
 OPTIONS = {
     "api": ("--seconds", "0.2", "--only", ",".join(bench.api.NAMES)),  # test_api_comparison.py runs the other part
     "dns": ("--seconds", "0.1"),
-    "store": ("--seconds", "0.2", "--clients", "2", "--only", "puts,etcd"),
+    "store": ("--seconds", "0.2", "--clients", "2", "--only", "puts,hops,etcd"),
     "sim": ("--only", "cluster,compiled,large"),  # test_sim.py runs the other parts
     "traffic": ("--seconds", "0.05"),
     "volumes": ("--seconds", "1"),
@@ -97,7 +97,7 @@ def test_a_benchmark_gives_rows_with_figures(name, tmp_path, monkeypatch, capsys
             pytest.skip(why)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(bench.store, "on_disk", lambda path: "a test's")
-    monkeypatch.setattr(bench.hops, "on_disk", lambda path: "a test's")
+    monkeypatch.setattr(bench._harness.hops, "on_disk", lambda path: "a test's")
     monkeypatch.setattr(bench.api, "on_disk", lambda path: "a test's")
     for module, constants in SMALL.items():
         for constant, value in constants.items():

@@ -2,7 +2,7 @@
 
 import pytest
 
-from bench import hops
+from bench._harness import hops
 
 
 def message(sent, got, src, dst, kind, number):

@@ -24,9 +24,9 @@ def filled(cells: list[Cell], ours: float = 3.0, etcd: float | None = 1.0) -> Re
     results = Results()
     for cell in cells:
         for _ in range(2):
-            results.add(OURS, cell, made(ours))
+            results.add(OURS, cell, made(ours, p99=15.0 / ours))
             if etcd is not None:
-                results.add(ETCD, cell, made(etcd))
+                results.add(ETCD, cell, made(etcd, p99=15.0 / etcd))
     results.failovers[OURS] = [100.0, 200.0]
     return results
 
@@ -38,7 +38,7 @@ def named(rows: list[Row]) -> dict[str, Row]:
 def test_every_bar_belongs_to_a_row_and_is_judged() -> None:
     cells = cells_of(PARTS, ())
     assert len(cells) == 5 * len(CLIENTS) + len(WATCHERS)
-    rows = named(rows_of(filled(cells), cells))
+    rows = named(rows_of(filled(cells, ours=5.0), cells))
     for what in bars()["store"]:
         assert rows[what].holds is True, what
 
@@ -48,6 +48,7 @@ def test_the_same_bars_are_missed_by_something_slower() -> None:
     rows = rows_of(filled(cells, ours=0.5), cells)
     for cell in (Cell("puts", 1), Cell("puts", 256), Cell("gets", 64), Cell("serializable", 256)):
         assert named(rows)[str(cell)].holds is False
+    assert named(rows)["watch, 100 watchers, event to each, p99"].holds is False
 
 
 def test_without_etcd_nothing_is_judged_and_a_row_says_that_it_is_missing() -> None:

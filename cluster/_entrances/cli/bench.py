@@ -23,7 +23,6 @@ NAMES = (
     "volumes",
     "sim",
     "store",
-    "hops",
     "api",
     "workloads",
     "dns",
@@ -74,7 +73,7 @@ def _numbers(_: click.Context, parameter: click.Parameter, value: str) -> tuple[
 )
 @out.as_json
 def bench_command(name: str, output: str, **chosen: Any) -> int:
-    """Measure NAME: boot, commands, failover, links, traffic, containers, volumes, sim, store, hops, api, workloads,
+    """Measure NAME: boot, commands, failover, links, traffic, containers, volumes, sim, store, api, workloads,
     dns, ui, memory, check, federation, or all of these; or scale, survive, hunt, soak, idle or day, which take
     longer.
 

@@ -61,10 +61,10 @@ _LINES = {
 def run(options: Options) -> list[Row]:
     folder = Path.cwd() / STATE / BENCH_STORE
     make_output_folder(folder)
-    disk = row("hops", "append of 4 KB and fdatasync", [1000 * sync_milliseconds(folder)], "us", on_disk(folder))
+    disk = row("store", "append of 4 KB and fdatasync", [1000 * sync_milliseconds(folder)], "us", on_disk(folder))
     with runner() as loop:
         rounds = [loop.run(_round(OwnCluster(folder))) for _ in range(options.times(5))]
-    return [disk, *(row("hops", what, [each[what] for each in rounds], "us") for what in rounds[0])]
+    return [disk, *(row("store", what, [each[what] for each in rounds], "us") for what in rounds[0])]
 
 
 async def _round(cluster: OwnCluster) -> dict[str, float]:
