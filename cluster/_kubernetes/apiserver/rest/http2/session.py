@@ -18,7 +18,7 @@ from cluster._kubernetes.apiserver.rest.http2.header_decoder import Field, Heade
 MAX_STREAMS = 100
 """Open streams of one connection, as in kube-apiserver. For more, client-go opens another connection."""
 WINDOW = 4 << 20
-"""Bytes that a client may send ahead. A body that is not too large never waits for the window of its stream."""
+"""A client may send so many bytes ahead. A body that is not too large never waits for the window of its stream."""
 _MAX_WINDOW = _STREAM_BITS = (1 << 31) - 1
 _MAX_FRAME = (1 << 24) - 1
 
