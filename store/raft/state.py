@@ -81,6 +81,9 @@ class State:
         self.last_contact = -inf
         """When a leader of any term last sent something: for an election timeout after that we vote for no other."""
         self.election_timeout = AdaptiveTimeout(config)
+        self._stored_last = log.last
+        self._was_replaying = False
+        """At the last contact, entries that this member had stored before it started were still to be applied."""
         self.election_at = inf
         self.spread = 0.0
         """The election timeout as a multiple of the least one, as drawn last; 0: to be drawn again."""
@@ -184,8 +187,11 @@ class State:
         now, timeout = self.now, self.election_timeout
         if self.term != timeout.term:
             timeout.start_term(self.term, self.last_contact)
-        elif now - self.last_contact > timeout.notable:
+        elif now - self.last_contact > timeout.notable and not self._was_replaying:
             timeout.observe_silence(now - self.last_contact, now)
+        # A member that has restarted applies its whole log when it learns the commit index, and reads no message
+        # meanwhile. Taken for a delay, that would double the time of the next failover.
+        self._was_replaying = self.log.applied < min(self._stored_last, self.log.last)
         if now >= timeout.review_at:
             timeout.decay(now)
         self.last_contact = now

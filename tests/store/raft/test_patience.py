@@ -23,8 +23,9 @@ def patience(**options: Any) -> AdaptiveTimeout:
 
 
 def follower(**options: Any) -> Node:
-    """`a`, of b, that it heard at 10.0 in term 1."""
+    """`a`, of b, that it heard at 10.0 in term 1, when it had applied its log."""
     node = member(Stored(HardState(1), entries=log(1)), **options)
+    heartbeat(node, 10.0)
     heartbeat(node, 10.0)
     return node
 
@@ -180,6 +181,15 @@ def test_a_member_that_starts_knows_of_no_silence() -> None:
     node = Node(Config("a", THREE), Stored(HardState(1, id=1), entries=log(1)), Random(1), 0.0)
     heartbeat(node, 0.9)
     assert wait(node) == ELECTION
+
+
+def test_the_time_in_which_a_restarted_member_applies_its_log_is_no_delay() -> None:
+    node = member(Stored(HardState(1), entries=log(1)))
+    heartbeat(node, 10.0)
+    heartbeat(node, 10.9)
+    assert wait(node) == ELECTION
+    heartbeat(node, 11.8)
+    assert wait(node) == pytest.approx(HEARTBEAT + MARGIN * 0.8)
 
 
 # ── the leader ───────────────────────────────────────────────────────────────────────────────────────────────
