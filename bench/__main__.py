@@ -25,10 +25,11 @@ def _main(names: tuple[str, ...], write: bool) -> None:
     results: dict[str, dict[str, Row]] = {}
     gaps = []
     for name in names or _table.PARTS:
-        options, began = _table.PARTS[name].options, time.monotonic()
-        print(f"capstan bench {name} {options} ...", end=" ", file=sys.stderr, flush=True)
+        part, began = _table.PARTS[name], time.monotonic()
+        benchmark = part.benchmark or name
+        print(f"capstan bench {benchmark} {part.options} ...", end=" ", file=sys.stderr, flush=True)
         try:
-            results[name] = _table.measure(name, options)
+            results[name] = _table.measure(benchmark, part.options)
         except UsageError as error:
             gaps.append(str(error))
         print(f"{time.monotonic() - began:.0f} s", file=sys.stderr)

@@ -21,7 +21,7 @@ from functools import partial
 from bench import sim
 from bench.boot import NAME, launch, memory
 from bench.processes import cpu
-from bench.rows import Options, Row, row
+from bench.rows import Options, Row, against, row
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin.session import Session
 from cluster._experiments.checkers.failover_timeline import FailoverTimeline, last_renewal
@@ -38,6 +38,7 @@ PARTS = ("idle", "pods", "lost")
 PACK, PROFILE = 250, "kubernetes"
 PODS_PER_NODE, REPLICAS = 10, 200
 WITNESS = "witness"
+_PODS_READY = "pods ready"
 TOLERATION = 5
 """Seconds that the pods stay on a lost node, in place of five minutes."""
 WITHIN, EVERY = 1200.0, 0.5
@@ -96,7 +97,7 @@ class ScaleBench:
             return bool(sum(each.get("status", {}).get("readyReplicas", 0) for each in found) == count)
 
         seconds = await _until(ready, f"{count} pods ready", min(EVERY, count / 5000)) - began
-        self._add("pods ready", count / seconds, "1/s", f"{count} pods; KWOK's own floor, without a scheduler: 167")
+        self._add(_PODS_READY, count / seconds, "1/s", f"{count} pods; KWOK's own floor, without a scheduler: 167")
         self._add_cpu("CPU for a pod", before, count / 1000, "ms")
         self._add("leases lost", self._terms() - 2, "", "by scheduler and controller manager, since the boot")
         used: Counter[str] = Counter()
@@ -202,6 +203,17 @@ async def _measure(booted: float, parts: list[str], figures: Figures) -> None:
             await getattr(bench, part)()
 
 
+def _beside_one_master(figures: Figures) -> list[Row]:
+    """Returns a row for each shape of several masters whose workers were also measured under one."""
+    rates = {what: [rate for rate, _ in found] for (what, _), found in figures.items() if what.startswith(_PODS_READY)}
+    alone = {what: re.sub(r"\dx", "1x", what) for what in rates}
+    return [
+        against("scale", f"{what}, beside one master", rates[what], rates[peer], "1/s")
+        for what, peer in alone.items()
+        if peer != what and peer in rates
+    ]
+
+
 def run(options: Options) -> list[Row]:
     shapes = [word for word in options.only if word not in PARTS]
     for word in shapes:
@@ -221,6 +233,7 @@ def run(options: Options) -> list[Row]:
             with suppress(subprocess.CalledProcessError):
                 launch("down", "--wipe")
     rows = [row("scale", what, [v for v, _ in found], unit, found[-1][1]) for (what, unit), found in figures.items()]
+    rows += _beside_one_master(figures)
     order = [each.what.rpartition(",")[0] for each in rows]
     rows.sort(key=lambda each: order.index(each.what.rpartition(",")[0]))
     return rows if options.only else [*rows, *sim.compiled_rows(options.times(3)), *sim.large_rows(options.times(3))]

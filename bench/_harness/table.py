@@ -38,10 +38,13 @@ class Figure:
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """One call of `capstan bench`, with the figures that are taken from it."""
+    """One call of `capstan bench`, with the figures that are taken from it.
+
+    `benchmark` is needed only where the part has another name than its benchmark."""
 
     options: str
     figures: tuple[Figure, ...]
+    benchmark: str = ""
 
 
 _KILL = "kill -9 of the leader to the next acknowledged write"
@@ -64,7 +67,7 @@ PARTS = {
     ),
     "links": Part("--rounds 5", (Figure("A partition is in force in all processes", "partition installed"),)),
     "store": Part(
-        "--rounds 5 --seconds 1 --clients 1,64 --only puts,watch,failover,etcd",
+        "--rounds 5 --seconds 1 --clients 1,64 --only puts,watch,failover,hops,etcd",
         (
             Figure("Writes to the store, 1 client", "puts, 1 client", "etcd", headline=True),
             Figure("Writes to the store, 64 clients", "puts, 64 clients", "etcd", headline=True),
@@ -78,6 +81,7 @@ PARTS = {
         (
             Figure("API: creations of pods", "pod creates", "Kubernetes"),
             Figure("API: creations of ConfigMaps", "ConfigMap creates", "Kubernetes"),
+            Figure("API: the same, one at a time", "ConfigMap creates, one at a time", "Kubernetes"),
             Figure("API: GETs of a pod", "pod GETs", "Kubernetes"),
             Figure("API: list of 3,000 pods", "list of 3000 pods", "Kubernetes"),
             Figure("API, Go's client: creations of pods", "pod creates, Go", "Kubernetes"),
@@ -87,6 +91,7 @@ PARTS = {
             Figure("API, HTTP/2: creations of pods", "pod creates, HTTP/2", "Kubernetes"),
             Figure("API, HTTP/2: the same in protobuf", "pod creates, protobuf", "Kubernetes"),
             Figure("API, HTTP/2: GETs of a pod", "pod GETs, HTTP/2", "Kubernetes"),
+            Figure("API, HTTP/2: the same, asking for protobuf", "pod GETs, protobuf", "Kubernetes"),
             Figure("API, HTTP/2: list of 3,000 pods with gzip", "list of 3000 pods, gzip", "Kubernetes"),
             Figure("API, HTTP/2: server-side applies", "server-side applies that change", "Kubernetes"),
             Figure("API, HTTP/2: events to 100 watches", "events to 100 watches with bookmarks", "Kubernetes"),
@@ -97,7 +102,7 @@ PARTS = {
         ),
     ),
     "traffic": Part(
-        "--rounds 3 --seconds 0.7",
+        "--rounds 5 --seconds 0.7",
         (
             Figure("Requests from a pod to a Service", "requests, 32 connections", "nginx", headline=True),
             Figure("The same for each second of the relay's CPU", "requests per core of the relay", "nginx"),
@@ -105,7 +110,7 @@ PARTS = {
         ),
     ),
     "containers": Part(
-        "--rounds 3",
+        "--rounds 5",
         (
             Figure("A container starts from an unpacked image", "start of a container", "bubblewrap"),
             Figure("100 pods of one image are ready", "100 pods of one image: all ready"),
@@ -115,21 +120,30 @@ PARTS = {
                 "GETs of Redis through its Service, 32 connections",
                 "plain loopback",
             ),
+            Figure("Pod network `private`: `up` with 1 master and 3 workers", "up, private"),
+            Figure("Pod network `private`: a container starts", "start of a container, private", "bubblewrap"),
+            Figure("Pod network `private`: 100 pods are ready", "100 pods of one image: all ready, private"),
+            Figure(
+                "Pod network `private`: GETs of Redis through its Service",
+                "GETs of Redis through its Service, 32 connections, private",
+                "plain loopback",
+            ),
         ),
     ),
     "volumes": Part(
-        "--rounds 3",
+        "--rounds 5",
         (
             Figure("pgbench on a tracked volume", "pgbench", "plain folder"),
             Figure("Redis on it, with a sync for each write", "SETs of Redis with appendfsync always", "plain folder"),
             Figure("Reading a cached file from it", "reading a cached file", "plain folder"),
             Figure("Writing 1 GB to it", "writing 1 GB", "plain folder"),
+            Figure("Overwriting 1 GB on it", "overwriting 1 GB", "plain folder"),
             Figure("Memory of its file server", "memory of the file server"),
         ),
     ),
-    "dns": Part("--rounds 3 --seconds 0.7", (Figure("DNS answers for a known name", "a name asked before"),)),
+    "dns": Part("--rounds 5 --seconds 0.7", (Figure("DNS answers for a known name", "a name asked before"),)),
     "sim": Part(
-        "--rounds 3 --only cluster,runs,memory,longest",
+        "--rounds 5 --only cluster,runs,memory,longest",
         (
             Figure("An idle cluster in the simulator", "whole cluster, kubernetes profile", headline=True),
             Figure("Simulated runs of the store under faults, on one core", "store runs, per core"),
@@ -138,7 +152,7 @@ PARTS = {
         ),
     ),
     "check": Part(
-        "--rounds 3 --only registers",
+        "--rounds 5 --only registers",
         (
             Figure(
                 "Linearizability check of 100,000 operations",
@@ -147,7 +161,7 @@ PARTS = {
         ),
     ),
     "survive": Part(
-        "--rounds 1",
+        "--rounds 5",
         (
             Figure("`survive` on three tiers, in the simulator", "three tiers in the simulator"),
             Figure("Ten times the Services, as a multiple of that", "10 times the Services, of the time for three"),
@@ -156,18 +170,25 @@ PARTS = {
         ),
     ),
     "scale": Part(
-        "--rounds 1 --only 1x1000,3x1000,1x5000,pods",
+        "--rounds 5 --only 1x1000,3x1000,pods",
         (
             Figure("`up` until 1,000 workers are Ready", "up to all Ready, 1x1000", headline=True),
             Figure("Memory of that cluster", "memory, 1x1000"),
             Figure("Pods that become ready on it, 10,000 in all", "pods ready, 1x1000"),
             Figure("Its memory with those pods", "memory with pods, 1x1000"),
-            Figure("The same pods with three masters", "pods ready, 3x1000"),
+            Figure("The same pods with three masters", "pods ready, 3x1000, beside one master", "one master"),
             Figure("Memory with three masters and those pods", "memory with pods, 3x1000"),
+        ),
+    ),
+    # A round of this cluster takes ten minutes.
+    "largest": Part(
+        "--rounds 1 --only 1x5000,pods",
+        (
             Figure("`up` until 5,000 workers are Ready", "up to all Ready, 1x5000"),
             Figure("Pods that become ready on those workers, 50,000 in all", "pods ready, 1x5000"),
             Figure("Memory with 5,000 workers and 50,000 pods", "memory with pods, 1x5000"),
         ),
+        benchmark="scale",
     ),
 }
 
@@ -200,7 +221,7 @@ def gaps(results: Results) -> list[str]:
 
 def render(results: Results, machine: str, *, headlines: bool = False) -> str:
     """The table, the machine, and the targets that were missed. With `headlines`, the README's shorter form."""
-    lines, missed = ["| what | Capstan | peer in the same run |", "| --- | --- | --- |"], []
+    lines, missed = ["| what | Capstan | peer in the same run | ratio |", "| --- | --- | --- | --- |"], []
     for name, rows in results.items():
         for figure in PARTS[name].figures:
             if not _is_measured(figure, rows) or (headlines and not figure.headline):
@@ -209,7 +230,8 @@ def render(results: Results, machine: str, *, headlines: bool = False) -> str:
             unit = UNITS.get(row.unit, row.unit)
             spread = f" ({row.spread})" if row.spread and not headlines else ""
             beside = "" if peer is None else f"{figure.peer}: {number(peer)} {unit}"
-            lines.append(f"| {figure.text} | {number(row.value)} {unit}{spread} | {beside} |")
+            ratio = "" if peer is None or row.ratio is None else f"{row.ratio:.2f}"
+            lines.append(f"| {figure.text} | {number(row.value)} {unit}{spread} | {beside} | {ratio} |")
             if row.holds is False:
                 missed.append(f"- {figure.text}: `{row.bar}`")
     lines += ["", machine]

@@ -6,6 +6,7 @@ import pytest
 from click.testing import CliRunner
 
 from bench import __main__ as command
+from bench import scale
 from bench._harness import table
 from bench.rows import Row, missing
 from cluster._base.errors import UsageError
@@ -25,9 +26,9 @@ RESULTS = {"store": {row.what: row for row in ROWS}}
 
 def test_a_figure_stands_beside_its_peer_and_a_missed_target_is_named():
     assert table.render(RESULTS, "A machine.").splitlines()[2:] == [
-        "| Writes to the store, 1 client | 1,472 per s (1,400 to 1,500) | etcd: 1,617 per s |",
-        "| Writes to the store, 64 clients | 37,605 per s |  |",
-        "| SIGKILL of the store's leader until the next write | 279 ms | etcd: 1,300 ms |",
+        "| Writes to the store, 1 client | 1,472 per s (1,400 to 1,500) | etcd: 1,617 per s | 0.91 |",
+        "| Writes to the store, 64 clients | 37,605 per s |  |  |",
+        "| SIGKILL of the store's leader until the next write | 279 ms | etcd: 1,300 ms |  |",
         *("", "A machine.", "", "These figures miss the targets in `bench/bars.toml`:", ""),
         "- Writes to the store, 1 client: `>= 1.1 x peer`",
     ]
@@ -38,6 +39,14 @@ def test_a_figure_or_a_peer_without_a_value_is_named_with_the_reason():
     assert peer == "store: no value of etcd for 'puts, 64 clients'. no answer; it did not come up again"
     assert "no value for 'puts, 64 clients, p99'" in failed
     assert "no value for 'watch, 100 watchers" in absent
+
+
+def test_three_masters_are_judged_beside_the_one_master_of_the_same_round():
+    rates = {"1x1000": (100, 300, 200), "3x1000": (80, 240, 190), "3x3": (50, 50, 50)}
+    figures = {(f"pods ready, {shape}", "1/s"): [(rate, "") for rate in each] for shape, each in rates.items()}
+    [row] = scale._beside_one_master(figures)
+    assert row.what in {figure.row for figure in table.PARTS["scale"].figures}
+    assert (row.value, row.peer, row.ratio, row.holds) == (190, 200, 0.8, False)
 
 
 def test_write_replaces_the_figures_of_both_pages_and_nothing_else(tmp_path, monkeypatch):
