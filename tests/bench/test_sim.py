@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import subprocess  # noqa: TID251  # a fresh interpreter shows what a run imports
+import sys
+
 import pytest
 
 import bench.sim
@@ -43,3 +46,16 @@ def test_the_memory_of_a_whole_command_is_measured(monkeypatch: pytest.MonkeyPat
     (row,) = bench.sim.run(Options(rounds=1, only=("memory",)))
     assert row.what == "memory of a simulated run of 10 s"
     assert 30 < row.value < 150
+
+
+@pytest.mark.proc
+def test_a_simulated_run_does_not_load_the_libraries_of_https(tmp_path):
+    code = """
+import sys
+from cluster._entrances.cli.main import main
+assert main(["run", "short.yaml", "--world", "sim"]) == 0
+assert not {"aiohttp", "cryptography", "h2", "jwt"} & set(sys.modules)
+"""
+    cluster = "{masters: 1, objects: [deployment-nginx.yaml]}"
+    (tmp_path / "short.yaml").write_text(f"{{capstan: 1, cluster: {cluster}, duration: 1s, checks: [bound-once]}}")
+    subprocess.run([sys.executable, "-c", code], cwd=tmp_path, check=True)

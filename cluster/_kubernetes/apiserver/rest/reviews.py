@@ -4,7 +4,7 @@ The same authenticator and authorizers decide as for requests."""
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._kubernetes.api.kind import Kind
@@ -12,12 +12,14 @@ from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.selectors import parse_field_selector, parse_label_selector
 from cluster._kubernetes.api.validate import invalid_error
 from cluster._kubernetes.apiserver.auth.attributes import MASTERS, Attributes, Authorizer, UserInfo
-from cluster._kubernetes.apiserver.auth.authenticator import Authenticator
 from cluster._kubernetes.apiserver.auth.authorization import authorizer_reasons
 from cluster._kubernetes.apiserver.auth.tokens import InvalidToken
 from cluster._kubernetes.apiserver.errors import bad_request
 from cluster._kubernetes.apiserver.rest import review_specs
 from cluster._kubernetes.apiserver.rest.request_info import ReviewInfo
+
+if TYPE_CHECKING:  # it loads cryptography, which takes 10 MB that a simulated run has no use for
+    from cluster._kubernetes.apiserver.auth.authenticator import Authenticator
 
 
 def user_info(user: UserInfo) -> dict[str, Any]:
