@@ -12,7 +12,7 @@ import os
 import statistics
 import sys
 import tempfile
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -20,7 +20,7 @@ from typing import Any
 from bench._harness.api_comparison import CLIENTS, compare
 from bench.api_server import ApiServer
 from bench.processes import cpu, memory, on_disk
-from bench.rows import Options, Row, row
+from bench.rows import Options, Row, against, row
 from cluster._base.errors import UsageError
 
 ROOT = Path(__file__).absolute().parents[1]
@@ -35,6 +35,12 @@ OPEN_SECONDS = 60.0
 """Until the apiserver accepts connections, on a busy machine."""
 NAMES = ("gets", "creates", "lists", "tables", "watch", "large")
 _COMPARISON = "kubernetes"
+_BASELINES = {
+    "GET of a pod": "pod GETs",
+    "create of a ConfigMap": "ConfigMap creates",
+    "create of a pod": "pod creates",
+}
+"""A rate depends on the hour, so each of these is judged beside Kubernetes' rate in that row of the comparison."""
 
 POD: dict[str, Any] = {
     "apiVersion": "v1",
@@ -77,8 +83,17 @@ class Rounds:
         self.units[what] = unit
         self.details[what] = detail
 
-    def rows(self) -> list[Row]:
-        return [row("api", what, values, self.units[what], self.details[what]) for what, values in self.values.items()]
+    def rows(self, compared: Sequence[Row] = ()) -> list[Row]:
+        """`compared` has the rows of the comparison with Kubernetes, if it was part of this run."""
+        peers = {each.what: each.peer for each in compared}
+        return [self._row(what, peers) for what in self.values]
+
+    def _row(self, what: str, peers: Mapping[str, float | None]) -> Row:
+        values, unit, detail = self.values[what], self.units[what], self.details[what]
+        if what not in _BASELINES:
+            return row("api", what, values, unit, detail)
+        peer = peers.get(_BASELINES[what])
+        return against("api", what, values, [peer] * len(values) if peer else [], unit, detail)
 
 
 class Bench:
@@ -211,7 +226,7 @@ class Bench:
         self.found.add(f"{what}, p99", 1000 * found["latencies"]["p99"], "ms")
         return found
 
-    async def run(self, only: tuple[str, ...]) -> list[Row]:
+    async def run(self, only: tuple[str, ...], compared: Sequence[Row] = ()) -> list[Row]:
         await self.prepare()
         parts: dict[str, Callable[[], Coroutine[Any, Any, None]]] = {
             "gets": self.gets,
@@ -224,7 +239,7 @@ class Bench:
         # What `large` leaves behind must not weigh on the others.
         for name in sorted((only or NAMES) * self._rounds, key="large".__eq__):
             await parts[name]()
-        return self.found.rows()
+        return self.found.rows(compared)
 
 
 def _definition(name: str, fields: int) -> dict[str, Any]:
@@ -263,14 +278,14 @@ def run(options: Options) -> list[Row]:
         on_disk(Path(folder))
         rows = compare(Path(folder), options.times(5), clients) if clients else []
         if others := tuple(name for name in chosen if name in NAMES):
-            rows += asyncio.run(_run(Path(folder) / "c", replace(options, only=others)))
+            rows += asyncio.run(_run(Path(folder) / "c", replace(options, only=others), rows))
         return rows
 
 
-async def _run(folder: Path, options: Options) -> list[Row]:
+async def _run(folder: Path, options: Options, compared: Sequence[Row]) -> list[Row]:
     server = ApiServer(folder)
     try:
         await server.start()
-        return await Bench(server, options).run(options.only)
+        return await Bench(server, options).run(options.only, compared)
     finally:
         await server.stop()

@@ -149,6 +149,7 @@ def idle(page: Page, seconds: float) -> list[Row]:
     end = time.monotonic() + PATIENCE
     while f"cli-{page.server.pid}" in control("status")["seats"] and time.monotonic() < end:
         time.sleep(0.5)
+    time.sleep(seconds / 2)  # the server is still closing its watches when its seat is gone
     closed, alone = shares([page.server.pid], hosts)
     unit = "% of a core"
     return [

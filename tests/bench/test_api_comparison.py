@@ -4,7 +4,9 @@ import pytest
 
 from bench._harness import api_comparison, api_loads, api_protobuf, go_client
 from bench._harness.api_comparison import Measurement, rows_of
+from bench.api import Rounds
 from bench.boot import NAME
+from bench.rows import Row
 from cluster._base.errors import UsageError
 from cluster._kubernetes.apiserver.rest.serialization import protobuf
 from tests.bench.test_commands import forked_launch
@@ -68,3 +70,11 @@ def test_kubernetes_takes_the_same_load_and_a_refusal_ends_the_run(tmp_path, sma
         with pytest.raises(UsageError, match="a request was answered 409"):
             api_comparison.measure(side, client, tmp_path)
     assert not list(folder.iterdir())
+
+
+def test_a_rate_of_the_larger_cluster_is_judged_beside_kubernetes_rate_of_the_same_run():
+    found = Rounds()
+    for what in ("GET of a pod", "create of a pod", "create of a ConfigMap"):
+        found.add(what, 3000, "/s")
+    compared = [Row("pod GETs", 1, "/s", peer=2000), Row("pod creates", 1, "/s", peer=1000)]
+    assert [(row.ratio, row.holds) for row in found.rows(compared)] == [(1.5, False), (3, True), (None, None)]
