@@ -47,7 +47,10 @@ def run(options: Options) -> list[Row]:
     finally:
         with suppress(subprocess.CalledProcessError):
             launch("down", "--wipe")
-    rows = [against("commands", words.removesuffix(" worker-0"), times, peer, "ms") for words, times in ours.items()]
+    rows = [
+        against("commands", words.removesuffix(" worker-0"), times, peer, "ms", "the peer is kubectl get pods")
+        for words, times in ours.items()
+    ]
     rows.append(row("commands", "run of a simulated scenario, with its report", runs, "ms", _SCENARIO))
     return rows if kubectl else [*rows, missing("kubectl", "there is no peer; kubectl is not on PATH")]
 

@@ -79,6 +79,24 @@ def test_a_command_has_its_callers_input_folder_and_other_descriptors(shell):
     assert only_server(shell) == server
 
 
+@pytest.mark.parametrize("words", [("get", "nodes", "-o", "yaml"), ("describe", "nodes")])
+def test_a_reader_that_has_left_is_no_error_to_report(shell, words):
+    read, write = os.pipe()
+    os.close(read)
+    with open(write, "w") as pipe:
+        served, alone = (call(shell, *words, stdout=pipe, served=served) for served in (True, False))
+    assert served == alone
+    assert served[2] == ""
+
+
+def test_an_argument_that_is_no_text_and_closed_input_are_named(shell):
+    status, _, error = call(shell, "get", "configmap", b"\xff")
+    assert (status, error) == (2, "error: the argument b'\\xff' is not UTF-8; write it in that encoding\n")
+    for words in (("apply", "-f", "-"), ("image", "load", "-")):
+        status, _, error = call(shell, *words, preexec_fn=lambda: os.close(0))
+        assert (status, "standard input is closed" in error) == (2, True), error
+
+
 def test_output_that_cannot_be_written_is_a_failure(shell):
     with open("/dev/full", "w") as full:
         status, _, error = call(shell, "get", "nodes", stdout=full)

@@ -39,6 +39,7 @@ NAMES = (
 )
 LONG = ("scale", "survive", "hunt", "soak", "idle", "day")
 """Not among `all`: they take many minutes."""
+_WITHOUT_PARTS = ("boot", "commands", "failover", "links", "traffic", "dns", "memory", "soak", "idle", "day")
 
 
 def _words(_: click.Context, __: click.Parameter, value: str) -> tuple[str, ...]:
@@ -80,6 +81,8 @@ def bench_command(name: str, output: str, **chosen: Any) -> int:
     Exit status 1 if a figure misses its target (docs/benchmarks.md)."""
     if name != "all" and name not in NAMES:
         raise UsageError(f"no benchmark {name!r}", place="bench", remedy=f"one of {', '.join(NAMES)}, all")
+    if chosen["only"] and name in _WITHOUT_PARTS:
+        raise UsageError(f"the benchmark {name} has no parts", place="--only", remedy="leave this option out")
     try:
         from bench.rows import COLUMNS, Options
     except ModuleNotFoundError:

@@ -70,8 +70,9 @@ def ls_command(output: str) -> None:
 @click.option("-t", "--tag", "tags", multiple=True, help="NAME or NAME:TAG, instead of the name in the archive.")
 def _load_command(file: str, tags: tuple[str, ...]) -> None:
     """Load what `docker save`, podman or skopeo has written, or an OCI layout. `-` reads standard input."""
-    if file == "-" and sys.stdin.isatty():
-        raise UsageError("standard input is a terminal", place="-", remedy="pipe `docker save IMAGE` into it")
+    if file == "-" and (sys.stdin is None or sys.stdin.isatty()):
+        state = "closed" if sys.stdin is None else "a terminal"
+        raise UsageError(f"standard input is {state}", place="-", remedy="pipe `docker save IMAGE` into it")
     for reference, image in load(local_registry(), sys.stdin.buffer if file == "-" else Path(file), tags).items():
         _report("loaded", reference, image)
 

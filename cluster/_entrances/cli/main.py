@@ -233,11 +233,18 @@ def _run(args: Sequence[str]) -> int:
         traceback.clear_frames(error.__traceback__)
         return _print_error("out of memory; allow more (`ulimit -v`), or take a shorter run or a smaller file", broken)
     except Exception as error:
+        if isinstance(error, UnicodeEncodeError) and (word := _first_undecodable(args)):
+            return _print_error(f"the argument {os.fsencode(word)!r} is not UTF-8; write it in that encoding", 2)
         if os.environ.get("CAPSTAN_TRACE"):
             raise
         at = traceback.extract_tb(error.__traceback__)[-1]
         where = f"{os.path.basename(at.filename)}:{at.lineno}"
         return _print_error(f"a bug at {where}: {type(error).__name__}: {error}; CAPSTAN_TRACE=1 shows more", broken)
+
+
+def _first_undecodable(args: Sequence[str]) -> str:
+    """Returns the first argument in which Python has escaped bytes. Only the name of a file may have such bytes."""
+    return next((word for word in args if any("\udc80" <= letter <= "\udcff" for letter in word)), "")
 
 
 def describe_error(error: StatusError, doing: str = "") -> str:

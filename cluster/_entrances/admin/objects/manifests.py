@@ -86,6 +86,8 @@ def _texts(path: str) -> Iterator[tuple[str, str]]:
 
 
 def _standard_input() -> str:
+    if sys.stdin is None:
+        raise UsageError("standard input is closed", place="-f -", remedy="pipe the manifests into it, or name a file")
     stream = getattr(sys.stdin, "buffer", None)  # a program may have put a StringIO there
     return sys.stdin.read() if stream is None else reader.read_stream(stream, "standard input")
 

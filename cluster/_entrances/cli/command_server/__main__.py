@@ -97,7 +97,10 @@ def _carry_out(main: Main, client: socket.socket) -> None:
         os.close(stream)
     sys.stdin, sys.stdout, sys.stderr = map(_reopened, (sys.stdin, sys.stdout, sys.stderr), "rww")
     client.send(b"%d" % os.getpid())
-    status = main(args)
+    try:
+        status = main(args)
+    except SystemExit as stop:  # click ends so when the reader of a pipe has left
+        status = stop.code if isinstance(stop.code, int) else int(stop.code is not None)
     try:
         sys.stdout.flush()
     except BrokenPipeError:

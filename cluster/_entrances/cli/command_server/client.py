@@ -41,7 +41,8 @@ def delegate(args: Sequence[str]) -> int | None:
 
 
 def _may_be_served(words: Sequence[str]) -> bool:
-    if sys.platform != "linux" or os.environ.get(VARIABLE) == OFF or "CAPSTAN_CONTAINER" in os.environ:
+    is_off = os.environ.get(VARIABLE, "").lower() in (OFF, "0", "false", "no")
+    if sys.platform != "linux" or is_off or "CAPSTAN_CONTAINER" in os.environ:
         return False
     names_own_file = any("/fd/" in word or "/dev/tty" in word for word in words)  # such as the shell's <(...)
     return bool(words) and words[0] in SERVED and not names_own_file and None not in (sys.stdin, sys.stdout, sys.stderr)

@@ -107,7 +107,7 @@ def body_parts(answer: HttpResponse, accepted: str) -> tuple[Mapping[str, str], 
     body = answer.body
     slices = (body[at : at + MAX_UNCOMPRESSED] for at in range(0, len(body), MAX_UNCOMPRESSED))
     parts = chain(slices, answer.chunks or (), (ending(answer),))
-    if "gzip" not in accepted:
+    if "gzip" not in map(str.strip, accepted.split(",")):  # as in Kubernetes, one with a weight does not count
         return answer.headers, parts
     return {**answer.headers, "Content-Encoding": "gzip"}, _compressed(parts)
 

@@ -16,6 +16,7 @@ from cluster._kubernetes.apiserver.auth.attributes import ANONYMOUS
 from cluster._kubernetes.apiserver.rest.http2 import messages
 from cluster._kubernetes.apiserver.rest.http2.header_decoder import MALFORMED, HeaderDecoder
 from cluster._kubernetes.apiserver.rest.http2.session import MAX_STREAMS, Session
+from cluster._kubernetes.apiserver.rest.simple_http import HttpResponse, body_parts
 
 GET = [(":method", "GET"), (":scheme", "https"), (":authority", "x"), (":path", "/a?b=1&b=%20")]
 BLOCK = header_block([(name.encode(), value.encode()) for name, value in GET])
@@ -198,6 +199,12 @@ def test_random_frames_raise_nothing_else(seed):
 def read(headers, body=b""):
     fields = HeaderDecoder(1 << 20).decode(hpack.Encoder().encode(headers))
     return messages.read_request(fields, body, ANONYMOUS, "")
+
+
+@pytest.mark.parametrize(("accepted", "encoding"), [("br, gzip", "gzip"), ("gzip;q=0", None), ("", None)])
+def test_a_long_answer_is_compressed_only_on_request(accepted, encoding):
+    headers, _ = body_parts(HttpResponse(200, b"{}"), accepted)
+    assert headers.get("Content-Encoding") == encoding
 
 
 def test_a_request_reads_as_it_does_in_http_1():
