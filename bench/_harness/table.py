@@ -95,7 +95,11 @@ PARTS = {
             Figure("API, HTTP/2: list of 3,000 pods with gzip", "list of 3000 pods, gzip", "Kubernetes"),
             Figure("API, HTTP/2: server-side applies", "server-side applies that change", "Kubernetes"),
             Figure("API, HTTP/2: events to 100 watches", "events to 100 watches with bookmarks", "Kubernetes"),
-            Figure("API: CPU of the whole control plane for a created pod", "pod creates, CPU each", "Kubernetes"),
+            Figure(
+                "API: CPU of the control plane for a created pod that is never scheduled",
+                "pod creates, CPU each",
+                "Kubernetes",
+            ),
             Figure("API: a change reaches 1,000 watchers, p99", "1000 watchers, 100 changes a second: p99 to each"),
             Figure("API: memory of an idle watcher", "memory of an idle watcher"),
             Figure("API: GET while large objects are written, p99", "GET beside large writes, p99"),
@@ -105,7 +109,7 @@ PARTS = {
         "--rounds 5 --seconds 0.7",
         (
             Figure("Requests from a pod to a Service", "requests, 32 connections", "nginx", headline=True),
-            Figure("The same for each second of the relay's CPU", "requests per core of the relay", "nginx"),
+            Figure("Those requests for each second of the relay's CPU", "requests per core of the relay", "nginx"),
             Figure("Latency that the relay adds, p50", "added latency, p50"),
         ),
     ),
@@ -134,11 +138,15 @@ PARTS = {
         "--rounds 5",
         (
             Figure("pgbench on a tracked volume", "pgbench", "plain folder"),
-            Figure("Redis on it, with a sync for each write", "SETs of Redis with appendfsync always", "plain folder"),
-            Figure("Reading a cached file from it", "reading a cached file", "plain folder"),
-            Figure("Writing 1 GB to it", "writing 1 GB", "plain folder"),
-            Figure("Overwriting 1 GB on it", "overwriting 1 GB", "plain folder"),
-            Figure("Memory of its file server", "memory of the file server"),
+            Figure(
+                "Redis on a tracked volume, with a sync for each write",
+                "SETs of Redis with appendfsync always",
+                "plain folder",
+            ),
+            Figure("Reading a cached file from a tracked volume", "reading a cached file", "plain folder"),
+            Figure("Writing 1 GB to a tracked volume", "writing 1 GB", "plain folder"),
+            Figure("Overwriting 1 GB on a tracked volume", "overwriting 1 GB", "plain folder"),
+            Figure("Memory of that volume's file server", "memory of the file server"),
         ),
     ),
     "dns": Part("--rounds 5 --seconds 0.7", (Figure("DNS answers for a known name", "a name asked before"),)),
@@ -164,9 +172,14 @@ PARTS = {
         "--rounds 5",
         (
             Figure("`survive` on three tiers, in the simulator", "three tiers in the simulator"),
-            Figure("Ten times the Services, as a multiple of that", "10 times the Services, of the time for three"),
+            Figure(
+                "`survive` on ten times the Services, as a multiple of the time for three",
+                "10 times the Services, of the time for three",
+            ),
             Figure("`survive` on three tiers, on real containers", "three tiers on real containers"),
-            Figure("Its first result", "three tiers on real containers, first result"),
+            Figure(
+                "`survive` on real containers, until its first result", "three tiers on real containers, first result"
+            ),
         ),
     ),
     "scale": Part(
@@ -176,7 +189,11 @@ PARTS = {
             Figure("Memory of that cluster", "memory, 1x1000"),
             Figure("Pods that become ready on it, 10,000 in all", "pods ready, 1x1000"),
             Figure("Its memory with those pods", "memory with pods, 1x1000"),
-            Figure("The same pods with three masters", "pods ready, 3x1000, beside one master", "one master"),
+            Figure(
+                "Pods that become ready on 1,000 workers with three masters",
+                "pods ready, 3x1000, beside one master",
+                "one master",
+            ),
             Figure("Memory with three masters and those pods", "memory with pods, 3x1000"),
         ),
     ),
@@ -221,7 +238,7 @@ def gaps(results: Results) -> list[str]:
 
 def render(results: Results, machine: str, *, headlines: bool = False) -> str:
     """The table, the machine, and the targets that were missed. With `headlines`, the README's shorter form."""
-    lines, missed = ["| what | Capstan | peer in the same run | ratio |", "| --- | --- | --- | --- |"], []
+    table, missed = [["what", "Capstan", "peer in the same run", "ratio"], ["---"] * 4], []
     for name, rows in results.items():
         for figure in PARTS[name].figures:
             if not _is_measured(figure, rows) or (headlines and not figure.headline):
@@ -231,9 +248,12 @@ def render(results: Results, machine: str, *, headlines: bool = False) -> str:
             spread = f" ({row.spread})" if row.spread and not headlines else ""
             beside = "" if peer is None else f"{figure.peer}: {number(peer)} {unit}"
             ratio = "" if peer is None or row.ratio is None else f"{row.ratio:.2f}"
-            lines.append(f"| {figure.text} | {number(row.value)} {unit}{spread} | {beside} | {ratio} |")
+            table.append([figure.text, f"{number(row.value)} {unit}{spread}", beside, ratio])
             if row.holds is False:
-                missed.append(f"- {figure.text}: `{row.bar}`")
+                target = f"`{row.bar}` {unit}" if row.ratio is None else f"`{row.bar}`"
+                missed.append(f"- {figure.text}: {target}")
+    # A ratio is not the quotient of the two medians beside it, and only the page of benchmarks explains that.
+    lines = [f"| {' | '.join(cells[:-1] if headlines else cells)} |" for cells in table]
     lines += ["", machine]
     if missed and not headlines:
         lines += ["", "These figures miss the targets in `bench/bars.toml`:", "", *missed]
