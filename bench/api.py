@@ -84,7 +84,7 @@ class Rounds:
         self.details[what] = detail
 
     def rows(self, compared: Sequence[Row] = ()) -> list[Row]:
-        """`compared` has the rows of the comparison with Kubernetes, if it was part of this run."""
+        """Returns a row for each thing. `compared` is the comparison with Kubernetes, if this run had one."""
         peers = {each.what: each.peer for each in compared}
         return [self._row(what, peers) for what in self.values]
 

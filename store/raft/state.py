@@ -83,7 +83,7 @@ class State:
         self.election_timeout = AdaptiveTimeout(config)
         self._stored_last = log.last
         self._was_replaying = False
-        """At the last contact, entries that this member had stored before it started were still to be applied."""
+        """Whether entries from before this member's start were still to be applied at the last contact."""
         self.election_at = inf
         self.spread = 0.0
         """The election timeout as a multiple of the least one, as drawn last; 0: to be drawn again."""
