@@ -113,12 +113,12 @@ def test_a_benchmark_gives_rows_with_figures(name, tmp_path, monkeypatch, capsys
     assert all(row["value"] is not None or row["detail"] for row in rows), rows
 
 
-@pytest.mark.plain
 def test_a_benchmark_without_parts_refuses_to_choose_one(capsys):
     assert main(["bench", "links", "--only", "healed"]) == 2
     assert "--only: the benchmark links has no parts" in capsys.readouterr().err
 
 
+@pytest.mark.plain
 def test_what_a_write_costs_by_kind(monkeypatch):
     monkeypatch.setattr(bench.store_turn, "TURNS", 2)
     for kind in bench.store_turn.KINDS:
