@@ -116,6 +116,21 @@ def test_a_watch_on_a_terminal_ends_with_its_caller(shell, number, status):
         until(lambda: not is_alive(command))
 
 
+def test_a_watch_ends_when_its_cluster_stops(tmp_path):
+    with (
+        free_subnet() as subnet,
+        running(tmp_path, "--masters", "1", "--runtime", "simulated", "--subnet", subnet) as shell,
+        start(shell, "get", "nodes", "-w") as process,
+    ):
+        try:
+            assert process.stdout.readline().startswith(b"NAME")
+            shell.run("down")
+            error = process.communicate(timeout=PATIENCE)[1].decode()
+        finally:
+            process.kill()
+    assert (process.returncode, "the cluster has stopped; start it with" in error) == (1, True), error
+
+
 def test_no_server_is_started_in_the_folder_of_another_account(tmp_path, monkeypatch):
     (run := tmp_path / ".capstan/dev/run").mkdir(parents=True)
     (run / "rules.page").touch()

@@ -13,7 +13,7 @@ import click
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin.objects.kinds import ResourceTarget, api_kind, resolve, split, with_type_meta
-from cluster._entrances.admin.session import Session
+from cluster._entrances.admin.session import Session, suggest
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.kubectl.objects import namespace_options, print_error, scope
 from cluster._entrances.cli.session import command
@@ -89,7 +89,7 @@ async def get_command(
         if show is _get_tables and not seen.widths and any(target.kind.key == "Pod" for target in wanted):
             _point_to_members(session)
         if flags["follow"] and not missing.status:
-            await _follow(client, wanted[0], view, seen)
+            await _follow(session, wanted[0], view, seen)
         if view.headers and view.output in ("", "wide") and any(target.kind.kind == "Service" for target in wanted):
             explain_low_ports(session)
         if view.headers and view.output in ("", "wide"):
@@ -230,8 +230,9 @@ def _row(row: Sequence[str], obj: Object, kind: Kind, view: GetOptions, prefixed
     return cells
 
 
-async def _follow(client: Client, target: ResourceTarget, view: GetOptions, seen: WatchPosition) -> None:
-    """Print objects as they change, until interrupted; a broken watch is resumed."""
+async def _follow(session: Session, target: ResourceTarget, view: GetOptions, seen: WatchPosition) -> None:
+    """Print objects as they change, and resume a broken watch. Raises UsageError when the cluster stops."""
+    client = await session.client()
     fields = ",".join(x for x in (view.fields, f"metadata.name={target.name}" if target.name else "") if x)
     namespace = scope(target.kind, view.namespace)
     while True:
@@ -247,6 +248,9 @@ async def _follow(client: Client, target: ResourceTarget, view: GetOptions, seen
             if error.reason not in ("StreamBroken", "ServiceUnavailable", "Timeout"):
                 raise
             await asyncio.sleep(0.2)
+        if session.world.has_lost_supervisor():
+            remedy = f"start it with {suggest(session.folder, 'up')}, and watch again"
+            raise UsageError("the cluster has stopped", place=str(session.folder), remedy=remedy, status=1)
 
 
 def _print_change(kind: Kind, obj: Object, view: GetOptions, seen: WatchPosition) -> None:
