@@ -140,6 +140,21 @@ def test_no_server_is_started_in_the_folder_of_another_account(tmp_path, monkeyp
     assert os.listdir(run) == ["rules.page"]
 
 
+@pytest.mark.parametrize(
+    ("value", "is_tried"), [("", True), (OFF, False), ("0", False), ("False", False), ("NO", False)]
+)
+def test_the_usual_words_for_no_turn_the_server_off(value, is_tried, monkeypatch):
+    tried = []
+
+    def connect(server, home):
+        tried.append(home)
+        raise ConnectionRefusedError
+
+    monkeypatch.setattr("cluster._entrances.cli.command_server.client._connect", connect)
+    monkeypatch.setenv(VARIABLE, value)
+    assert (delegate(["get", "pods"]), bool(tried)) == (None, is_tried)
+
+
 def test_a_killed_server_is_replaced(shell):
     call(shell, "get", "nodes")
     os.kill(first := only_server(shell), signal.SIGKILL)
