@@ -15,7 +15,7 @@ NAME = "bench-boot"
 
 
 def launch(*words: str) -> str:
-    command = [sys.executable, str(LAUNCH), *words, "--name", NAME]
+    command = [sys.executable, str(LAUNCH), *words, "--cluster", NAME]
     return subprocess.run(command, check=True, capture_output=True, text=True).stdout
 
 
@@ -31,7 +31,7 @@ def memory(pids: list[int]) -> float:
 
 def run(options: Options) -> list[Row]:
     whole, ready, started, used = [], [], [], []
-    subprocess.run([sys.executable, str(LAUNCH), "down", "--wipe", "--name", NAME], check=False, capture_output=True)
+    subprocess.run([sys.executable, str(LAUNCH), "down", "--wipe", "--cluster", NAME], check=False, capture_output=True)
     for _ in range(options.times(5)):
         began = time.monotonic()
         report = json.loads(launch("up", "-o", "json"))

@@ -56,7 +56,7 @@ def run(options: Options) -> list[Row]:
 
 
 def _call(command: Sequence[str]) -> float:
-    took = _milliseconds([*command, "--name", NAME])
+    took = _milliseconds([*command, "--cluster", NAME])
     if "isolate" in command:
         launch("heal")
     return took

@@ -29,7 +29,7 @@ QUERY = make_query("kubernetes.default.svc.cluster.local", "A").to_wire()
 
 
 def launch(*words: str) -> bytes:
-    return subprocess.run([sys.executable, LAUNCH, *words, "--name", NAME], check=True, capture_output=True).stdout
+    return subprocess.run([sys.executable, LAUNCH, *words, "--cluster", NAME], check=True, capture_output=True).stdout
 
 
 def ask(ip: str, queries: Iterator[bytes], seconds: float) -> int:

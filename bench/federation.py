@@ -42,7 +42,7 @@ def _web(revision: int) -> Object:
 
 
 def launch(*words: str) -> str:
-    command = [sys.executable, str(LAUNCH), "federation", *words, "--name", NAME]
+    command = [sys.executable, str(LAUNCH), "federation", *words, "--cluster", NAME]
     done = subprocess.run(command, check=False, capture_output=True, text=True)
     if done.returncode:
         raise UsageError(done.stderr.strip().removeprefix("error: "), place="bench federation", status=1)
@@ -83,7 +83,7 @@ def _processes(rounds: int) -> list[Row]:
         launch("down", "--wipe")
     for _ in range(rounds):
         began = time.monotonic()
-        launch("up", "--members", ",".join(MEMBERS), "--pull", MEMBERS[-1], *UP)
+        launch("up", "--members", ",".join(MEMBERS), "--pull-members", MEMBERS[-1], *UP)
         try:
             ready.append(time.monotonic() - began)
             megabytes, took = asyncio.run(_use())

@@ -44,7 +44,7 @@ from cluster._world.proc.supervisor.os_process import many_files
 CONNECTIONS = 32
 HELD = 1000
 PROGRAM = (sys.executable, "-IS", traffic_load.__file__)
-IN_CLIENT = (sys.executable, str(LAUNCH), "exec", "--name", NAME, "client", "--")
+IN_CLIENT = (sys.executable, str(LAUNCH), "exec", "--cluster", NAME, "client", "--")
 NGINX = """{module} daemon off; master_process off; pid nginx.pid; events {{ worker_connections 1024; }}
 stream {{ server {{ listen {ip}:{port}; proxy_pass {server}:{port}; }} }}"""
 

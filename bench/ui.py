@@ -74,7 +74,7 @@ PICTURES = """(async (seconds, pods) => {
 
 
 def command(*words: str) -> list[str]:
-    return [sys.executable, str(LAUNCH), *words, "--name", NAME]
+    return [sys.executable, str(LAUNCH), *words, "--cluster", NAME]
 
 
 def control(op: str) -> Any:

@@ -31,7 +31,7 @@ _READ_MB, _WRITTEN_MB, _REQUESTS = 256, 1024, 20_000
 
 
 def _in_pod(place: str, script: str) -> str:
-    command = [sys.executable, str(LAUNCH), "exec", "--name", NAME, _POD, "--", "sh", "-ec"]
+    command = [sys.executable, str(LAUNCH), "exec", "--cluster", NAME, _POD, "--", "sh", "-ec"]
     done = subprocess.run(
         [*command, f"cd {place}; export LC_ALL=C; {script}"], capture_output=True, text=True, check=False
     )

@@ -296,7 +296,9 @@ def commands(command, path="capstan"):
         traits = [f"takes {takes}", *["required"] * p.required, *["repeats"] * p.multiple]
         traits += [f"choice {choice}" for choice in getattr(p.type, "choices", ())]
         for spelling in [f"argument {arguments.index(p) + 1}"] if p in arguments else p.opts + p.secondary_opts:
-            parameters[spelling] = traits
+            # A renamed option is required under its earlier names, which are the ones that old command lines have.
+            is_new_name = getattr(p, "earlier", None) and spelling not in p.earlier
+            parameters[spelling] = [trait for trait in traits if not (is_new_name and trait == "required")]
     found = {path: parameters}
     if isinstance(command, click.Group):
         context = click.Context(command)

@@ -540,7 +540,8 @@ PROGRAMS = (
     "nodes/_runtime/programs/",
 )
 """These run as processes of their own or in pods, so their output and their exit status are their own too."""
-PARSES_OPTIONS, PRINTS_NOTICES = "cluster/_entrances/admin/options.py", "cluster/_entrances/admin/notices.py"
+PARSE_OPTIONS = ("cluster/_entrances/admin/options.py", "cluster/_entrances/admin/option_names.py")
+PRINTS_NOTICES = "cluster/_entrances/admin/notices.py"
 """The fixture takes the words of `up`, and the Python API warns on standard error."""
 TERMINAL = ("click", "sys.exit", "sys.stdout", "sys.stderr", "sys.__stdout__", "sys.__stderr__")
 REAL_PROCESSES = ("proc", "kubectl", "clients", "differential", "newer")
@@ -832,13 +833,14 @@ def test_a_planted_import_of_a_higher_layer_is_found(where, line):
 
 
 def test_the_library_leaves_the_terminal_to_the_command_line(modules):
-    exceptions = (*PROGRAMS, PARSES_OPTIONS, PRINTS_NOTICES)
+    exceptions = (*PROGRAMS, *PARSE_OPTIONS, PRINTS_NOTICES)
     library = [module for module in modules if not module.where.startswith(("cluster/_entrances/cli/", *exceptions))]
     wrong = [use for module in library for use in terminal_uses(module)]
     assert not wrong, "\n".join(wrong)
     assert stale(exceptions, terminal_uses, modules) == []
-    (options,) = (module for module in modules if module.where == PARSES_OPTIONS)
-    assert [use for use in terminal_uses(options) if " uses click" not in use or "echo" in use] == []
+    uses = [use for module in modules if module.where in PARSE_OPTIONS for use in terminal_uses(module)]
+    assert uses
+    assert [use for use in uses if " uses click" not in use or "echo" in use] == []
     for line in (
         "import click",
         "from click import echo",

@@ -56,7 +56,7 @@ def install_command(extras: Sequence[str]) -> str:
 
 def cluster_command(where: Path, *words: str | Path) -> str:
     """Returns a command line for the cluster whose files are in `where`, which is FOLDER/.capstan/NAME."""
-    name = () if where.name == "dev" else ("--name", where.name)
+    name = () if where.name == "dev" else ("--cluster", where.name)
     end = words.index("--") if "--" in words else len(words)
     return command_line(*words[:end], *name, *words[end:], folder=where.absolute().parent.parent)
 
@@ -72,7 +72,8 @@ def split_folder(args: Sequence[str]) -> tuple[Path | None, list[str]]:
 def named_cluster(args: Sequence[str]) -> str:
     """Returns the name of the cluster that a command and its arguments mean."""
     words = [part for word in takewhile(lambda word: word != "--", args) for part in word.split("=", 1)]
-    return dict(pairwise(words)).get("--cluster" if words[:1] == ["container"] else "--name", "dev")
+    options = ("--cluster",) if words[:1] == ["container"] else ("--cluster", "--name")
+    return ["dev", *(value for option, value in pairwise(words) if option in options)][-1]
 
 
 @cache

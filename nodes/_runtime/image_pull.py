@@ -111,7 +111,7 @@ class NodeImages:
         return warning + hint
 
     async def download(self, image: str, policy: str, secrets: Sequence[bytes]) -> None:
-        """Asks the image's remote registry, if `up --pull` and the policy say so. Raises RuntimeFailure."""
+        """Asks the image's remote registry, if `up --pull-images` and the policy say so. Raises RuntimeFailure."""
         reference = reference_of(image)
         if reference is None or not self._needs_download(reference, policy):
             return

@@ -199,7 +199,7 @@ def test_a_restored_hub_has_the_members_of_its_folder(hub):
 
 
 def test_the_name_hub_points_to_the_real_name(hub):
-    with pytest.raises(capstan.UsageError, match=f"use --name {hub.name}$"):
+    with pytest.raises(capstan.UsageError, match=f"use --cluster {hub.name}$"):
         load_spec(hub.with_name("hub"))
 
 

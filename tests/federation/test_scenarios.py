@@ -263,7 +263,7 @@ def test_a_simulated_federation_takes_the_same_entries_and_conditions():
             hub.find("east")
         with pytest.raises(UsageError, match="one of hub, east, west"):
             hub.find("cluster:eats")
-        with pytest.raises(UsageError, match="write pod:default/v with `--name west`"):
+        with pytest.raises(UsageError, match="write pod:default/v with `--cluster west`"):
             hub.find("pod:west.default/v")
         hub.wait("nodes ready = 1 in members")
         cut.heal()

@@ -282,7 +282,7 @@ def start_survive(tab, fault):
     assert tab.ask("document.querySelector('#survive-start').disabled")
     tab.press(f"dialog input[name={fault}]")
     tab.press("#survive-start")
-    tab.sees("#runs .card", f"survive --on cli --faults {fault}")
+    tab.sees("#runs .card", f"survive --cluster cli --faults {fault}")
 
 
 def test_survive_is_stopped_with_nothing_left_in_force(tab, ui):

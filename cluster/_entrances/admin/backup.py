@@ -355,19 +355,19 @@ def _spec_for(where: Path, old: ClusterSpec, masters: int, subnet: int, *, infer
         raise UsageError(
             f"cluster {where.name!r} has engine {spec.engine}",
             place="store restore",
-            remedy="choose another cluster with --name",
+            remedy="choose another cluster with --cluster",
         )
     if (old.federation is None) != (spec.federation is None):
         text = "a hub and an ordinary cluster cannot take each other's backups"
-        raise UsageError(text, place="store restore", remedy="choose another cluster with --name")
+        raise UsageError(text, place="store restore", remedy="choose another cluster with --cluster")
     if (old.pod_network, old.member_ranges) != (spec.pod_network, spec.member_ranges):
         text = f"cluster {where.name!r} has {_network_of(spec)}, and the backup has {_network_of(old)}"
-        raise UsageError(text, place="store restore", remedy="choose another cluster with --name")
+        raise UsageError(text, place="store restore", remedy="choose another cluster with --cluster")
     old = replace(old, federation=spec.federation)
     for option, given, known in (("--masters", masters, spec.masters), ("--subnet", subnet, spec.subnet)):
         if given not in (0, known):
             raise UsageError(
-                f"cluster {where.name!r} has {known}", place=option, remedy="choose another cluster with --name"
+                f"cluster {where.name!r} has {known}", place=option, remedy="choose another cluster with --cluster"
             )
     if inferred and old.subnet == spec.subnet:  # the folder is of that cluster, and knows more than its objects
         return spec
@@ -396,7 +396,7 @@ def _subnet_for(where: Path, spec: ClusterSpec) -> int:
 def _require_empty(layout: Layout) -> None:
     for name in member_folders(layout):
         if any(layout.data(name).iterdir()):
-            remedy = f"{suggest(layout.root, 'down --wipe')} first if it is not needed any more, or another --name"
+            remedy = f"{suggest(layout.root, 'down --wipe')} first if it is not needed any more, or another --cluster"
             raise UsageError("there is data already", place=str(layout.data(name)), remedy=remedy, status=1)
 
 

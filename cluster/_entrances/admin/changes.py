@@ -84,7 +84,7 @@ def _unknown(member: str, now: Membership) -> UsageError:
 async def add_worker(context: RunContext, machine: str = "") -> tuple[str, list[str]]:
     """Starts a worker, by default with the lowest free number. Returns its name and those of its hosts."""
     if context.spec.federation is not None:
-        raise UsageError("a hub has no workers", place="node add", remedy="add one to a member: --name MEMBER")
+        raise UsageError("a hub has no workers", place="node add", remedy="add one to a member: --cluster MEMBER")
     have = set((await context.shape()).hosts)
     machine = machine or next(f"worker-{i}" for i in range(len(have) + 1) if f"worker-{i}" not in have)
     if machine in have:

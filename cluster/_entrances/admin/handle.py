@@ -431,7 +431,7 @@ class AsyncCluster:
     async def run(
         self, scenario: Scenario | PathLike, *, seed: int | None = None, out: PathLike | None = None
     ) -> Result:
-        """Runs a scenario in this cluster, as `capstan run --on` does; its end heals every fault rule in force.
+        """Runs a scenario in this cluster, as `capstan run --cluster` does; its end heals every fault rule in force.
 
         `scenario` is a file, the name of a shipped one, or YAML text. `out` is a folder for its record and report."""
         from cluster._entrances.admin import runs
@@ -452,7 +452,7 @@ class AsyncCluster:
         out: PathLike | None = None,
         on_progress: Callable[[Step], None] | None = None,
     ) -> Survival:
-        """Breaks the application in this cluster of processes for some minutes, as `capstan survive --on` does.
+        """Breaks the application in this cluster of processes for some minutes, as `capstan survive --cluster` does.
 
         The arguments are those of `capstan.survive`. `on_progress` is called in another thread."""
         from cluster._entrances.admin.survive.background import survive_in_cluster

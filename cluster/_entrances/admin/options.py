@@ -19,6 +19,7 @@ from cluster._entrances.admin import scheduler_config
 from cluster._entrances.admin.addons import upstream_servers
 from cluster._entrances.admin.certificates import DAYS
 from cluster._entrances.admin.etcd import FLAGS, etcd_of, flags_of
+from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.admin.packs import with_packs
 from cluster._entrances.admin.replacements import DISPENSABLE, NONE, check_replacements, parse_replace
 from cluster._entrances.admin.runtime_choice import check_runtime, with_runtime
@@ -62,14 +63,14 @@ def with_saved_flags(where: Path, flags: dict[str, Any], given: list[str]) -> di
     before["replace"] = [f"{name}={target}" for name, target in old.replace.items()]
     if "store" in labs_in(parse_replace(flags.get("replace", ()))) and "store" not in labs_in(old.replace):
         problem = f"cluster {where.name!r} has the data of another store, which a lab's Raft cannot take over"
-        raise UsageError(problem, remedy="`down --wipe` first, or another --name")
+        raise UsageError(problem, remedy="`down --wipe` first, or another --cluster")
     for name, option in FIXED.items():
         if name in given and flags[name] != before[name]:
-            remedy = "`down --wipe` first, or another --name"
+            remedy = "`down --wipe` first, or another --cluster"
             raise UsageError(f"cluster {where.name!r} has {before[name]}", place=option, remedy=remedy)
     if old.engine == "etcd" and "etcd" in given and bool(flags["etcd"]) == old.runs_etcd:
         has = "runs its own etcd" if old.runs_etcd else "has its objects in an etcd outside of it"
-        remedy = "`down --wipe` first, or another --name"
+        remedy = "`down --wipe` first, or another --cluster"
         raise UsageError(f"cluster {where.name!r} {has}", place="--etcd", remedy=remedy)
     now = {name: value if name in given else before[name] for name, value in flags.items()}
     numbers = old.worker_numbers if now.get("workers") == old.workers else ()
@@ -194,7 +195,12 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
     help="Sysctls that pods may set besides the safe ones, comma-separated.",
 )
 @click.option("--strict-images/--no-strict-images", help="Fail to pull what `image ls` does not show.")
-@click.option("--pull/--no-pull", help="Let kubelets download the images that were neither loaded nor built.")
+@renamed(
+    "--pull-images/--no-pull-images",
+    "pull",
+    was="--pull/--no-pull",
+    help="Let kubelets download the images that were neither loaded nor built.",
+)
 @click.option("--dns/--no-dns", help="Install kube-dns, and let pods ask it.  [default: on for real pods]")
 @click.option("--dns-upstream", default="", help="For names outside of the cluster: IP[:PORT] or /etc/resolv.conf.")
 @click.option("--ingress/--no-ingress", help="Install a controller for Ingresses and the Gateway API.")

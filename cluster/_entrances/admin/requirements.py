@@ -62,7 +62,7 @@ def _check_pod_network(spec: ClusterSpec, place: str) -> None:
 
 def _missing_images(scenario: Scenario, cluster: Path | None, registry: Registry) -> list[str]:
     if cluster is None and not named_images(scenario) and not scenario.shape.charts:
-        remedy = "name the manifests under cluster.objects or with -f, name a cluster with --on, or leave it out"
+        remedy = "name the manifests under cluster.objects or with -f, name a cluster with --cluster, or leave it out"
         raise UsageError("`realImages` is set, but the scenario names no image", place=scenario.place, remedy=remedy)
     _check_runtime(scenario, cluster)
     if cluster is not None and load_spec(cluster).pull:
@@ -76,7 +76,7 @@ def _check_runtime(scenario: Scenario, cluster: Path | None) -> None:
     text = "this scenario needs real images, which do not run"
     if cluster is not None:
         if (runtime := load_spec(cluster).runtime) != "container":
-            remedy = "use a cluster with the runtime container, or a new one (without --on)"
+            remedy = "use a cluster with the runtime container, or a new one (without --cluster)"
             raise UsageError(f"{text} with the runtime {runtime}", place=scenario.place, remedy=remedy)
     elif cluster_spec(scenario, RunEnvironment("proc")).pack:
         raise UsageError(f"{text} on packed workers", place=scenario.place, remedy="cluster: {pack: 0}")

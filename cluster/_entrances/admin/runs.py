@@ -130,7 +130,7 @@ async def carry_out(runner: Runner, drive: Drive = Runner.run) -> Run:
 def spec_to_run_on(where: Path) -> ClusterSpec:
     """Returns the spec of the cluster in `where`. Raises UsageError if there is none, or if it is a member."""
     if (layout := Layout.of(where)).member:
-        raise _not_in_member(layout.member, f"--on {layout.world.root.name}")
+        raise _not_in_member(layout.member, f"--cluster {layout.world.root.name}")
     return load_spec(where)
 
 

@@ -42,7 +42,7 @@ def check_runtime(spec: ClusterSpec) -> None:
         raise UsageError(f"namespaces are forbidden ({why})", place="--runtime container", remedy=remedy, status=1)
     if spec.pull and spec.runtime != "container":
         remedy = "--runtime container, or --no-pull"
-        raise UsageError(f"the runtime {spec.runtime} runs no real images", place="--pull", remedy=remedy)
+        raise UsageError(f"the runtime {spec.runtime} runs no real images", place="--pull-images", remedy=remedy)
     if spec.addresses.private and spec.runtime == "simulated":
         text, remedy = "simulated pods have no network namespaces", "--runtime container, or --pod-network loopback"
         raise UsageError(text, place="--pod-network private", remedy=remedy)

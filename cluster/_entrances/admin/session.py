@@ -59,7 +59,7 @@ def suggest(where: Path, words: str) -> str:
 def folder(name: str, directory: Path | None = None) -> Path:
     """The folder of a cluster: its data, logs, keys and kubeconfig."""
     if not name or not all(c.isalnum() or c in "-_" for c in name):
-        raise UsageError(f"{name!r} is not a cluster's name", place="--name", remedy="letters, digits, - and _")
+        raise UsageError(f"{name!r} is not a cluster's name", place="--cluster", remedy="letters, digits, - and _")
     return (directory or Path.cwd()).absolute() / STATE / name
 
 
@@ -85,7 +85,7 @@ def load_spec(path: Path, name: str = SPEC) -> ClusterSpec:
             others = ", ".join(sorted(found.parent.name for found in path.parent.glob(f"*/{SPEC}")))
             remedy = f"start one with {suggest(path, 'up')}" + (f", or name one of: {others}" if others else "")
             if path.name == HUB and (hubs := _hubs_in(path.parent)):
-                remedy = f"the federation's hub is named by its folder: use --name {' or --name '.join(hubs)}"
+                remedy = f"the federation's hub is named by its folder: use --cluster {' or --cluster '.join(hubs)}"
             raise UsageError(f"there is no cluster {path.name!r} here", remedy=remedy, status=1) from None
         problem = "it is missing, and the cluster's data fits only the options that it had"
     except ValueError as error:

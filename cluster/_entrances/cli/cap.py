@@ -23,6 +23,7 @@ from cluster._base.errors import UsageError
 from cluster._base.program import program
 from cluster._base.state_folder import CAP, make_output_folder
 from cluster._entrances.admin.boot import temporary_processes
+from cluster._entrances.admin.option_names import cluster_option
 from cluster._entrances.admin.session import CLIENT_MACHINE, STATE, Session, folder
 from cluster._entrances.admin.subnets import free_subnet
 from cluster._entrances.cli import output as out
@@ -89,7 +90,7 @@ class Comparison:
         for name in self.engines:
             if name not in OURS:
                 why = "cannot be started for a comparison" if name == "etcd" else "is unknown"
-                remedy = f"one of {', '.join(OURS)}; for a cluster on etcd: `cap --name NAME`"
+                remedy = f"one of {', '.join(OURS)}; for a cluster on etcd: `cap --cluster NAME`"
                 raise UsageError(f"engine {name!r} {why}", place="--engines", remedy=remedy)
         if not self.engines or len(set(self.engines)) < len(self.engines):
             raise UsageError("name at least one engine, and each once", place="--engines", remedy=",".join(OURS))
@@ -232,7 +233,7 @@ def _sweep(root: Path) -> None:
 
 
 DEFAULT = "dev"
-"""Default of `--name`."""
+"""Default of `--cluster`."""
 
 
 def ledger_table(report: CapReport) -> str:
@@ -299,19 +300,19 @@ def etcd_machines(names: Sequence[str], etcd: Etcd) -> dict[str, str]:
     "--seconds", type=float, default=None, help="Seconds that the partition lasts.  [default: 2.5; comparing: 10]"
 )
 @out.as_json
-@click.option("--name", "cluster", default=None, help="Use the store of this running cluster.")
+@cluster_option(None, "Use the store of this running cluster.")
 def cap_command(cluster: str | None, seconds: float | None, output: str, **comparing: Any) -> int:
     """Partition a store, let clients go on on both sides, heal it, and check what the engine promises.
 
-    With --name, or when the cluster `dev` is up, the command cuts the store of that cluster and prints a table.
+    With --cluster, or when the cluster `dev` is up, the command cuts the store of that cluster and prints a table.
 
     Otherwise it compares the engines on small stores of their own, and writes an HTML page. To compare them while
     `dev` is up, give one of --engines, --world, --seed, --distance or --out."""
     given = {k: v for k, v in comparing.items() if v is not None}
     if cluster is not None and given:
         options = ", ".join(f"--{'out' if k == 'where' else k}" for k in given)
-        remedy = "--name is for a running cluster, the others are for a comparison"
-        raise UsageError(f"{options} and --name exclude each other", place="cap", remedy=remedy)
+        remedy = "--cluster is for a running cluster, the others are for a comparison"
+        raise UsageError(f"{options} and --cluster exclude each other", place="cap", remedy=remedy)
     if cluster is None and not given and ProcWorld(folder(DEFAULT)).layout.is_up():
         cluster = DEFAULT
         if output != "json":

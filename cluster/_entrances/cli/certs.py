@@ -10,6 +10,7 @@ import click
 
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.certificates import DAYS, PKI, certificate_requests, write_kubeconfig
+from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.admin.options import LIFETIME
 from cluster._entrances.admin.session import folder, load_spec
 from cluster._entrances.cli import output as out
@@ -65,7 +66,15 @@ async def check_command(cluster: str, output: str) -> int:
 
 @certs_command.command("renew")
 @click.argument("names", nargs=-1)
-@click.option("--days", type=LIFETIME, default=DAYS, show_default=True, help="Days until the new ones expire.")
+@renamed(
+    "--cert-days",
+    "days",
+    was="--days",
+    type=LIFETIME,
+    default=DAYS,
+    show_default=True,
+    help="Days until the new ones expire.",
+)
 @command
 async def renew_command(names: tuple[str, ...], days: int, cluster: str) -> int:
     """Renew all certificates, or those named, and write a new kubeconfig. Apiservers use theirs after a restart.

@@ -14,6 +14,7 @@ import click
 
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line
+from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.progress import progress
 from cluster._experiments.checkers.checker import CheckResult, Verdict
@@ -165,13 +166,13 @@ def _read(path: Path, place: str, format: str, salvage: bool, datatype: str) -> 
 
 def _convert(history: Sequence[Operation], to: str, output: str) -> int:
     if not output:
-        raise UsageError("the file to write is missing", place="--to", remedy="-o FILE")
+        raise UsageError("the file to write is missing", place="--to-format", remedy="--out FILE")
     data = formats.dump(history, to)
     try:
         Path(output).write_bytes(data)
     except OSError as error:
         raise UsageError(
-            f"cannot be written: {error.strerror}", place=f"-o {output}", remedy="name a file that can be written"
+            f"cannot be written: {error.strerror}", place=f"--out {output}", remedy="name a file that can be written"
         ) from None
     print(f"{output}: {counted(len(history), 'operation')}, {len(data)} bytes")
     return 0
@@ -191,13 +192,16 @@ def _convert(history: Sequence[Operation], to: str, output: str) -> int:
     "--check", "names", multiple=True, metavar="NAME[:option=value,...]", help="Run this check; may be repeated."
 )
 @click.option("--salvage", is_flag=True, help="Use what is there of a file that was cut off.")
-@click.option(
-    "--to",
+@renamed(
+    "--to-format",
+    "to",
+    was="--to",
     type=click.Choice(formats.WRITABLE),
     default=None,
     help="Write the history in this format, and run no check.",
 )
-@click.option("-o", "--output", "output", default="", help="File to write with --to; else `json` for data.")
+@click.option("--out", "target", default="", metavar="FILE", help="With --to-format: the file to write.")
+@click.option("-o", "--output", "output", default="", help="`json` for data.")
 @click.option("--list", "listed", is_flag=True, help="List every check with its options.")
 def check_command(file: str | None, names: tuple[str, ...], listed: bool, **chosen: Any) -> int:
     """Check a history (JSON lines, msgpack, Jepsen's EDN, JSON or log lines), or the recorded run in a folder.
@@ -210,6 +214,11 @@ def check_command(file: str | None, names: tuple[str, ...], listed: bool, **chos
         raise UsageError(
             "FILE is missing", place="check", remedy="a history or the folder of a run; --list lists the checks"
         )
+    if chosen["target"] and not chosen["to"]:
+        raise UsageError("is for a converted history", place="--out", remedy="add --to-format FORMAT")
+    if chosen["to"] and chosen["target"] and chosen["output"]:
+        raise UsageError("a conversion prints no data", place="-o", remedy="leave it out")
+    chosen["target"] = chosen["target"] or chosen["output"]  # with --to-format, -o is an earlier name of --out
     collecting = gc.isenabled()
     gc.disable()  # a history has millions of objects and no cycles: looking for some would double the time
     try:
@@ -233,7 +242,7 @@ def _check(file: str, requests: Sequence[CheckRequest], chosen: dict[str, Any]) 
         if chosen["to"]:
             if missing and not chosen["salvage"]:
                 raise UsageError(missing[0], place=file, remedy="--salvage writes the operations that are there")
-            return _convert(run.operations, chosen["to"], chosen["output"])
+            return _convert(run.operations, chosen["to"], chosen["target"])
         from cluster._experiments.report.explanation import (
             explanation_lines,  # a slow import that a single history does without
         )
@@ -242,11 +251,11 @@ def _check(file: str, requests: Sequence[CheckRequest], chosen: dict[str, Any]) 
         return _print_verdict(verdict, chosen["output"], "; ".join(missing), explanation_lines(run, verdict))
     if path.name in PARTS and (path.parent / "run.json").exists():
         whole = command_line("check", path.parent)
-        remedy = f"{whole}, or with --to FORMAT for its operations in another format"
+        remedy = f"{whole}, or with --to-format FORMAT for its operations in another format"
         raise UsageError("this is one part of a run's folder", place=file, remedy=remedy)
     loaded = _read(path, file, chosen["format"] or "", chosen["salvage"], _datatype(requests, chosen["model"]))
     if chosen["to"]:
-        return _convert(loaded.history, chosen["to"], chosen["output"])
+        return _convert(loaded.history, chosen["to"], chosen["target"])
     checks = requests or default_checks(loaded.history, chosen["model"] or "")
     return _print_verdict(_evaluate(run_of(loaded.history, path), checks), chosen["output"], loaded.truncation)
 
@@ -269,7 +278,9 @@ def _evaluate(run: Run, checks: Sequence[CheckRequest]) -> Verdict:
 
 def _print_verdict(verdict: Verdict, output: str, torn: str, explanation: Sequence[str] = ()) -> int:
     if output not in ("", "json"):
-        raise UsageError(f"unknown output format {output!r}", place="-o", remedy="json, or --to FORMAT -o FILE")
+        raise UsageError(
+            f"unknown output format {output!r}", place="-o", remedy="json, or --to-format FORMAT --out FILE"
+        )
     if output == "json":
         more = {"cutOff": torn, "explanation": list(explanation)}
         print(out.to_json(to_data(verdict) | {name: value for name, value in more.items() if value}))

@@ -15,6 +15,7 @@ from cluster._base.errors import UsageError
 from cluster._base.state_folder import IMAGES, RUNS, guard
 from cluster._base.units import parse_duration
 from cluster._entrances.admin.objects.access import read_objects
+from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.session import STATE
 from cluster._entrances.cli import output as out
@@ -33,8 +34,17 @@ from cluster.testing.cluster import Cluster
 @click.argument("argv", nargs=-1, metavar="[-- COMMAND...]")
 @click.option("--steps", required=True, metavar="FILE", help="Objects that are applied or deleted, one by one.")
 @click.option("--setup", multiple=True, metavar="FILE", help="Manifests that it needs, such as its definitions.")
-@click.option("--workload", default="", metavar="NAME", help="The Deployment or StatefulSet of --setup that runs it.")
-@click.option("--fault", "faults", multiple=True, help=f"Try only this trial or fault: {', '.join(ALL_FAULTS)}.")
+@renamed(
+    "--operator",
+    "workload",
+    was="--workload",
+    default="",
+    metavar="NAME",
+    help="The Deployment or StatefulSet of --setup that runs it.",
+)
+@renamed(
+    "--trial", "faults", was="--fault", multiple=True, help=f"Try only this trial or fault: {', '.join(ALL_FAULTS)}."
+)
 @click.option(
     "--max-trials",
     type=click.IntRange(1),
@@ -43,7 +53,7 @@ from cluster.testing.cluster import Cluster
     help="Most trials of one fault.",
 )
 @click.option("--lag", default="2s", show_default=True, help="How long a cache stays behind.")
-@click.option("--quiet", default="1s", show_default=True, help="Time without a write that ends a step.")
+@renamed("--settle", was="--quiet", default="1s", show_default=True, help="Time without a write that ends a step.")
 @click.option("--within", default="60s", show_default=True, help="Time to finish a step.")
 @click.option("--ignore", multiple=True, metavar="PATH", help="Fields not to compare: 'status.attempts*'.")
 @click.option("--up", default="", metavar="OPTIONS", help="Options of `up` for its cluster.")
@@ -62,14 +72,14 @@ def check_operator_command(
 ) -> int:
     """Run an operator on a cluster of its own, with stale caches and crashes, and compare what it does.
 
-    The operator is the program COMMAND, or runs in the pod of --workload.
+    The operator is the program COMMAND, or runs in the pod of --operator.
 
     Exit status: 0 it holds, 1 it is violated, 2 unknown."""
-    lag, quiet, within = (parse_duration(times[name], place=f"--{name}") for name in ("lag", "quiet", "within"))
+    lag, quiet, within = (parse_duration(times[name], place=f"--{name}") for name in ("lag", "settle", "within"))
     if not lag or not 0 < quiet < within:
-        raise UsageError("these times do not fit", remedy="--lag and --quiet above 0, --within above --quiet")
+        raise UsageError("these times do not fit", remedy="--lag and --settle above 0, --within above --settle")
     if bool(argv) == bool(workload):
-        raise UsageError("name the operator in one way", remedy="either `-- COMMAND` or --workload NAME")
+        raise UsageError("name the operator in one way", remedy="either `-- COMMAND` or --operator NAME")
     if argv and not shutil.which(argv[0]):
         raise UsageError(f"there is no program {argv[0]!r}", place="COMMAND", remedy="such as `-- kopf run mine.py`")
     try:

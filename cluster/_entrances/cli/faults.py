@@ -21,6 +21,7 @@ from cluster._base.name_ranges import FEW, expanded, listed, summary
 from cluster._base.units import format_duration, parse_duration, parse_share
 from cluster._entrances.admin import faults
 from cluster._entrances.admin.fault_list import current_status
+from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.admin.running_cluster import RunningCluster, opened
 from cluster._entrances.admin.session import Session, hides_faults, suggest
 from cluster._entrances.admin.startup import wait_started
@@ -282,10 +283,11 @@ _container_option = click.option(
 )
 
 
-def _power_option(field: str, choices: Sequence[str]) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
+def _power_option(name: str, field: str, choices: Sequence[str]) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
     spec = ACTIONS["poweroff"].fields[field]
     text = f"{spec.doc[0].upper()}{spec.doc[1:]}."
-    return click.option(f"--{field}", type=click.Choice(choices), default=spec.default, show_default=True, help=text)
+    was = [] if name == f"--{field}" else [f"--{field}"]
+    return renamed(name, field, was=was, type=click.Choice(choices), default=spec.default, show_default=True, help=text)
 
 
 def _host_command(does: HostCommand, doc: str, *options: Callable[..., Any]) -> click.Command:
@@ -323,8 +325,8 @@ poweroff_command = _host_command(
     "Cut the power of machines: all their hosts and containers end at once, until `poweron` or `heal ID`. A pod stands "
     "for its node. Volumes lose what was not synced, if the cluster was started with `up --track-volumes`.",
     _for_option,
-    _power_option("unsynced", UNSYNCED),
-    _power_option("order", ORDERS),
+    _power_option("--unsynced", "unsynced", UNSYNCED),
+    _power_option("--write-order", "order", ORDERS),
 )
 poweron_command = _host_command(
     HostCommand("poweron", "is on", DOWN, power=True), "Start the hosts of machines that are off."

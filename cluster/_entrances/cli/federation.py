@@ -16,6 +16,7 @@ from cluster._base.errors import UsageError
 from cluster._base.program import program
 from cluster._entrances.admin.certificates import KUBECONFIG
 from cluster._entrances.admin.federation import processes, request
+from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.admin.session import folder
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
@@ -33,12 +34,18 @@ if TYPE_CHECKING:
 def federation_command() -> None:
     """Run several clusters under one hub, which places objects in them.
 
-    Other commands act on the hub, and with `--name east` on that member. Here --name names the hub."""
+    Other commands act on the hub, and with `--cluster east` on that member. Here --cluster names the hub."""
 
 
 @federation_command.command("up")
 @click.option("--members", metavar="NAMES", help="Names of the members, comma-separated, such as east,west.")
-@click.option("--pull", metavar="NAMES", help="Members whose agent fetches their work. The hub pushes to the others.")
+@renamed(
+    "--pull-members",
+    "pull",
+    was="--pull",
+    metavar="NAMES",
+    help="Members whose agent fetches their work. The hub pushes to the others.",
+)
 @click.option("--failover/--no-failover", default=None, help="Move work away from a lost member.  [default: off]")
 @click.option("--masters", type=int, help="Masters of each member.  [default: 1]")
 @click.option("--workers", type=int, help="Workers of each member.  [default: 2]")
@@ -51,7 +58,11 @@ def federation_command() -> None:
 @click.option("--runtime", help="container, process or simulated.  [default: container, where possible]")
 @click.option("--pod-network", help="loopback, or private: the members get ranges of their own.  [default: loopback]")
 @click.option("--strict-images/--no-strict-images", default=None, help="Fail to pull what `image ls` does not show.")
-@click.option("--pull-images/--no-pull-images", default=None, help="Let kubelets download images, as `up --pull` does.")
+@click.option(
+    "--pull-images/--no-pull-images",
+    default=None,
+    help="Let kubelets download images that were neither loaded nor built.",
+)
 @click.option("--dns/--no-dns", default=None, help="Install kube-dns in the members.  [default: on for real pods]")
 @click.option("--dns-upstream", help="For names outside of the clusters: IP[:PORT] or /etc/resolv.conf.")
 @click.option("--subnet", type=int, help="The hub's addresses are 127.SUBNET.x.y.  [default: a free subnet]")
@@ -118,7 +129,9 @@ async def start(cluster: str, members: request.Members | None, given: Mapping[st
         print(f"kubectl: export KUBECONFIG={shlex.quote(kubeconfig)}    # contexts: {', '.join(['hub', *modes])}")
         if plan.hub.spec.addresses.private:
             ranges = "".join(f", {name} has {spec.addresses.subnet_range}" for name, spec in plan.members.items())
-            print(f"the pod network is private{ranges}; `status --name MEMBER` says where this shell reaches Services")
+            print(
+                f"the pod network is private{ranges}; `status --cluster MEMBER` says where this shell reaches Services"
+            )
         _print_next(cluster, next(iter(modes), ""))
     if ui:
         from cluster._entrances.cli.ui import serve_page
@@ -128,10 +141,10 @@ async def start(cluster: str, members: request.Members | None, given: Mapping[st
 
 
 def _print_next(cluster: str, member: str) -> None:
-    hub = "" if cluster == "dev" else f" --name {cluster}"
+    hub = "" if cluster == "dev" else f" --cluster {cluster}"
     steps = [f"federation status{hub}"]
     if member:
-        steps += [f"get nodes --name {member}", f'partition "cluster:hub | cluster:{member}"{hub}']
+        steps += [f"get nodes --cluster {member}", f'partition "cluster:hub | cluster:{member}"{hub}']
     print("next:", *(f"  {program()} {step}" for step in (*steps, f"federation down --wipe{hub}")), sep="\n")
 
 
@@ -180,7 +193,13 @@ def _row(name: str, each: MemberStatus) -> list[str]:
 
 @federation_command.command("join")
 @click.argument("member")
-@click.option("--pull/--push", default=None, help="Whether an agent in the member fetches its work.  [default: push]")
+@renamed(
+    "--pull-mode/--push-mode",
+    "pull",
+    was="--pull/--push",
+    default=None,
+    help="Whether an agent in the member fetches its work.  [default: push]",
+)
 @click.option("--masters", type=int, help="Masters of a new member.  [default: 1]")
 @click.option("--workers", type=int, help="Workers of a new member.  [default: 2]")
 @click.option("--label", multiple=True, metavar="KEY=VALUE", help="A label of its Cluster.")
@@ -206,7 +225,7 @@ async def _join(cluster: str, member: str, pull: bool | None, **flags: Any) -> N
 @federation_command.command("leave")
 @click.argument("member")
 @click.option("--force", is_flag=True, help="Do not wait for a member that is out of reach. It keeps its objects.")
-@click.option("--stop", is_flag=True, help="Then stop it. It is an ordinary cluster that `up --name MEMBER` starts.")
+@click.option("--stop", is_flag=True, help="Then stop it. It is an ordinary cluster that `up --cluster MEMBER` starts.")
 @click.option("--wipe", is_flag=True, help="Then stop it, and delete its files.")
 @click.option("--timeout", "within", default="60s", show_default=True, help="How long to wait for the hub.")
 @command
@@ -219,7 +238,7 @@ async def _leave(cluster: str, member: str, **flags: Any) -> None:
         await federation.leave(member, **flags)
     after = f"it goes on running, and `federation join {member}` registers it again"
     if flags["wipe"] or flags["stop"]:
-        after = "its files are removed" if flags["wipe"] else f"it is down, and `up --name {member}` starts it alone"
+        after = "its files are removed" if flags["wipe"] else f"it is down, and `up --cluster {member}` starts it alone"
     print(f"{member} left; {after}" if ran else f"{member} left")
 
 

@@ -20,6 +20,7 @@ from cluster._base.documents import reader
 from cluster._base.errors import UsageError
 from cluster._base.units import parse_duration
 from cluster._entrances.admin import boot
+from cluster._entrances.admin.option_names import cluster_option, renamed
 from cluster._entrances.admin.running_cluster import RunningCluster, opened
 from cluster._entrances.admin.runtime_choice import default_runtime
 from cluster._entrances.admin.session import folder, suggest
@@ -58,7 +59,7 @@ def gym_command() -> None:
 
 
 def _command(function: Callable[..., Coroutine[Any, Any, int]]) -> Callable[..., int]:
-    @click.option("--name", "cluster", default="gym", show_default=True, help="Name of the cluster.")
+    @cluster_option("gym")
     @out.as_json
     @wraps(function)
     def body(**options: Any) -> int:
@@ -108,7 +109,7 @@ async def start_command(cluster: str, output: str, seed: int | None, calm: str, 
     print(f"\n  export KUBECONFIG={shlex.quote(str(kubeconfig))}")
     rows = [(f"  {state.gym_words(where, words)}", text) for words, text in MOVES.items()]
     print(out.render_table((), rows, header=False))
-    print(f"\nOther commands, such as `status`, `logs`, `restart` and `down`, need --name {cluster}.")
+    print(f"\nOther commands, such as `status`, `logs`, `restart` and `down`, need --cluster {cluster}.")
     return 0
 
 
@@ -125,7 +126,9 @@ def _clear(where: Path) -> None:
     if not where.exists():
         return
     if not (where / state.LOCK).exists():
-        raise UsageError(f"{where.name!r} exists, and the gym has not made it", place="--name", remedy="another name")
+        raise UsageError(
+            f"{where.name!r} exists, and the gym has not made it", place="--cluster", remedy="another name"
+        )
     if (where / state.OPEN).exists() and is_running(Layout.of(where)):
         raise UsageError("a round is open", remedy=f"finish it, or `{state.gym_words(where, 'give-up')}`")
     down(where, wipe=True)
@@ -153,7 +156,14 @@ async def check_command(cluster: str, output: str, within: str) -> int:
 
 @gym_command.command("answer")
 @click.argument("words", nargs=-1, metavar="[CAUSE PLACE...]")
-@click.option("-f", "--file", type=click.Path(path_type=Path), help="YAML or JSON with `cause` and `places`.")
+@renamed(
+    "-f",
+    "--filename",
+    "file",
+    was="--file",
+    type=click.Path(path_type=Path),
+    help="YAML or JSON with `cause` and `places`.",
+)
 @_command
 async def answer_command(cluster: str, output: str, words: tuple[str, ...], file: Path | None) -> int:
     """Name the cause and all its places. Exit status 0 if that is right."""

@@ -15,6 +15,7 @@ from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._base.state_folder import RUNS
 from cluster._base.units import parse_duration
+from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.session import STATE
 from cluster._entrances.cli import hunt_progress, hunt_real, hunt_survival
@@ -55,7 +56,7 @@ _DEFAULT_SECONDS = 60.0
 @click.option("--seeds", "count", default="", help="Try at most this many seeds, or those from A to B-1: A:B.")
 @click.option("--seed", type=click.IntRange(0, 10**14), default=None, help="Begin with this seed.")
 @click.option("--jobs", default="auto", show_default=True, help="Processes that share the seeds.")
-@click.option("--on", default="", help="Use this Dask cluster: dask://HOST:PORT.")
+@renamed("--dask", "on", was="--on", metavar="URL", default="", help="Use this Dask cluster: dask://HOST:PORT.")
 @click.option("--schedule", default="", help="Order messages by random priorities, as in pct:3.")
 @click.option(
     "--shrink-for",
@@ -160,7 +161,7 @@ def _refuse_unfit_options(flags: dict[str, Any], *, of_manifests: bool) -> None:
         remedy = "leave it out, or give -f MANIFESTS without a scenario and without --list"
         raise UsageError("is for a hunt in manifests alone", place="--survive", remedy=remedy)
     if flags["on"] and not flags["on"].startswith("dask:"):
-        raise UsageError("each run of a hunt needs a cluster of its own", place="--on", remedy="dask://HOST:PORT")
+        raise UsageError("each run of a hunt needs a cluster of its own", place="--dask", remedy="dask://HOST:PORT")
 
 
 def _opening(flags: dict[str, Any], order: CampaignOptions) -> hunt_survival.Opening | None:

@@ -104,9 +104,13 @@ def run_seeds(scenario: Scenario, flags: dict[str, Any], *, as_json: bool) -> in
         remedy = "leave it out; `hunt` shrinks the faults that it has drawn"
         raise UsageError("a fixed timeline is shrunk only in the simulator", place="--shrink", remedy=remedy)
     if flags["keep"] and flags["directory"]:
-        raise UsageError("both name the folder for the runs", place="--keep", remedy="leave out --out")
+        raise UsageError("both name the folder for the runs", place="--keep-failures", remedy="leave out --out")
     if flags["on"] and not flags["on"].startswith("dask:"):
-        raise UsageError("each seed needs a cluster of its own", place="--on", remedy="dask://HOST:PORT")
+        raise UsageError(
+            "each seed needs a cluster of its own",
+            place="--cluster",
+            remedy="leave it out, or use --dask dask://HOST:PORT",
+        )
     seeds = parse_seeds(flags["seeds"] or "1", scenario.seed if flags["seed"] is None else flags["seed"])
     jobs, folder = _jobs(flags), _checked_folder(scenario, seeds, flags, flags["keep"] or flags["directory"], "seeds")
 
@@ -126,7 +130,7 @@ def resume(file: str, flags: dict[str, Any], *, as_json: bool) -> int:
     """Goes on with the hunt in a folder."""
     require_linux()
     if file or flags["seed"] is not None or any(value for name, value in flags.items() if name not in _OF_RESUME):
-        remedy = "give it only --for, --shrink-for, --first, --jobs or --on"
+        remedy = "give it only --for, --shrink-for, --first, --jobs or --dask"
         raise UsageError("the folder has the scenario and the seeds", place="--resume", remedy=remedy)
     folder = HuntFolder(Path(flags["resume"]))
     progress = folder.load()

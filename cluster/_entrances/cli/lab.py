@@ -25,6 +25,7 @@ from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Solution
 from cluster._course.labs.submission import IDENTITY, Submission, grade_submission, read_submission, submission_of
+from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.cli import exit_status, lab_options
 from cluster._entrances.cli.lab_grade import grade_command
 from cluster._entrances.cli.lab_options import (
@@ -71,7 +72,13 @@ def list_command() -> None:
 @click.argument("name", metavar="LAB")
 @click.argument("folder", type=PATH, required=False)
 @student_option
-@click.option("--from", "earlier", type=FOLDER, help="Carry your Python files over from the folder of an earlier lab.")
+@renamed(
+    "--carry-over",
+    "earlier",
+    was="--from",
+    type=FOLDER,
+    help="Carry your Python files over from the folder of an earlier lab.",
+)
 @click.option("--ours", metavar="FILE", multiple=True, help="Go on with our solution of an earlier lab for this file.")
 def start_command(
     name: str, folder: Path | None, student: str, earlier: Path | None = None, ours: Sequence[str] = ()
@@ -86,7 +93,7 @@ def start_command(
         click.echo(f"{earlier} was started for {own.student}. Change its constants to the values in the new README.md.")
     taken = {*ours, *carried}
     for file in sorted(lab.builds_on.keys() - taken):
-        click.echo(f"It needs your {file} of lab {lab.builds_on[file]}: copy it, or start with --from or --ours.")
+        click.echo(f"It needs your {file} of lab {lab.builds_on[file]}: copy it, or start with --carry-over or --ours.")
     files = [file for file in files if file not in lab.builds_on or (lab.folder / "skeleton" / file).is_file()]
     click.echo(f"{lab.title}, for {student}. Read {folder / 'README.md'}, write {' and '.join(files)}, and run")
     click.echo(f"    {command_line('lab', 'check', folder)}")
@@ -96,7 +103,7 @@ def _earlier_work(folder: Path) -> Submission:
     submission = read_submission(folder)
     python = [problem for file, problem in submission.unreadable.items() if file.endswith(".py")]
     if problem := submission.error or next(iter(python), ""):
-        raise UsageError(problem, place="--from")
+        raise UsageError(problem, place="--carry-over")
     if not any(file.endswith(".py") for file in submission.files):
         raise UsageError("has no Python files", place=str(folder), remedy="name the folder of an earlier lab")
     return submission
@@ -268,7 +275,7 @@ def _challenge_zip(challenge: str, key: bytes, start: str, build: str, packages:
 
 @lab_command.command("new")
 @click.argument("folder", type=PATH)
-@click.option("--from", "name", default="2", show_default=True, help="The lab to begin with.")
+@renamed("--template", "name", was="--from", default="2", show_default=True, help="The lab to begin with.")
 def new_command(folder: Path, name: str) -> None:
     """Begin a lab of your own as a copy of another."""
     handout.copy_lab(checked_lab(name), folder)

@@ -30,6 +30,6 @@ async def up_command(folders: tuple[str, ...], cluster: str, output: str, ui: bo
     It takes the options of `up`. With your Raft the cluster has four masters."""
     given, where = with_labs(given_in(click.get_current_context()), folders), folder(cluster)
     if is_running(Layout.of(where)):
-        remedy = f"{suggest(where, 'down')} first, or another --name"
+        remedy = f"{suggest(where, 'down')} first, or another --cluster"
         raise UsageError(f"cluster {cluster!r} is up already", remedy=remedy)
     return await bring_up(cluster, given, output, ui)

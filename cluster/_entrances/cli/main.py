@@ -162,7 +162,7 @@ def cli() -> None:
     """Capstan: a Kubernetes cluster of real processes that you can break on purpose.
 
     Begin with `up`, then `get nodes`, `isolate leader:store --for 5s` and `status`; `down --wipe` removes it all.
-    Most commands take --name for a cluster other than `dev`."""
+    Most commands take --cluster for a cluster other than `dev`."""
 
 
 JUDGING = frozenset({"survive", "run", "hunt", "replay", "check", "cap", "check-operator", "gym", "lab"})
@@ -251,7 +251,7 @@ def describe_error(error: StatusError, doing: str = "") -> str:
     """An apiserver's error as kubectl prints it. `doing`: such as 'error when applying "web.yaml:1"'."""
     context = click.get_current_context(silent=True)
     name = context.params.get("cluster") if context else None
-    return _describe(error, doing, ["--name", name] if name else [])
+    return _describe(error, doing, ["--cluster", name] if name else [])
 
 
 def _describe(error: StatusError, doing: str, args: Sequence[str]) -> str:

@@ -16,8 +16,8 @@ HEAD = """# Commands
 This page lists every command of `capstan` with its options, as `capstan COMMAND --help` prints them. In a clone the
 program is `.venv/bin/capstan`. `capstan --version` shows the version.
 
-A command that acts on a cluster takes `--name`, which is `dev` by default. The commands of `gym` use the cluster `gym`
-by default, and those of `container` call the option `--cluster`.
+A command that acts on a cluster takes `--cluster`, which is `dev` by default. The commands of `gym` use the cluster
+`gym` by default.
 
 Clusters and runs are kept in `.capstan` below the current folder. `capstan -C DIR COMMAND` works as if it was started
 in DIR. The commands that Capstan suggests use this option and absolute paths, so you can paste them in any folder.
@@ -34,7 +34,7 @@ COMMON = {
     "Namespace of the objects.": "[-n NAMESPACE]",
     "`json` for data.": "[-o json]",
 }
-"""By their help: options of many commands, which the usage line shows; the head of the page explains --name."""
+"""By their help: options of many commands, which the usage line shows; the head of the page explains --cluster."""
 
 
 def page() -> str:

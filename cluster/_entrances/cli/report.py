@@ -9,15 +9,16 @@ import click
 
 from cluster._base.errors import UsageError
 from cluster._base.units import parse_duration
+from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.admin.runs import COMPARISON, PAGE, load_run
 
 
 @click.command("report")
 @click.argument("folders", nargs=-1, required=True, metavar="DIR [DIR2]", type=click.Path(path_type=Path))
-@click.option(
-    "-o",
-    "--output",
+@renamed(
+    "--out",
     "target",
+    was=("-o", "--output"),
     type=click.Path(path_type=Path),
     help="File to write.  [default: a file in the (last) folder]",
 )
@@ -59,5 +60,5 @@ def _write(target: Path, text: str) -> None:
         target.write_text(text, encoding="utf-8")
     except OSError as error:
         raise UsageError(
-            f"cannot be written: {error.strerror}", place=str(target), remedy="another file with -o FILE"
+            f"cannot be written: {error.strerror}", place=str(target), remedy="another file with --out FILE"
         ) from None

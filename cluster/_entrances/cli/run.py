@@ -1,7 +1,7 @@
 """run and replay: run a scenario in the simulator or with real processes, check it, and record it in a folder.
 
-Real processes are the run's own, or those of a running cluster (--on). However the run ends, even by SIGKILL, nothing
-of it is left there.
+Real processes are the run's own, or those of a running cluster (--cluster). However the run ends, even by SIGKILL,
+nothing of it is left there.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ from cluster._base.errors import UsageError
 from cluster._base.state_folder import RUNS
 from cluster._base.units import parse_share
 from cluster._entrances.admin import runs
+from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.admin.replacements import add_labs, check_labs
 from cluster._entrances.admin.requirements import check_requirements, with_own_images
 from cluster._entrances.admin.run_folders import new_folder
@@ -91,7 +92,8 @@ _WHY_DIFFERENT = {
 @click.option(
     "--out", "directory", default="", help="Folder to record the run in.  [default: a new one in .capstan/runs]"
 )
-@click.option("--on", "on", default="", help="Use this running cluster; for a campaign: dask://HOST:PORT.")
+@renamed("--cluster", "on", was="--on", metavar="NAME", default="", help="Use this running cluster.")
+@click.option("--dask", default="", metavar="URL", help="With --seeds: use this Dask cluster, dask://HOST:PORT.")
 @click.option(
     "--schedule",
     "schedule",
@@ -101,7 +103,14 @@ _WHY_DIFFERENT = {
 @click.option("--seeds", "seeds", default="", help="Run this many seeds, or those from A to B-1: A:B.")
 @click.option("--jobs", default="auto", show_default=True, help="Processes that share the seeds.")
 @click.option("--shrink", is_flag=True, help="Reduce a scenario that fails to the smallest one that does.")
-@click.option("--keep", "keep", default="", help="With --seeds: record failing runs in this folder.")
+@renamed(
+    "--keep-failures",
+    "keep",
+    was="--keep",
+    metavar="DIR",
+    default="",
+    help="With --seeds: record failing runs in this folder.",
+)
 @click.option("--report/--no-report", "report", default=True, show_default=True, help="Write the HTML report.")
 @out.as_json
 def run_command(file: str, world: str, output: str, **flags: Any) -> int:
@@ -112,22 +121,28 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     With --seeds it is a campaign: many runs, of which only failures are recorded (docs/campaigns.md).
 
     Exit status: 0 all checks hold, 1 one is violated, 2 unknown."""
+    if dask := flags.pop("dask"):
+        if flags["on"]:
+            raise UsageError("each seed needs a cluster of its own", place="--dask", remedy="leave out --cluster")
+        if not dask.startswith("dask:"):
+            raise UsageError(f"{dask!r} is no Dask scheduler", place="--dask", remedy="dask://HOST:PORT")
+        flags["on"] = dask
     scenario, flags["more"] = load(file, flags)
     if flags["seeds"] or flags["shrink"] or flags["on"].startswith("dask:"):
         return _campaign(scenario, file, world, output, flags)
     chosen = runs.world_for(scenario, world or ("proc" if flags["on"] else ""), "--world")
     seed = scenario.seed if flags["seed"] is None else flags["seed"]
     if flags["on"] and chosen == "sim":
-        raise UsageError("a simulated run cannot use a running cluster", place="--on", remedy="--world proc")
+        raise UsageError("a simulated run cannot use a running cluster", place="--cluster", remedy="--world proc")
     network = "" if flags["on"] else runs.pod_network_of_hunt(scenario, file, chosen)
     scenario, more = with_pod_network(scenario, network), (*flags["more"], *pod_network_options(network))
     scenario = runs.drawn(scenario, seed, chosen, running=bool(flags["on"]))
     if flags["on"]:
         running = runs.spec_to_run_on(cluster_folder(flags["on"]))  # UsageError before anything is written
         check_pod_network_fits(scenario.shape.pod_network, running, scenario.place)
-    for name in ("keep", "jobs"):
+    for name, option in (("keep", "--keep-failures"), ("jobs", "--jobs")):
         if flags[name] not in ("", "auto"):
-            raise UsageError("is for a campaign, and this is one run", place=f"--{name}", remedy="add --seeds N")
+            raise UsageError("is for a campaign, and this is one run", place=option, remedy="add --seeds N")
     if flags["schedule"] and chosen != "sim":
         raise UsageError("is for the simulator only", place="--schedule", remedy="--world sim")
     if programs_of(scenario.shape):  # before anything is written

@@ -14,6 +14,7 @@ import click
 from cluster._base.addresses import SEARCH_LIKE_A_POD
 from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from
 from cluster._base.errors import UsageError
+from cluster._entrances.admin.option_names import cluster_option
 from cluster._entrances.admin.session import folder, load_spec, suggest
 from cluster._entrances.cli.command_server import client as command_client
 from cluster._world.proc.layout import Layout
@@ -33,7 +34,7 @@ RESOLVER = SEARCH_LIKE_A_POD
 @click.command("run-on", context_settings={"ignore_unknown_options": True})
 @click.argument("machine")
 @click.argument("argv", nargs=-1, required=True, type=click.UNPROCESSED, metavar="-- COMMAND...")
-@click.option("--name", "cluster", default="dev", show_default=True, help="Name of the cluster.")
+@cluster_option()
 @click.option("--cluster-dns", is_flag=True, help="Ask kube-dns for names, like a pod of the namespace default.")
 def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dns: bool = False) -> int:
     """Run COMMAND on a MACHINE of the cluster: its network faults hold for the command's connections to the API, to

@@ -11,6 +11,7 @@ import click
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
+from cluster._entrances.admin.option_names import cluster_option, renamed
 from cluster._entrances.cli import output as out
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.report.printable import printable
@@ -129,7 +130,7 @@ def _count(number: int, one: str, more: str = "") -> str:
 
 
 @scenario_command.command("schema")
-@click.option("-o", "--output", "path", default="-", help="File to write; - for standard output.")
+@renamed("--out", "path", was=("-o", "--output"), default="-", help="File to write; - for standard output.")
 def schema_command(path: str) -> int:
     """Print the JSON schema of scenario files, which gives editors completion and checks."""
     _write(path, schema_text())
@@ -145,10 +146,17 @@ def schema_text() -> str:
 
 @scenario_command.command("convert")
 @click.argument("path", metavar="FILE")
-@click.option("--to", "form", required=True, type=click.Choice(["capstan", "chaostoolkit"]), help="Format to write.")
-@click.option("-o", "--output", "target", default="-", help="File to write; - for standard output.")
+@renamed(
+    "--to-format",
+    "form",
+    was="--to",
+    required=True,
+    type=click.Choice(["capstan", "chaostoolkit"]),
+    help="Format to write.",
+)
+@renamed("--out", "target", was=("-o", "--output"), default="-", help="File to write; - for standard output.")
 @click.option("--launcher", default="capstan", show_default=True, help="chaostoolkit: program that injects the faults.")
-@click.option("--name", "cluster", default="dev", show_default=True, help="chaostoolkit: cluster to inject them into.")
+@cluster_option(text="chaostoolkit: cluster to inject them into.")
 @click.option("--partly", is_flag=True, help="chaostoolkit: leave out what it cannot express, and name it.")
 def convert_command(path: str, form: str, target: str, launcher: str, cluster: str, partly: bool) -> int:
     """Convert FILE, a scenario or an experiment of Chaos Mesh, Litmus or Chaos Toolkit, to one of two formats."""

@@ -1,4 +1,4 @@
-"""What all commands about a cluster share: the option `--name`, and an event loop."""
+"""What all commands about a cluster share: the option `--cluster`, and an event loop."""
 
 from __future__ import annotations
 
@@ -7,16 +7,16 @@ from collections.abc import Callable, Coroutine
 from functools import wraps
 from typing import TYPE_CHECKING, Any
 
-import click
+from cluster._entrances.admin.option_names import cluster_option
 
 if TYPE_CHECKING:
     pass
 
 
 def command(function: Callable[..., Coroutine[Any, Any, int | None]]) -> Callable[..., int]:
-    """Make an async function the body of a click command, with the option `--name`."""
+    """Make an async function the body of a click command, with the option `--cluster`."""
 
-    @click.option("--name", "cluster", default="dev", show_default=True, help="Name of the cluster.")
+    @cluster_option()
     @wraps(function)
     def body(**options: Any) -> int:
         return asyncio.run(function(**options)) or 0

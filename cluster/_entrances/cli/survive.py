@@ -11,6 +11,7 @@ from typing import Any
 import click
 
 from cluster._base.program import program
+from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.admin.survive.request import JSON, JUNIT, MARKDOWN, survive
 from cluster._entrances.cli import output as out
 from cluster._experiments.survival import records, wording
@@ -21,7 +22,14 @@ from cluster._experiments.survival.study import Step
 
 @click.command("survive")
 @click.argument("paths", metavar="[PATH]...", nargs=-1)
-@click.option("--on", default="", help="Break the application in this running cluster, instead of reading files.")
+@renamed(
+    "--cluster",
+    "on",
+    was="--on",
+    metavar="NAME",
+    default="",
+    help="Break the application in this running cluster, instead of reading files.",
+)
 @click.option("--world", default="", help="sim or proc.  [default: proc if all images are at hand]")
 @click.option(
     "--pod-network", default="", help="loopback or private.  [default: private for real containers, if possible]"
@@ -32,7 +40,9 @@ from cluster._experiments.survival.study import Step
 @click.option("--timeout", default="3s", show_default=True, help="A request fails after so long.")
 @click.option("--strict", is_flag=True, help="Exit with 1 also if a Service was only degraded.")
 @click.option("--faults", default="", help=f"Try only these, with commas: {', '.join(FAULTS)}.")
-@click.option("-n", "--namespace", default="", help="Namespace of objects without one; with --on, the only one to try.")
+@click.option(
+    "-n", "--namespace", default="", help="Namespace of objects without one; with --cluster, the only one to try."
+)
 @click.option("--values", multiple=True, help="File of values for a Helm chart; repeatable.")
 @click.option("--set", "settings", multiple=True, help="Value for a Helm chart, as KEY=VALUE; repeatable.")
 @click.option("--seed", type=click.IntRange(0, 10**14), default=0, help="Seed of all random choices.")
@@ -64,7 +74,9 @@ def describe(survival: Survival) -> str:
         return str(file.relative_to(Path.cwd()) if file.is_relative_to(Path.cwd()) else file)
 
     def command(name: str) -> str:
-        return " ".join([program(), "run", shlex.quote(path(name)), *(("--on", survival.on) if survival.on else ())])
+        return " ".join(
+            [program(), "run", shlex.quote(path(name)), *(("--cluster", survival.on) if survival.on else ())]
+        )
 
     width = max(80, min(160, shutil.get_terminal_size((120, 0)).columns))
     return f"\n{wording.text(survival, path, command, width)}\nfiles: {path(MARKDOWN)}, {JSON}, {JUNIT}"

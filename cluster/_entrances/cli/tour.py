@@ -114,14 +114,15 @@ LABELS = {"app": "nginx"}
 
 
 @click.command("tour")
-@click.option("--json", "as_json", is_flag=True, help="Print the measurements as JSON instead.")
+@out.as_json
+@click.option("--json", "as_json", is_flag=True, hidden=True)
 @click.option("--keep", is_flag=True, help="Leave the cluster `tour` up at the end, to look around.")
-def tour_command(as_json: bool, keep: bool) -> int:
+def tour_command(output: str, as_json: bool, keep: bool) -> int:
     """Start a cluster, use it, break it, and stop it, with an explanation of each step.
 
     It takes about a minute: a Deployment behind a Service, a partition of the store, the failover of a worker, a
     DaemonSet. Exit status 0 if everything went as expected."""
-    return asyncio.run(_tour(TourReport(quiet=as_json), keep))
+    return asyncio.run(_tour(TourReport(quiet=as_json or output == "json"), keep))
 
 
 async def _tour(tour: TourReport, keep: bool) -> int:

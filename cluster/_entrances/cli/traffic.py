@@ -271,7 +271,7 @@ async def _session_of(session: Session, cluster: str, place: str) -> AsyncIterat
     else:
         text = "the hub runs no pods" if cluster == HUB else f"there is no member {cluster!r}"
         first = next(iter(members), "")
-        remedy = f"name a member ({', '.join(members)}), as in --name {first} or pod/{first}.NAMESPACE/NAME"
+        remedy = f"name a member ({', '.join(members)}), as in --cluster {first} or pod/{first}.NAMESPACE/NAME"
         raise UsageError(text, place=place, remedy=remedy if members else "pod/NAMESPACE/NAME or svc/NAMESPACE/NAME")
 
 
@@ -346,7 +346,7 @@ async def table_command(
     async with Session(cluster) as session:
         if session.spec.federation is not None:
             members = ", ".join(session.spec.federation.members)
-            raise UsageError("the hub runs no pods", remedy=f"--name with one of its members: {members}")
+            raise UsageError("the hub runs no pods", remedy=f"--cluster with one of its members: {members}")
         client = await session.client()
         objects = {kind: (await client.list(kind))["items"] for kind in network_policy.KINDS}
         sources = [p for p in objects["Pod"] if not views.pod_terminal(p)]

@@ -129,4 +129,4 @@ def _as_typed(where: Path, hints: Sequence[str]) -> list[str]:
 def _for_cluster(where: Path, line: str) -> str:
     """Returns a command of the catalogue as this user has to type it."""
     first, _, rest = line.partition(" ")
-    return f"{command_line(folder=where.parent.parent)} {rest} --name {where.name}" if first == "capstan" else line
+    return f"{command_line(folder=where.parent.parent)} {rest} --cluster {where.name}" if first == "capstan" else line

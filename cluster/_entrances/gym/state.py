@@ -33,7 +33,7 @@ OPEN, CLOSED, LOCK = "gym.json", "gym-closed.json", "gym.lock"
 
 
 def gym_words(where: Path, words: str) -> str:
-    name = () if where.name == "gym" else ("--name", where.name)
+    name = () if where.name == "gym" else ("--cluster", where.name)
     return command_line("gym", *words.split(), *name, folder=where.parent.parent)
 
 

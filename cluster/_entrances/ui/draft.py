@@ -202,7 +202,7 @@ class Draft:
             return ""
         return (
             f"Your pods need Secrets that this file leaves out: {', '.join(names)}. "
-            "Add them to cluster.objects, or run the file with --on in the cluster that has them."
+            "Add them to cluster.objects, or run the file with --cluster in the cluster that has them."
         )
 
     def shown(self) -> dict[str, Any]:

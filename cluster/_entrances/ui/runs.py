@@ -170,7 +170,7 @@ class Runs:
             folder = new_folder(Path(STATE) / RUNS, f"{scenario.name}-{world}-{seed}")
             file = str(folder / run_directory.SCENARIO)
             replace_file(folder / run_directory.SCENARIO, text.encode())
-            words = ("run", file, "--world", world, f"--seed={seed}", "--out", str(folder), f"--on={on}")
+            words = ("run", file, "--world", world, f"--seed={seed}", "--out", str(folder), f"--cluster={on}")
             process = await asyncio.create_subprocess_exec(
                 sys.executable,
                 Path(__file__).parents[3] / "launch.py",
@@ -199,7 +199,7 @@ class Runs:
             self._require_room(on)
             work = asyncio.create_task(survive_in_cluster(cluster_folder(on), faults=faults, on_progress=report))
             chosen = ("--faults", ",".join(faults)) if faults and set(faults) != set(FAULTS) else ()
-            command = command_line("survive", "--on", on, *chosen, folder=Path.cwd())
+            command = command_line("survive", "--cluster", on, *chosen, folder=Path.cwd())
             job = Job(None, Path(STATE) / RUNS, "proc", on, command, None, None, changed=now, task=work)
             job.lines.append("asking each Service while nothing is broken")
             return self._add(job, _outcome_of_survive(job, work))

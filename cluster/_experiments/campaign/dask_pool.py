@@ -40,7 +40,7 @@ def parse(where: str) -> str:
     host, _, port = address.rpartition(":")
     if not where.startswith(SCHEME) or not host or not port.isdigit():
         raise UsageError(
-            f"{where!r} is no Dask scheduler", place="--on", remedy="dask://HOST:PORT, as dask://127.0.0.1:8786"
+            f"{where!r} is no Dask scheduler", place="--dask", remedy="dask://HOST:PORT, as dask://127.0.0.1:8786"
         )
     return f"tcp://{address}"
 
@@ -54,7 +54,7 @@ def work(job: Job, tasks: Sequence[Task], version: str) -> list[TaskResult]:
     with _one:
         if key not in _hands:
             if source() != version:
-                raise UsageError(f"{name} has another capstan than this one", place="--on", remedy=SAME)
+                raise UsageError(f"{name} has another capstan than this one", place="--dask", remedy=SAME)
             _hands.clear()
             _hands[key] = TaskRunner(job, name)
         return [_hands[key].perform(task) for task in tasks]
@@ -83,16 +83,16 @@ def connect(where: str, version: str) -> Any:
     try:
         distributed: Any = importlib.import_module("distributed")
     except ImportError:
-        raise UsageError("Dask is not installed here", place="--on", remedy="pip install 'capstan[dask]'") from None
+        raise UsageError("Dask is not installed here", place="--dask", remedy="pip install 'capstan[dask]'") from None
     try:
         client = distributed.Client(address, timeout=CONNECT, set_as_default=False)
     except OSError as error:
         text = f"no Dask scheduler answers at {where}: {str(error).splitlines()[0]}"
-        raise UsageError(text, place="--on", remedy="start one: dask scheduler, dask worker") from None
+        raise UsageError(text, place="--dask", remedy="start one: dask scheduler, dask worker") from None
     try:
         versions: dict[str, str] = client.run(question())
         if not versions:
-            raise UsageError(f"the scheduler at {where} has no workers", place="--on", remedy="dask worker HOST:PORT")
+            raise UsageError(f"the scheduler at {where} has no workers", place="--dask", remedy="dask worker HOST:PORT")
         for worker, found in sorted(versions.items()):
             check_version(worker, found, version)
     except BaseException:
@@ -104,9 +104,11 @@ def connect(where: str, version: str) -> Any:
 def check_version(worker: str, found: str, version: str) -> None:
     """Raises UsageError unless the worker's answer to the `question` is this version."""
     if not found:
-        raise UsageError(f"capstan is not installed on {worker}", place="--on", remedy=SAME)
+        raise UsageError(f"capstan is not installed on {worker}", place="--dask", remedy=SAME)
     if found != version:
-        raise UsageError(f"{worker} has another capstan ({found}) than this one ({version})", place="--on", remedy=SAME)
+        raise UsageError(
+            f"{worker} has another capstan ({found}) than this one ({version})", place="--dask", remedy=SAME
+        )
 
 
 class DaskPool:

@@ -81,7 +81,7 @@ def check_pod_network_fits(wanted: str | None, spec: ClusterSpec, place: str) ->
     """Raises UsageError if a pod network is wanted that the running cluster does not have."""
     if wanted and wanted != spec.pod_network:
         text = f"the pod network {wanted} is asked for, and the cluster keeps the one that it was made with"
-        remedy = f"use a new cluster (without --on, or from `up --pod-network {wanted}`), or give --pod-network"
+        remedy = f"use a new cluster (without --cluster, or from `up --pod-network {wanted}`), or give --pod-network"
         raise UsageError(text, place=place, remedy=f"{remedy} {spec.pod_network}")
 
 
@@ -99,7 +99,7 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
     missing += _missing_members(scenario.shape, spec)
     if missing:
         text = f"this scenario needs {' and '.join(missing)}, which the cluster does not have"
-        remedy = "give it a `cluster:` section that fits this cluster, or run it in a new one (without --on)"
+        remedy = "give it a `cluster:` section that fits this cluster, or run it in a new one (without --cluster)"
         raise UsageError(text, place=scenario.place, remedy=remedy)
     if shape != scenario.shape:  # its targets were validated for another one
         for place, text in misfits(replace(scenario, shape=shape)):
@@ -162,7 +162,9 @@ def _check_step(step: Step, scenario: Scenario, world: str, joined: bool) -> Non
         raise UsageError(text, place=step.place, remedy=f"run it with --world {action.worlds[0]}")
     if joined and step.action in RESHAPING_ACTIONS:
         text = f"{step.action} would change the members or workers that the cluster's file lists"
-        raise UsageError(text, place=step.place, remedy="leave out --on to run it in a new cluster, or use `strike`")
+        raise UsageError(
+            text, place=step.place, remedy="leave out --cluster to run it in a new cluster, or use `strike`"
+        )
     if action.group in RAFT_GROUPS and scenario.shape.engine != "raft":
         text = f"{step.action} is not possible with engine {scenario.shape.engine}"
         raise UsageError(text, place=step.place, remedy="cluster: {engine: raft}")

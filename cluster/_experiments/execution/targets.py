@@ -172,7 +172,7 @@ class TargetResolver:
             return None
         stated, _, rest = term.arg.partition(".")
         member, plain = (stated, rest) if stated in members and rest else (members[0], term.arg)
-        remedy = f"write {term.role}:{plain} with `--name {member}`, or with `cluster: {member}` in a scenario"
+        remedy = f"write {term.role}:{plain} with `--cluster {member}`, or with `cluster: {member}` in a scenario"
         return UsageError("a hub runs no pods; they are in its members", place=describe(term), remedy=remedy)
 
     async def _asked(self, term: TargetTerm, query: PodQuery) -> Sequence[str]:

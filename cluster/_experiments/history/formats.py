@@ -43,7 +43,7 @@ def detect(data: bytes, place: str) -> str:
     if data[:4] == msgpack_format.MAGIC:
         return "msgpack"
     if _ROWS_OF_A_RUN.match(data):
-        remedy = "name that folder, and add --to FORMAT -o FILE for a history that stands alone"
+        remedy = "name that folder, and add --to-format FORMAT --out FILE for a history that stands alone"
         raise UsageError("this is one part of a run's folder", place=place, remedy=remedy)
     head = encoding.decode(data[:_HEAD], place, "replace").lstrip()
     first = head.partition("\n")[0]
@@ -179,4 +179,4 @@ def dump(history: Iterable[Operation], format: str) -> bytes:
         return jepsen.to_log(history).encode()
     if format == "jsonl":
         return record.to_text(history).encode()
-    raise UsageError(f"cannot write format {format!r}", place="--to", remedy=f"one of {', '.join(WRITABLE)}")
+    raise UsageError(f"cannot write format {format!r}", place="--to-format", remedy=f"one of {', '.join(WRITABLE)}")

@@ -93,11 +93,13 @@ def to_log(history: Iterable[Operation]) -> str:
     keys = sorted({o.key for o in operations})
     if len(keys) > 1:
         text = f"a log of jepsen.util has one register, but the history has {len(keys)} keys: {', '.join(keys[:3])}"
-        raise UsageError(text, place="--to log", remedy="--to edn")
+        raise UsageError(text, place="--to-format log", remedy="--to-format edn")
     lines = []
     for o, type in _in_order(operations):
         if o.kind not in ("read", "write", "cas"):
-            raise UsageError(f"a log of jepsen.util cannot have a {o.kind}", place="--to log", remedy="--to edn")
+            raise UsageError(
+                f"a log of jepsen.util cannot have a {o.kind}", place="--to-format log", remedy="--to-format edn"
+            )
         value = o.result if type == "ok" and o.kind == "read" else o.value
         if type == "ok" and o.kind == "cas" and o.result is False:
             type = "fail"
@@ -115,7 +117,9 @@ def _format_log_value(value: Any) -> str:
         return f"[{' '.join(_format_log_value(part) for part in value)}]"
     if isinstance(value, int) and not isinstance(value, bool):
         return str(value)
-    raise UsageError(f"a log of jepsen.util cannot have the value {value!r}", place="--to log", remedy="--to edn")
+    raise UsageError(
+        f"a log of jepsen.util cannot have the value {value!r}", place="--to-format log", remedy="--to-format edn"
+    )
 
 
 # ── EDN ──────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -147,7 +147,7 @@ def url_options(url: str, namespace: str, objects: Sequence[Object], *, complete
     where = match[2] or namespace or (homes[0] if len(homes) == 1 else "default")
     if complete and where not in homes:
         known = ", ".join(f"http://{name}.{home}" for home, name in services)
-        remedy = f"one of {known}" if known else "give its manifest with -f, or use a running cluster with --on"
+        remedy = f"one of {known}" if known else "give its manifest with -f, or use a running cluster with --cluster"
         raise UsageError(f"the application has no Service {match[1]} in the namespace {where}", remedy=remedy)
     return {"service": match[1], "namespace": where, "port": str(80 if port is None else port), **options}
 

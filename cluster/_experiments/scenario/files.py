@@ -45,7 +45,7 @@ def load_with_application(
     if scenario is None:
         scenario = application.with_objects(parse(text, path, file.parent, known, addons), objects)
     elif own_cluster and not scenario.shape.objects and (wanted := _selected_pods(scenario)):
-        remedy = "bring the application along with -f MANIFEST, or name a running cluster with --on"
+        remedy = "bring the application along with -f MANIFEST, or name a running cluster with --cluster"
         remedy += "; for Capstan's own components, select `namespaces: [kube-system]`"
         raise UsageError(f"it selects the pods {wanted}, and a new cluster has none", place=path, remedy=remedy)
     if not objects and not url and not stand_ins:
@@ -159,6 +159,6 @@ def run_command(
 ) -> str:
     """Returns the command line that repeats a run. `folder` is where its cluster or its images are, if it needs any.
     `more` are further options."""
-    options = [*more, *(("--schedule", schedule) if schedule else ()), *(("--on", on) if on else ())]
+    options = [*more, *(("--schedule", schedule) if schedule else ()), *(("--cluster", on) if on else ())]
     scenario = Path(file) if Path(file).is_file() else file
     return command_line("run", scenario, "--world", world, "--seed", str(seed), *options, folder=folder)

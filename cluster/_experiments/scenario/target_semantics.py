@@ -149,7 +149,7 @@ def _check_in_federation(atom: TargetTerm, extent: ClusterExtent) -> Problem | N
         return None if sees_hub else check_cluster(atom.arg, extent, also=[MEMBERS])
     is_hub, example = extent.shape.members is not None, next(iter(extent.shape.members or ["east"]))
     if is_hub and (ROLES[atom.role].needs in ("pods", "nodes") or atom.role == "zone"):
-        remedy = f"add `cluster: {example}` to the entry, or `--name {example}` to the command"
+        remedy = f"add `cluster: {example}` to the entry, or `--cluster {example}` to the command"
         return f"{describe(atom)} in a hub, which has no nodes and no pods", remedy
     if atom.role in ("kind", "leader") and atom.arg in ("scheduler", MANAGER, AGENT):
         clusters = extent.federation.values() if is_hub and atom.role == "kind" else [extent]

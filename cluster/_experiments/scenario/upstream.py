@@ -38,7 +38,9 @@ def check_replace(shape: ClusterShape, place: str = "") -> None:
                     f"{labs[name]!r} is not an absolute path", place=place, remedy="use `run --lab FOLDER`"
                 )
         elif name not in UPSTREAM_COMPONENTS or by != UPSTREAM:
-            remedy = f"{' or '.join(UPSTREAM_COMPONENTS)} by {UPSTREAM}; for your own, `up --replace` and `run --on`"
+            remedy = (
+                f"{' or '.join(UPSTREAM_COMPONENTS)} by {UPSTREAM}; for your own, `up --replace` and `run --cluster`"
+            )
             raise UsageError(f"a run cannot replace {name!r} by {by!r}", place=place, remedy=remedy)
         if shape.only == "store" and name != "store":
             raise UsageError(f"a cluster of the store alone has no {name}", place=place, remedy="leave it out")

@@ -51,7 +51,7 @@ def plan(where: Path, request: Request) -> Plan:
     layout.refuse_member("cannot be a hub")
     restart = boot.is_hub(where)
     if not restart and where.exists() and any(where.iterdir()):
-        remedy = f"give the hub another --name, or remove that cluster with {suggest(where, 'down --wipe')}"
+        remedy = f"give the hub another --cluster, or remove that cluster with {suggest(where, 'down --wipe')}"
         raise UsageError(f"there is a cluster {where.name!r} already, which is no hub", remedy=remedy, status=1)
     if restart and is_running(layout):
         remedy = f"use it, or {suggest(where, 'federation down')} first; `federation join` adds a member"
@@ -101,7 +101,9 @@ def require_hub(where: Path) -> None:
     text = (
         f"the cluster {where.name!r} is no hub" if (where / SPEC).exists() else f"there is no federation {where.name!r}"
     )
-    remedy = f"name a hub: --name {' or '.join(hubs)}" if hubs else "start one with `federation up --members east,west`"
+    remedy = (
+        f"name a hub: --cluster {' or '.join(hubs)}" if hubs else "start one with `federation up --members east,west`"
+    )
     raise UsageError(text, remedy=remedy, status=1)
 
 

@@ -101,10 +101,10 @@ class DaskRuns:
             self._had_workers = time.monotonic()
         elif self._client.status == "closed":
             remedy = "start it again, and go on with `hunt --resume`"
-            raise UsageError(f"the scheduler at {self._where} is gone", place="--on", remedy=remedy)
+            raise UsageError(f"the scheduler at {self._where} is gone", place="--dask", remedy=remedy)
         elif time.monotonic() > self._had_workers + WITHOUT_WORKERS:
             text = f"{self._where} has had no worker for these runs for {WITHOUT_WORKERS:g} s"
-            raise UsageError(text, place="--on", remedy="start one, and go on with `hunt --resume`")
+            raise UsageError(text, place="--dask", remedy="start one, and go on with `hunt --resume`")
 
     def _employ(self, address: str) -> None:
         """Keeps one worker busy, in a thread. One that is lost gets a new thread if the scheduler still lists it."""
@@ -132,7 +132,7 @@ class DaskRuns:
             if self._failed_supplies[address] < ATTEMPTS:
                 raise
             text = f"the worker {address} cannot be prepared: {error}"
-            raise UsageError(text, place="--on", remedy="read its log, and start it again") from None
+            raise UsageError(text, place="--dask", remedy="read its log, and start it again") from None
         del self._failed_supplies[address]
 
     def _perform(self, worker: RemoteWorker, address: str, task: Task, attempt: int) -> None:

@@ -95,7 +95,7 @@ class RemoteWorker:
             return cast(_T, self._run(seconds, serve, self._token, method, arguments))
         except UsageError as error:
             text = f"the worker {self._address} cannot make these runs: {error.args[0]}"
-            raise UsageError(text, place="--on", remedy=error.remedy) from None
+            raise UsageError(text, place="--dask", remedy=error.remedy) from None
 
     def _run(self, seconds: float, function: Callable[..., Any], *arguments: Any) -> Any:
         if self._address not in addresses(self._client):  # else Dask would try for half a minute to connect

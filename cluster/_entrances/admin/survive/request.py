@@ -104,7 +104,7 @@ class _Found:
 
 def _in_files(sources: Sources, options: Options, home: Path) -> _Found:
     if not sources.paths:
-        remedy = "name manifests, a kustomize folder or a Helm chart, or a running cluster with --on"
+        remedy = "name manifests, a kustomize folder or a Helm chart, or a running cluster with --cluster"
         raise UsageError("there is no application to try", place="survive", remedy=remedy)
     application = Application(sources.read())
     world, notes = choose_world(application, options.world, home)
@@ -120,10 +120,10 @@ def _in_cluster(sources: Sources, options: Options, home: Path, namespace: str) 
     from cluster._experiments.execution.cluster_setup import check_pod_network_fits
 
     if sources.paths or sources.values or sources.settings:
-        remedy = "apply the manifests to the cluster first and leave them out here, or leave out --on"
-        raise UsageError("takes the application from the cluster, and not from files", place="--on", remedy=remedy)
+        remedy = "apply the manifests to the cluster first and leave them out here, or leave out --cluster"
+        raise UsageError("takes the application from the cluster, and not from files", place="--cluster", remedy=remedy)
     if options.world not in ("", "proc"):
-        raise UsageError("a running cluster is not simulated", place="--on", remedy="leave out --world")
+        raise UsageError("a running cluster is not simulated", place="--cluster", remedy="leave out --world")
     where = cluster_folder(options.on, home)
     spec = spec_to_run_on(where)
     check_pod_network_fits(options.pod_network, spec, "--pod-network")

@@ -97,7 +97,7 @@ class Sources:
         """`origin` stands for the place of every field, if the document was rendered from other files."""
         obj = document.object
         if may_be_custom(obj) and not gateway_kind(obj):
-            remedy = "leave it out, or install the application in a cluster (`up`) and name that with --on"
+            remedy = "leave it out, or install the application in a cluster (`up`) and name that with --cluster"
             text = f"the kind {obj['kind']} of {obj['apiVersion']} is not installed"
             raise UsageError(text, place=origin or document.place_of("kind"), remedy=remedy)
         metadata = {"name": f"{obj['metadata'].get('generateName')}once", **obj["metadata"]}

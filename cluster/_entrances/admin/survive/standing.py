@@ -34,7 +34,7 @@ async def read_cluster(where: Path, namespace: str) -> tuple[list[Manifest], Sta
     refuse_gym(where)
     if spec.federation is not None or spec.runtime == "simulated":
         remedy = "name a cluster whose workers run containers, or give the manifests instead"
-        raise UsageError(f"the cluster {where.name} runs no programs", place="--on", remedy=remedy)
+        raise UsageError(f"the cluster {where.name} runs no programs", place="--cluster", remedy=remedy)
     found = []
     async with Session.at(where) as session:
         client = await session.client()

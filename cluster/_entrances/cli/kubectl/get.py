@@ -103,7 +103,7 @@ async def get_command(
 
 def _point_to_members(session: Session) -> None:
     if session.spec.federation is not None and session.spec.federation.members:
-        flags = " or ".join(f"--name {name}" for name in session.spec.federation.members)
+        flags = " or ".join(f"--cluster {name}" for name in session.spec.federation.members)
         print(f"note: a hub runs no pods; for those of a member, use {flags}", file=sys.stderr, flush=True)
 
 

@@ -28,7 +28,7 @@ async def explain_on_hub(client: Client, words: Sequence[str], namespace: str, f
     """Explains the object that the words name. Raises UsageError unless they name just one."""
     target, *more = await resolve(client, words) if len(words) > 1 or "/" in words[0] else [None]
     if target is None or more:
-        remedy = "placement deployment/web; for a pod of a member, placement POD --name MEMBER"
+        remedy = "placement deployment/web; for a pod of a member, placement POD --cluster MEMBER"
         raise UsageError("name one object of the hub, with its kind", place=" ".join(words), remedy=remedy)
     template = await client.get(api_kind(target.kind), target.name, namespace if target.kind.namespaced else "")
     view = Cache()

@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 import click
 
 from cluster._base.errors import StatusError, UsageError
+from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.admin.session import Session
 from cluster._entrances.admin.store_clients import SAME_REVISIONS, MaintenanceClient, maintenance_client, raft_only
 from cluster._entrances.cli import output as out
@@ -287,18 +288,32 @@ async def move_leader_command(member: str, output: str, cluster: str) -> int:
 
 @store_command.command("compact")
 @click.argument("revision", type=NUMBER, required=False)
-@click.option("--keep", type=click.IntRange(min=0), default=None, help="Number of revisions to keep.")
+@renamed(
+    "--keep-revisions",
+    "keep",
+    was="--keep",
+    type=click.IntRange(min=0),
+    default=None,
+    help="Number of revisions to keep.",
+)
 @out.as_json
 @command
 async def compact_command(revision: int | None, keep: int | None, output: str, cluster: str) -> int:
-    """Delete old versions of keys: before REVISION (default: the newest), or before the last --keep revisions."""
+    """Delete old versions of keys: before REVISION (default: the newest), or before those of --keep-revisions."""
     if revision is not None and keep is not None:
-        raise UsageError("REVISION and --keep exclude each other", place="store compact", remedy="leave one out")
+        raise UsageError(
+            "REVISION and --keep-revisions exclude each other", place="store compact", remedy="leave one out"
+        )
     async with Session(cluster) as session:
         store = await session.store()
         at = revision if revision is not None else await store.revision(timeout=QUORUM_TIMEOUT) - (keep or 0)
         if at < 1:
-            raise UsageError(f"there are no {keep} revisions yet", place="--keep", remedy="nothing to do", status=1)
+            raise UsageError(
+                f"there are no {keep} revisions yet",
+                place="--keep-revisions",
+                remedy="nothing to do",
+                status=1,
+            )
         await store.compact(at, timeout=QUORUM_TIMEOUT)
     print_result(output, {"compacted": at}, f"compacted to revision {at}")
     return 0

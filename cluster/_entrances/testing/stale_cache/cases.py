@@ -74,7 +74,7 @@ class Case:
     last: int
 
     def __str__(self) -> str:
-        """Returns the name by which `--fault` plays it alone."""
+        """Returns the name by which `--trial` plays it alone."""
         return f"{self.family}:{self.moment}" + (f"@{self.last}" if self.family == STALE else "")
 
 

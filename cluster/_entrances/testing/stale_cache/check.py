@@ -50,7 +50,7 @@ def validate_faults(names: Sequence[str]) -> None:
     for name in names:
         if name not in ALL_FAULTS and not re.fullmatch(rf"{REORDERED}:[a-z0-9-]+|({'|'.join(FAMILIES)}):\d.*", name):
             remedy = f"one of {', '.join(ALL_FAULTS)}, such as {REORDERED}:pods, or a trial that a finding names"
-            raise UsageError(f"there is no fault {name!r}", place="--fault", remedy=remedy)
+            raise UsageError(f"there is no fault {name!r}", place="--trial", remedy=remedy)
 
 
 def check_operator(
@@ -153,7 +153,7 @@ def _measure(runs: _Runs) -> tuple[Reference, Finding]:
     reference = Reference(first.trace, second.trace, runs.options.ignore)
     if reference.disagreement:
         text = f"two runs differ in {reference.disagreement}"
-        raise Stopped(f"{text}; either it has a race, or the step needs an `expect` or a longer --quiet")
+        raise Stopped(f"{text}; either it has a race, or the step needs an `expect` or a longer --settle")
     return reference, _healthy(first, second, len(runs.steps))
 
 
@@ -198,7 +198,7 @@ def _blamed(name: str, faults: AimedFaults, stop: Stopped, runs: _Runs, referenc
         else:
             replay = name
     done = [sentence for sentences in faults.begun.values() for sentence in sentences]
-    because = [f"to see it again, add --fault {shlex.quote(replay)}", *done, *stop.args[1:]]
+    because = [f"to see it again, add --trial {shlex.quote(replay)}", *done, *stop.args[1:]]
     return replace(_stopped(name, stop), because=because, evidence={"fault": replay})
 
 

@@ -63,12 +63,12 @@ def take_workload(name: str, manifests: Sequence[Object]) -> tuple[Workload, lis
     if len(found) != 1:
         text = f"--setup has {len(found) or 'no'} Deployments or StatefulSets called {name!r}"
         remedy = f"one of {', '.join(known)}" if known else "give the operator's manifests with --setup"
-        raise UsageError(text, place="--workload", remedy=remedy)
+        raise UsageError(text, place="--operator", remedy=remedy)
     chosen = found[0].object
     spec = dict_or_empty(chosen.get("spec"))
     if spec.get("volumeClaimTemplates"):
         text = f"{name} has volumeClaimTemplates, and its files would pass from one run to the next"
-        raise UsageError(text, place="--workload", remedy="give it an emptyDir instead")
+        raise UsageError(text, place="--operator", remedy="give it an emptyDir instead")
     return found[0], [{**obj, "spec": {**spec, "replicas": 0}} if obj is chosen else obj for obj in manifests]
 
 
@@ -81,7 +81,7 @@ class PodOperator:
         spec = load_spec(cluster.folder)
         if spec.runtime != "container":
             text = f"an operator's pod does not run with the runtime {spec.runtime}"
-            raise UsageError(text, place="--workload", remedy="--up '--runtime container', or give a COMMAND")
+            raise UsageError(text, place="--operator", remedy="--up '--runtime container', or give a COMMAND")
         self.host = spec.addresses.as_pods_reach("127.0.0.1")
         """The address at which the pod reaches the proxy."""
         self._client, self._fork_server = cluster.client.with_timeout(TIMEOUT), str(cluster.world.layout.containers)
@@ -95,7 +95,7 @@ class PodOperator:
             self._pod = await self._client.create(self._workload.pod(self.host, port, self._pulls))
         except StatusError as error:
             remedy = "give all of the operator's manifests with --setup"
-            raise UsageError(f"its pod was refused: {error.message}", place="--workload", remedy=remedy) from None
+            raise UsageError(f"its pod was refused: {error.message}", place="--operator", remedy=remedy) from None
         self._uids.add(uid_of(self._pod))
 
     async def ending(self) -> str:

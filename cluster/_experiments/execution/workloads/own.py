@@ -72,7 +72,7 @@ class OwnClients:
         self._abort = abort
         self.label = workload.name or workload.type
         self.report: dict[str, Any] = {"names": [], "restarts": 0, "starting": 0.0, "problem": ""}
-        # A database that outlasts the run, as with --on, still has the keys of earlier runs.
+        # A database that outlasts the run, as with --cluster, still has the keys of earlier runs.
         self._tag = f"{zlib.crc32(f'{context.environment.started_at} {context.deadline}'.encode()):08x}"
         self.prefix = f"{object_name(self.label)}-{self._tag}"
         self.marks = (f"{self.socket}/{self.prefix}/{number}" for number in itertools.count())

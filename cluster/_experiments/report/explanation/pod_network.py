@@ -16,7 +16,7 @@ from cluster._kubernetes.api.pod_health import is_well
 
 REMEDY = (
     "Give each pod a network of its own with `--pod-network private`, or with `podNetwork: private` in the "
-    "scenario's `cluster`. A cluster for --on needs `up --pod-network private`."
+    "scenario's `cluster`. A cluster for --cluster needs `up --pod-network private`."
 )
 _ADDRESSES = "pods have addresses in 127/8, which programs take for those of the local machine"
 _FAILS = (

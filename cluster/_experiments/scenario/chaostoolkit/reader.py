@@ -238,9 +238,10 @@ def _command(provider: YamlPart, reading: ParseContext) -> list[str] | None:
     if any("${" in word for word in words):
         reading.problems.add(provider, "a substitution ${...} cannot be carried over", "write the value")
         return None
-    while "--name" in words:
-        at = words.index("--name")
-        del words[at : at + 2]
+    for option in ("--cluster", "--name"):
+        while option in words:
+            at = words.index(option)
+            del words[at : at + 2]
     return words
 
 

@@ -1,6 +1,7 @@
 """Writes a scenario as an experiment of Chaos Toolkit, for `chaos run` against a cluster that is up.
 
-    launch.py scenario convert FILE --to chaostoolkit -o experiment.json;  launch.py up;  chaos run experiment.json
+    launch.py scenario convert FILE --to-format chaostoolkit --out experiment.json
+    launch.py up;  chaos run experiment.json
 
 Each entry of the timeline is an activity of a process provider: `capstan inject ENTRY` (the installed `launch.py`)
 carries out one entry against a running cluster and undoes it when it is over. What lasts runs in the background; a
@@ -96,7 +97,7 @@ class _ProcessProvider:
     cluster: str
 
     def run(self, words: Sequence[str], timeout: float) -> dict[str, Any]:
-        arguments = [*words, "--name", self.cluster]
+        arguments = [*words, "--cluster", self.cluster]
         return {"type": "process", "path": self.launcher, "arguments": arguments, "timeout": round(timeout)}
 
     def inject(self, entry: dict[str, Any], timeout: float) -> dict[str, Any]:

@@ -46,7 +46,7 @@ PodSpec
                                                        User, groups and other security settings for all containers.
   imagePullSecrets               [LocalObjectReference] by name repeats
                                                        Secrets with credentials for the image registries. They are used
-                                                       after `up --pull`; otherwise no image is downloaded.
+                                                       after `up --pull-images`; otherwise no image is downloaded.
   hostname                       dns-label             Its host name, and its name in the Endpoints of `subdomain`. Has
                                                        no effect with the runtime `process` except on the variable
                                                        HOSTNAME and on DNS.

@@ -164,7 +164,7 @@ def test_a_run_without_its_scenario_is_judged_by_checks_that_are_named(
         (["FILE", "--check", "linear"], "no check 'linear'"),
         (["FILE", "--check", "latency:atMost"], "'atMost' is not an option"),
         (["FILE", "--check", "latency:atmost=1"], "no option 'atmost'; did you mean 'atMost'?"),
-        (["FILE", "--to", "edn"], "--to: the file to write is missing"),
+        (["FILE", "--to", "edn"], "--to-format: the file to write is missing"),
         (["FILE", "--format", "edn"], "FILE:1: "),
         (["FILE", "-o", "xml"], "unknown output format 'xml'"),
         (["FOLDER", "--model", "lock"], "--model and --format are for a single file"),

@@ -70,7 +70,7 @@ def test_command_lines_are_quoted_and_absolute(named, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert command_line("report", Path("a run")) == f"capstan report '{tmp_path}/a run'"
     assert cluster_command(Path("/a b/.capstan/dev"), "up") == "capstan -C '/a b' up"
-    assert cluster_command(Path("/a/.capstan/x"), "exec", "p", "--", "ls") == "capstan -C /a exec p --name x -- ls"
+    assert cluster_command(Path("/a/.capstan/x"), "exec", "p", "--", "ls") == "capstan -C /a exec p --cluster x -- ls"
 
 
 def test_a_command_works_in_the_folder_of_option_c(tmp_path, monkeypatch):
@@ -111,8 +111,11 @@ def test_the_version_is_that_of_the_project(capsys):
     ("error", "said"),
     [
         (UsageError("two problems:\n  one\n  two"), "error: two problems:\n  one\n  two\n"),
-        (TimeoutError(), "error: TimeoutError: no answer in time; see `capstan -C / status --name x`\n"),
-        (StatusError("Timeout", "no answer", definite=True), "error: no answer (see `capstan -C / status --name x`)\n"),
+        (TimeoutError(), "error: TimeoutError: no answer in time; see `capstan -C / status --cluster x`\n"),
+        (
+            StatusError("Timeout", "no answer", definite=True),
+            "error: no answer (see `capstan -C / status --cluster x`)\n",
+        ),
     ],
 )
 def test_errors_keep_their_lines_and_name_the_cluster(error, said, named, monkeypatch, capsys):

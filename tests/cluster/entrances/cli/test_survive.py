@@ -89,7 +89,7 @@ CUSTOM = {"apiVersion": "monitoring.coreos.com/v1", "kind": "ServiceMonitor", "m
         ([deployment(), service()], [".", "--set", "a=b"], "--set: is for a Helm chart"),
         ([deployment(), service()], [".", "--within", "0"], "--within: 0 is not possible"),
         ([deployment(), service()], [".", "--out", "."], "it exists already"),
-        ([deployment(), service()], [".", "--on", "dev"], "--on: takes the application from the cluster"),
+        ([deployment(), service()], [".", "--on", "dev"], "--cluster: takes the application from the cluster"),
         ([], ["--on", "dev"], "there is no cluster 'dev' here"),
     ],
 )

@@ -89,7 +89,7 @@ def test_the_command_that_replays_a_run() -> None:
         f"{program()} run 'a b.yaml' --world sim --seed 3 --schedule pct:2"
     )
     here = f"{program()} -C {shlex.quote(str(Path.cwd()))}"
-    assert replaying("zone-lost", "proc", 0, on="dev") == f"{here} run zone-lost --world proc --seed 0 --on dev"
+    assert replaying("zone-lost", "proc", 0, on="dev") == f"{here} run zone-lost --world proc --seed 0 --cluster dev"
 
 
 @pytest.mark.parametrize(
@@ -104,7 +104,7 @@ def test_the_command_that_replays_a_run() -> None:
         (["get", "pods", "--name", "../x"], 2, "not a cluster's name"),
         (["down", "--name", "no-such"], 1, "there is no cluster"),
         (["run", "leader-paused", "--on", "no-such"], 2, "there is no cluster 'no-such' here"),
-        (["run", "leader-paused", "--keep", "x"], 2, "--keep: is for a campaign"),
+        (["run", "leader-paused", "--keep", "x"], 2, "--keep-failures: is for a campaign"),
         (["run", "leader-paused", "--jobs", "2"], 2, "--jobs: is for a campaign"),
         (["run", "leader-paused", "-o", "yaml"], 2, "unknown output format 'yaml'"),
         (["up", "--store", "paxos"], 2, "unknown store engine 'paxos'"),

@@ -56,7 +56,7 @@ def test_the_command_is_the_same_entry(entry):
     step = read_click(entry, SHAPE)
     folder, word, text, *options = shlex.split(command_of(entry, step, "other").partition(" -C ")[2])
     assert Path(folder) == Path.cwd()
-    assert (word, options) == ("strike", [*(("--for", "1s") if step.lasting else ()), "--name", "other"])
+    assert (word, options) == ("strike", [*(("--for", "1s") if step.lasting else ()), "--cluster", "other"])
     assert reader.entry(text, SHAPE).timeline[0].args == step.args
 
 

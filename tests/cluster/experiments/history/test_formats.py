@@ -285,5 +285,5 @@ def test_a_log_cannot_hold_other_histories() -> None:
         ([o for o in recorded() if o.kind == "txn"], "cannot have a txn"),
         ([o for o in recorded() if o.kind == "write" and o.key == "x"], "cannot have the value"),
     ):
-        with pytest.raises(UsageError, match=f"{problem}.*--to edn"):
+        with pytest.raises(UsageError, match=f"{problem}.*--to-format edn"):
             to_log(operations)

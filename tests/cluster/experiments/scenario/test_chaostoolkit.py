@@ -37,7 +37,7 @@ def struck(activity: dict[str, Any]) -> Any:
     provider = activity["provider"]
     assert (provider["type"], provider["path"]) == ("process", "capstan")
     assert provider["arguments"][0] == "strike"
-    assert provider["arguments"][2:] == ["--name", "dev"]
+    assert provider["arguments"][2:] == ["--cluster", "dev"]
     return json.loads(provider["arguments"][1])
 
 
@@ -87,7 +87,7 @@ def test_the_steady_state_is_a_hypothesis() -> None:
     (probe,) = made["steady-state-hypothesis"]["probes"]
     assert (probe["type"], probe["name"], probe["tolerance"]) == ("probe", "store has a leader", 0)
     assert struck(probe) == {"await": "store has a leader", "within": "60s"}
-    assert made["rollbacks"][0]["provider"]["arguments"] == ["heal", "--name", "dev"]
+    assert made["rollbacks"][0]["provider"]["arguments"] == ["heal", "--cluster", "dev"]
 
 
 REFUSED = [

@@ -45,7 +45,7 @@ def empty_folder_and_path(tmp_path, monkeypatch):
         ("run master-lost --replace controller-manager=upstream", "kube-controller-manager is not on PATH"),
         ("run master-lost --replace scheduler=upstream --world sim", "the simulator cannot run kube-scheduler"),
         ("run master-lost --store etcd --seeds 2", "the simulator cannot run etcd"),
-        ("run master-lost --replace scheduler=mine:run", "`up --replace` and `run --on`"),
+        ("run master-lost --replace scheduler=mine:run", "`up --replace` and `run --cluster`"),
         ("run master-lost --store zookeeper", "unknown store engine"),
         ("run leader-paused --replace scheduler=upstream", "the store alone has no scheduler"),
         ("run members-come-and-go --store etcd", "etcd"),
