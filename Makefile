@@ -1,4 +1,4 @@
-# make tour: the main job. make quick: the tests that fit into 90 s. make test: what CI runs. make soak: more seeds and long experiments (docs/testing.md).
+# make tour: the main job. make quick: the tests that fit into 90 s. make test: what CI runs. make soak: more seeds and long experiments (docs/contributing/testing.md).
 # make cores: compile the store and the simulator, if there is a C compiler. make core-types: would they compile on every Python?
 # Everything is installed into .venv and nowhere else; needs Python >= 3.11 and a package registry.
 PYTHON ?= python3
@@ -18,7 +18,7 @@ SIDE_BY_SIDE := --no-print-directory --keep-going --output-sync=recurse
 # Tests start hundreds of commands, and each would compile its modules anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: tour quick test soak mutants differential conformance durations pure plain cores core-types mypy-cache test-cache check coverage sim proc bench bytecode clean
+.PHONY: tour quick test soak mutants differential conformance durations pure plain cores core-types mypy-cache test-cache check coverage sim proc bench site bytecode clean
 
 tour: bytecode
 	$(BIN)/python launch.py tour
@@ -48,16 +48,16 @@ soak: SEEDS = 10
 soak: MORE = --seeds $(SEEDS)
 soak: core-types plain pure proc mutants differential
 
-# Every mechanical change of every lab's reference (docs/teachers.md).
+# Every mechanical change of every lab's reference (docs/course/teachers.md).
 mutants: bytecode
 	$(BIN)/python launch.py lab verify --mutants-only
 
-# All cases of one seed, on Capstan and on the control plane of Kubernetes (docs/testing.md).
+# All cases of one seed, on Capstan and on the control plane of Kubernetes (docs/contributing/testing.md).
 differential: cores
 	@if command -v kube-apiserver >/dev/null; then $(BIN)/python -m tests.differential --seed $(SEED) $(if $(MANIFESTS),--manifests $(MANIFESTS)); \
 		else echo "Skipping the comparison with Kubernetes, because kube-apiserver is not on PATH."; fi
 
-# Kubernetes' conformance tests; ARGS="73 DNS" chooses some (docs/conformance.md).
+# Kubernetes' conformance tests; ARGS="73 DNS" chooses some (docs/reference/conformance.md).
 conformance: bytecode cores
 	$(BIN)/python -m tests.conformance.suite $(ARGS)
 
@@ -99,12 +99,17 @@ proc: bytecode cores
 bench: bytecode cores
 	$(BIN)/python launch.py bench all
 
+# The manual as a site with search, in build/site.
+site: $(VENV)/.product
+	$(PIP) --quiet --no-build-isolation --editable ".[docs]"
+	$(BIN)/mkdocs build --strict
+
 # Byte code once, also where PYTHONDONTWRITEBYTECODE is set: 125 modules compiled anew cost each start 0.4 s.
 bytecode: $(VENV)/.product
 	@$(BIN)/python -m compileall -q launch.py bench capstan cluster nodes store
 
 # raftos names exact versions of 2016 that would overwrite msgpack, so it comes without them; its setup script needs
-# a setuptools that still has pkg_resources (docs/raftos.md).
+# a setuptools that still has pkg_resources (docs/course/raftos.md).
 $(VENV)/.product: pyproject.toml
 	@echo "Installing Capstan and its libraries into $(VENV), about 120 MB. This happens once."
 	$(PYTHON) -m venv $(VENV)

@@ -1,4 +1,4 @@
-"""`python -m bench`: measures the figures of docs/benchmarks.md in one run, and prints them as Markdown."""
+"""`python -m bench`: measures the figures of docs/reference/benchmarks.md in one run, and prints them as Markdown."""
 
 from __future__ import annotations
 
@@ -15,9 +15,11 @@ from cluster._base.errors import UsageError
 
 @click.command()
 @click.argument("names", nargs=-1, type=click.Choice(list(_table.PARTS)))
-@click.option("--write", is_flag=True, help="Put the table into docs/benchmarks.md, and its headlines into README.md.")
+@click.option(
+    "--write", is_flag=True, help="Put the table into docs/reference/benchmarks.md, and its headlines into README.md."
+)
 def _main(names: tuple[str, ...], write: bool) -> None:
-    """Measure the table of docs/benchmarks.md, or only the parts that are named.
+    """Measure the table of docs/reference/benchmarks.md, or only the parts that are named.
 
     A figure or a peer that cannot be measured is left out and named, and the exit status is then 1."""
     if names and write:
@@ -36,7 +38,10 @@ def _main(names: tuple[str, ...], write: bool) -> None:
     machine = _table.describe_machine()
     print(_table.render(results, machine))
     if write and results:
-        for page, headlines in ((LAUNCH.parent / "docs/benchmarks.md", False), (LAUNCH.parent / "README.md", True)):
+        for page, headlines in (
+            (LAUNCH.parent / "docs/reference/benchmarks.md", False),
+            (LAUNCH.parent / "README.md", True),
+        ):
             page.write_text(_table.with_figures(page.read_text(), _table.render(results, machine, headlines=headlines)))
     gaps += _table.gaps(results)
     if gaps:

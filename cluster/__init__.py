@@ -14,8 +14,8 @@ The code lies in private wings, and each wing's `__init__.py` has a map of it:
 Below a wing, files and names are plain, and an underscore means private to a module or a class. New code goes into a
 wing. The folders `controllers`, `labs` and `testing` hold only the public modules that labs and users' tests import.
 
-docs/architecture.md shows how a request and a fault pass through the wings, and tests/test_architecture.py says which
-part may import which.
+docs/contributing/architecture.md shows how a request and a fault pass through the wings, and tests/test_architecture.py
+says which part may import which.
 """
 
 from cluster._base import compiled

@@ -1,4 +1,4 @@
-"""The layers, the purity and the sizes that docs/architecture.md promises, read from the source itself."""
+"""The layers, the purity and the sizes that docs/contributing/architecture.md promises, read from the source itself."""
 
 import ast
 import re

@@ -10,22 +10,22 @@ from cluster._entrances.cli.reference import page
 from tests.differential import known
 
 ROOT = Path(__file__).resolve().parents[1]
-PAGES = sorted([ROOT / "README.md", *(ROOT / "docs").glob("*.md")])
+PAGES = sorted([ROOT / "README.md", *(ROOT / "docs").rglob("*.md")])
 README = (ROOT / "README.md").read_text()
 LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)]*))?\)")
 FILE = re.compile(r"`((?:cluster|nodes|store|tests|scenarios|docs|bench)/[\w./-]*\w)`")
-MANUAL = re.compile(r"docs/[\w-]+\.md")
+MANUAL = re.compile(r"(docs/[\w/-]+\.md)(?:#([\w-]+))?")
 
 
 def test_the_command_reference_is_in_step(rewrite):
-    file = ROOT / "docs" / "cli.md"
+    file = ROOT / "docs/reference/cli.md"
     if rewrite:
         file.write_text(page())
     assert file.read_text() == page(), "pytest --rewrite tests/test_docs.py"
 
 
 def test_the_table_of_differences_is_in_step(rewrite):
-    file = ROOT / "docs" / "kubernetes.md"
+    file = ROOT / "docs/reference/kubernetes.md"
     between = r"(?<=<!-- differences -->\n\n).*(?=\n\n<!-- end of differences -->)"
     text, count = re.subn(between, lambda _: known.table(), file.read_text(), flags=re.DOTALL)
     if rewrite:
@@ -49,7 +49,7 @@ def broken_links(file):
     return broken
 
 
-@pytest.mark.parametrize("file", PAGES, ids=lambda file: file.name)
+@pytest.mark.parametrize("file", PAGES, ids=lambda file: file.relative_to(ROOT).as_posix())
 def test_links_and_files_that_are_named_exist(file):
     files = [name for name in FILE.findall(file.read_text()) if not (ROOT / name).exists()]
     assert (broken_links(file), files) == ([], [])
@@ -67,7 +67,7 @@ def test_the_readme_links_to_every_page():
 
 
 def test_the_picture_is_small():
-    assert (ROOT / "docs" / "live-page.png").stat().st_size < 200_000
+    assert (ROOT / "docs/start/live-page.png").stat().st_size < 200_000
 
 
 def test_the_scenario_of_the_readme_prints_what_the_readme_shows(tmp_path, monkeypatch, capsys):
@@ -83,11 +83,17 @@ def test_the_scenario_of_the_readme_prints_what_the_readme_shows(tmp_path, monke
     assert re.fullmatch(".*".join(map(re.escape, shown.split("..."))), printed, re.DOTALL), printed
 
 
-def test_pages_that_the_source_names_exist():
+def test_pages_and_headings_that_messages_and_comments_name_exist():
     missing = {}
-    for folder in ("cluster", "nodes", "store", "bench", "tests"):
-        for path in (ROOT / folder).rglob("*.py"):
-            for name in MANUAL.findall(path.read_text()):
-                if not (ROOT / name).exists():
-                    missing.setdefault(name, []).append(path.relative_to(ROOT).as_posix())
+    for path in tracked_texts():
+        for name, anchor in MANUAL.findall(path.read_text()):
+            if not (ROOT / name).exists() or (anchor and anchor not in anchors(ROOT / name)):
+                missing.setdefault(f"{name}#{anchor}", []).append(path.relative_to(ROOT).as_posix())
     assert not missing
+
+
+def tracked_texts():
+    folders = ("capstan", "cluster", "nodes", "store", "bench", "tests", "labs", "scenarios", ".ci")
+    kinds = (".py", ".md", ".yaml", ".toml", ".j2", ".js", ".html")
+    found = [path for folder in folders for path in (ROOT / folder).rglob("*") if path.suffix in kinds]
+    return [*found, ROOT / "Makefile", ROOT / "pyproject.toml"]

@@ -102,7 +102,7 @@ def test_an_old_path_can_be_run_as_a_program():
 
 def test_what_the_labs_and_the_manual_import_is_a_file_at_its_old_path():
     """Editors and type checkers do not see the finder's aliases."""
-    files = [*ROOT.glob("labs/**/*.py"), *ROOT.glob("docs/*.md"), ROOT / "README.md"]
+    files = [*ROOT.glob("labs/**/*.py"), *ROOT.glob("docs/**/*.md"), ROOT / "README.md"]
     text = "".join(file.read_text() for file in files)
     named = set(re.findall(r"^\s*(?:from|import) ((?:cluster|nodes)\.[\w.]+)", text, re.MULTILINE))
     assert {"cluster.labs.raft", "nodes.proxy.table"} <= named <= STAYING

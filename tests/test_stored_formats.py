@@ -54,7 +54,9 @@ NEWER = "has format 2, and this Capstan reads formats up to 1; it is left as it 
 
 
 def test_the_table_of_the_manual_has_every_version_that_the_code_has():
-    section = (ROOT / "docs/operations.md").read_text().partition("### Stored formats")[2].partition("\n## ")[0]
+    section = (
+        (ROOT / "docs/reference/operations.md").read_text().partition("### Stored formats")[2].partition("\n## ")[0]
+    )
     listed = {MODULES[name]: version for name, version in re.findall(r"(?m)^\| (.+?) \| (\d+) \|", section)}
     constants = [
         (".".join(file.relative_to(ROOT).with_suffix("").parts), version)

@@ -1,4 +1,4 @@
-"""The table of docs/benchmarks.md: which benchmarks it runs, which of their rows it shows, and its Markdown."""
+"""The table of docs/reference/benchmarks.md: its benchmarks, the rows that it shows, and its Markdown."""
 
 from __future__ import annotations
 

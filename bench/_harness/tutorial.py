@@ -1,4 +1,4 @@
-"""Reads docs/tutorial.md, which is the only copy of the shop's files."""
+"""Reads docs/start/tutorial.md, which is the only copy of the shop's files."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ MANIFESTS = ("web.yaml", "api.yaml", "db.yaml")
 
 def blocks() -> list[tuple[str, str, str]]:
     """Returns for each block of the page the file that the sentence before it names, its language, and its text."""
-    page = (LAUNCH.parent / "docs" / "tutorial.md").read_text("utf-8")
+    page = (LAUNCH.parent / "docs/start/tutorial.md").read_text("utf-8")
     return re.findall(r"(?:`(\S+)`:\n\n)?^```(\w+)\n(.*?)^```", page, re.DOTALL | re.MULTILINE)
 
 

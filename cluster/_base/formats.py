@@ -1,4 +1,4 @@
-"""Checks the version of stored data. docs/operations.md lists every format and its version."""
+"""Checks the version of stored data. docs/reference/operations.md lists every format and its version."""
 
 from __future__ import annotations
 

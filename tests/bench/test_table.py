@@ -1,4 +1,4 @@
-"""`python -m bench`: the table of docs/benchmarks.md, made from the rows of the benchmarks."""
+"""`python -m bench`: the table of docs/reference/benchmarks.md, made from the rows of the benchmarks."""
 
 import math
 
@@ -55,8 +55,8 @@ def test_write_replaces_the_figures_of_both_pages_and_nothing_else(tmp_path, mon
             raise UsageError("it broke", place=name)
         return RESULTS[name]
 
-    (tmp_path / "docs").mkdir()
-    before = {name: (ROOT / name).read_text() for name in ("README.md", "docs/benchmarks.md")}
+    (tmp_path / "docs/reference").mkdir(parents=True)
+    before = {name: (ROOT / name).read_text() for name in ("README.md", "docs/reference/benchmarks.md")}
     for name, text in before.items():
         (tmp_path / name).write_text(text)
     monkeypatch.setattr(command, "LAUNCH", tmp_path / "launch.py")

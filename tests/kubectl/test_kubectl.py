@@ -112,7 +112,7 @@ def test_a_kustomization(kubectl: Kubectl) -> None:
 
 @pytest.mark.parametrize(("name", "rows"), [("statefulset", WALK_THROUGH), ("jobs", JOB_WALK_THROUGH)])
 def test_the_walk_throughs_of_the_documentation(kubectl: Kubectl, name: str, rows: tuple[Row, ...]) -> None:
-    text = (ROOT / "docs" / "kubernetes.md").read_text().partition(f"walk-through: {name}")[2]
+    text = (ROOT / "docs/reference/kubernetes.md").read_text().partition(f"walk-through: {name}")[2]
     shown = re.findall("^    kubectl (.*?)(?:  +#.*)?$", text.partition("<!-- end")[0], re.M)
     commands = iter(each.command for each in rows)
     assert len(shown) > 5

@@ -15,7 +15,7 @@ from tests.proc.harness import Shell, running, until
 
 pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason="seccomp is forbidden")]
 
-PAGE = (Path(__file__).parents[2] / "docs" / "your-client.md").read_text()
+PAGE = (Path(__file__).parents[2] / "docs/reference/your-client.md").read_text()
 SERVER = (Path(__file__).parent / "applications" / "key_values.py").read_text()
 RELAY = """
 echo "client $CAPSTAN_CLIENT connects to $HOST" >&2

@@ -1,4 +1,4 @@
-"""Runs the examples of docs/python.md as a user would, and sees that a temporary cluster leaves nothing."""
+"""Runs the examples of docs/reference/python.md as a user would, and sees that a temporary cluster leaves nothing."""
 
 import os
 import re
@@ -14,7 +14,7 @@ from tests.proc.harness import PATIENCE, running, until
 
 pytestmark = pytest.mark.proc
 
-PAGE = (Path(__file__).parents[2] / "docs" / "python.md").read_text()
+PAGE = (Path(__file__).parents[2] / "docs/reference/python.md").read_text()
 WEB = re.search(r"```yaml\n(.*?)```", PAGE, re.DOTALL)[1]
 EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
 

@@ -1,4 +1,4 @@
-"""Follows docs/tutorial.md as its reader would: it saves each file, makes the change, and types each command.
+"""Follows docs/start/tutorial.md as its reader would: it saves each file, makes the change, and types each command.
 
 In the output that the page quotes, `...` stands for any text, and numbers and the zone for any others.
 """

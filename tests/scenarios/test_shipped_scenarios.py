@@ -91,7 +91,7 @@ def test_every_shipped_scenario_has_a_description() -> None:
 
 def test_the_index_of_shipped_scenarios_is_up_to_date(rewrite: bool) -> None:
     """`pytest tests/scenarios/test_shipped_scenarios.py --rewrite` updates it."""
-    file = ROOT / "docs" / "shipped-scenarios.md"
+    file = ROOT / "docs/reference/shipped-scenarios.md"
     wanted = page(load(name) for name in FILES | REAL)
     if rewrite:
         file.write_text(wanted)

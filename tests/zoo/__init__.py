@@ -2,5 +2,5 @@
 
 `bugs` replaces functions of the product by faulty ones. A scenario (`scenarios`) runs `workloads` and `faults` on a
 simulated cluster (`simulated_cluster`); `runner` runs it and evaluates its checks. `search` tries seeds until a bug is
-found; `known_seeds` records the seeds. The command `launch.py zoo` uses this package; see docs/testing.md.
+found; `known_seeds` records the seeds. The command `launch.py zoo` uses this package; see docs/contributing/testing.md.
 """

@@ -1,1 +1,1 @@
-"""Programs in any language as hosts of the simulated network, over Maelstrom's protocol (docs/any-language.md)."""
+"""Programs in any language as simulated hosts, over Maelstrom's protocol (docs/course/any-language.md)."""

@@ -82,7 +82,7 @@ def _injecting(method: Method[P, AsyncFault]) -> Callable[Concatenate[Cluster, P
 
 
 class Cluster:
-    """A running cluster, made by `up`, `connect`, `restore` or `simulated` (docs/python.md).
+    """A running cluster, made by `up`, `connect`, `restore` or `simulated` (docs/reference/python.md).
 
     Wrong arguments raise UsageError, and what the cluster itself refuses raises StatusError."""
 

@@ -55,7 +55,7 @@ async def take_census(layout: Layout, spec: ClusterSpec) -> Census:
     if spec.engine != "raft":
         remedy = "it needs a cluster that was started with `up --store raft`"
         if spec.engine == "etcd":
-            remedy = "while a member runs, `etcdctl snapshot save` copies its data, as docs/upstream.md shows"
+            remedy = "while a member runs, `etcdctl snapshot save` copies its data, as docs/reference/upstream.md shows"
         raise UsageError(f"not possible with engine {spec.engine}, whose files Capstan cannot read", remedy=remedy)
     listed = members(spec)
     disks = {name: await _read(layout, name) for name in by_number({*listed, *member_folders(layout)})}

@@ -98,7 +98,7 @@ class AsyncFault:
 
 
 class AsyncCluster:
-    """A running cluster, made by `up`, `connect`, `restore` or `simulate` (docs/python.md).
+    """A running cluster, made by `up`, `connect`, `restore` or `simulate` (docs/reference/python.md).
 
     Wrong arguments raise UsageError, and what the cluster itself refuses raises StatusError."""
 

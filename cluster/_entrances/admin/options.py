@@ -161,7 +161,7 @@ def _callback(context: click.Context, parameter: click.Parameter, words: Sequenc
 
 
 def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
-    text = "Option of the store's members, such as keepSeconds=1h; may be repeated (docs/engines.md)."
+    text = "Option of the store's members, such as keepSeconds=1h; may be repeated (docs/reference/engines.md)."
     return click.option(PLACE, "store_options", multiple=True, callback=_callback, help=text)(function)
 
 

@@ -78,7 +78,7 @@ def bench_command(name: str, output: str, **chosen: Any) -> int:
     dns, ui, memory, check, federation, or all of these; or scale, survive, hunt, soak, idle or day, which take
     longer.
 
-    Exit status 1 if a figure misses its target (docs/benchmarks.md)."""
+    Exit status 1 if a figure misses its target (docs/reference/benchmarks.md)."""
     if name != "all" and name not in NAMES:
         raise UsageError(f"no benchmark {name!r}", place="bench", remedy=f"one of {', '.join(NAMES)}, all")
     if chosen["only"] and name in _WITHOUT_PARTS:

@@ -55,7 +55,7 @@ class StartsByDefault(click.Group):
 
 @click.group("gym", cls=StartsByDefault)
 def gym_command() -> None:
-    """Find and mend an incident whose cause is hidden (docs/gym.md). Without a command: `start`."""
+    """Find and mend an incident whose cause is hidden (docs/course/gym.md). Without a command: `start`."""
 
 
 def _command(function: Callable[..., Coroutine[Any, Any, int]]) -> Callable[..., int]:

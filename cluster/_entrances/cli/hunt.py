@@ -74,10 +74,10 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
     SCENARIO is a file with the field `nemesis`. The words store, cluster and federation name the shipped hunts in
     Capstan itself. With -f alone, it first does what `survive` does in the simulator, and then hunts in a cluster that
     runs your manifests. Each kind of finding is printed with the command that replays it, and shrunk to an ordinary
-    scenario (docs/campaigns.md).
+    scenario (docs/reference/campaigns.md).
 
     With --client, or if the scenario has a client or a fault model, it breaks your own system on real containers
-    (docs/hunting.md).
+    (docs/reference/hunting.md).
 
     Exit status: 0 nothing was found, 1 something was or a Service was down, 2 unknown, 130 Ctrl-C."""
     if flags["resume"]:

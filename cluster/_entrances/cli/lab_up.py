@@ -25,7 +25,7 @@ from cluster._world.proc.layout import Layout
 @out.as_json
 @command
 async def up_command(folders: tuple[str, ...], cluster: str, output: str, ui: bool, **options: Any) -> int:
-    """Start a cluster that runs your solutions of labs 3 to 5, 7 to 10, 13 and 14 (docs/lab-cluster.md).
+    """Start a cluster that runs your solutions of labs 3 to 5, 7 to 10, 13 and 14 (docs/course/lab-cluster.md).
 
     It takes the options of `up`. With your Raft the cluster has four masters."""
     given, where = with_labs(given_in(click.get_current_context()), folders), folder(cluster)

@@ -1,4 +1,4 @@
-"""The command reference (docs/cli.md), made from the commands themselves."""
+"""The command reference (docs/reference/cli.md), made from the commands themselves."""
 
 from __future__ import annotations
 

@@ -98,7 +98,7 @@ _WHY_DIFFERENT = {
     "--schedule",
     "schedule",
     default="",
-    help="Order simulated messages by random priorities, as in pct:3 (docs/campaigns.md).",
+    help="Order simulated messages by random priorities, as in pct:3 (docs/reference/campaigns.md).",
 )
 @click.option("--seeds", "seeds", default="", help="Run this many seeds, or those from A to B-1: A:B.")
 @click.option("--jobs", default="auto", show_default=True, help="Processes that share the seeds.")
@@ -118,7 +118,7 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
 
     SCENARIO may be a file of Chaos Mesh or Litmus; -f and --url bring its application and clients along.
 
-    With --seeds it is a campaign: many runs, of which only failures are recorded (docs/campaigns.md).
+    With --seeds it is a campaign: many runs, of which only failures are recorded (docs/reference/campaigns.md).
 
     Exit status: 0 all checks hold, 1 one is violated, 2 unknown."""
     if dask := flags.pop("dask"):

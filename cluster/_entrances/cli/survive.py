@@ -55,7 +55,7 @@ def survive_command(paths: tuple[str, ...], faults: str, folder: str | None, out
     PATH is a manifest, a folder of manifests, a kustomize folder or a Helm chart. No scenario is needed. Pods are
     killed, hang and roll out; nodes are drained and lose power; dependencies, DNS and the control plane go away.
     Each harm gets its cause, a scenario that repeats it, and where possible a patch that has been tried
-    (docs/survive.md). Your files are not changed.
+    (docs/reference/survive.md). Your files are not changed.
 
     Exit status: 0 no Service was down, 1 one was, 2 unknown."""
     chosen = [name.strip() for name in faults.split(",") if name.strip()]

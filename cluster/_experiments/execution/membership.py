@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 _WITH_ETCD = {
     "store quota": "etcd reads its quota when it starts, so use `down`, then `up --store-option quotaBytes=BYTES`",
-    "store backup": "use `etcdctl snapshot save`, as docs/upstream.md shows",
+    "store backup": "use `etcdctl snapshot save`, as docs/reference/upstream.md shows",
 }
 
 
@@ -32,7 +32,7 @@ def needs_raft(engine: str, place: str) -> UsageError:
     """Returns the error for a command that only the engine raft has."""
     remedy = "it needs a cluster that was started with `up --store raft`"
     if engine == "etcd":
-        remedy = _WITH_ETCD.get(place, "use etcdctl, as docs/upstream.md shows")
+        remedy = _WITH_ETCD.get(place, "use etcdctl, as docs/reference/upstream.md shows")
     return UsageError(f"not possible with engine {engine}", place=place, remedy=remedy)
 
 

@@ -34,7 +34,9 @@ _VERDICT = (
     "losses",
     *_SUBJECT,
 )
-_WITHOUT_CONTAINERS = "pods were plain processes, without real images or files of their own (docs/containers.md)"
+_WITHOUT_CONTAINERS = (
+    "pods were plain processes, without real images or files of their own (docs/reference/containers.md)"
+)
 
 
 def to_data(verdict: Verdict) -> dict[str, Any]:

@@ -42,7 +42,7 @@ def problems(workload: Workload, scenario: Scenario) -> Iterator[tuple[str, str]
         yield from _type_problems(workload, workload.client.use)
         yield from _place_problems(workload, scenario)
     elif WORKLOADS[workload.type].needs_client:
-        remedy = "add `client: {command: [python3, client.py]}`, as docs/your-client.md describes"
+        remedy = "add `client: {command: [python3, client.py]}`, as docs/reference/your-client.md describes"
         yield f"workload {workload.type} needs a client that performs it on your system", remedy
     yield from own_programs.generator_problems(workload, scenario)
 

@@ -154,7 +154,9 @@ def compose(text: str, file: str) -> YamlPart:
     """The one document of a file. UsageError with the line if it is not YAML, or more than one document."""
     parts = compose_all(text, file)
     if not parts:
-        raise UsageError("an empty file", place=file, remedy=f"see docs/scenarios.md, or `{program()} scenario show`")
+        raise UsageError(
+            "an empty file", place=file, remedy=f"see docs/reference/scenarios.md, or `{program()} scenario show`"
+        )
     if len(parts) > 1:
         raise UsageError("a second document", place=parts[1].place, remedy="a scenario is one document: remove the ---")
     return parts[0]

@@ -1,4 +1,4 @@
-"""Runs Kubernetes' conformance tests against Capstan: `make conformance` (docs/conformance.md).
+"""Runs Kubernetes' conformance tests against Capstan: `make conformance` (docs/reference/conformance.md).
 
 | file | job |
 | --- | --- |

@@ -1,4 +1,4 @@
-"""Runs Kubernetes' conformance tests, and compares the results with known.yaml (docs/conformance.md)."""
+"""Runs Kubernetes' conformance tests, and compares the results with known.yaml (docs/reference/conformance.md)."""
 
 import argparse
 import os

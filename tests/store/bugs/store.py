@@ -261,7 +261,11 @@ def lost_leadership_refuses(patch: Patch) -> None:
     patch.setattr(Member, "_on_role_change", role_changed)
 
 
-@planted("any-term-taken", "a leader takes no write that is addressed to another leadership", "docs/decisions.md")
+@planted(
+    "any-term-taken",
+    "a leader takes no write that is addressed to another leadership",
+    "docs/contributing/decisions.md",
+)
 def any_term_taken(patch: Patch) -> None:
     """So the copy of a write that was refused for certain happens once its member leads."""
     patch.setattr(kv_service, "names_term", lambda body, term: term is not None)
@@ -270,7 +274,7 @@ def any_term_taken(patch: Patch) -> None:
 @planted(
     "forgotten-boot-refuses",
     "what an earlier boot may have taken is not refused for certain",
-    "docs/decisions.md",
+    "docs/contributing/decisions.md",
 )
 def forgotten_boot_refuses(patch: Patch) -> None:
     patch.setattr(TermGuard, "reject", lambda leaderships, named: leaderships.not_leader())

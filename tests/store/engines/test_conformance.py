@@ -1,7 +1,7 @@
 """One suite for every engine: what a client may rely on whichever is under it, and where they differ, how.
 
-docs/engines.md has the table of promises; each engine's `promises` (store/engines) is what of it is checked here. A
-test names those that it needs: it must fail for an engine that does not make them all.
+docs/reference/engines.md has the table of promises; each engine's `promises` (store/engines) is what of it is checked
+here. A test names those that it needs: it must fail for an engine that does not make them all.
 """
 
 from __future__ import annotations

@@ -212,7 +212,7 @@ def maximum_ignored(patch: Patch) -> None:
 @planted(
     "daemon-names-random",
     "a DaemonSet has one pod on a node, also after a failover or a repeated create",
-    "docs/decisions.md: names of a DaemonSet's pods",
+    "docs/contributing/decisions.md: names of a DaemonSet's pods",
     scenario="daemons",
     check="daemonset-coverage",
 )

@@ -1,4 +1,4 @@
-"""The components that run a student's solution in a whole cluster (docs/lab-cluster.md).
+"""The components that run a student's solution in a whole cluster (docs/course/lab-cluster.md).
 
 Each is one of the product's components with the student's core in the place of ours. It shows the core the cluster in
 the terms of the lab's text, supplies what the lab leaves out, and stops its host when the core breaks a rule.

@@ -28,7 +28,7 @@ class _Part(Cluster):
 
 
 class Federation:
-    """A hub and its members, made by `up`, `connect` or `simulated` (docs/python.md).
+    """A hub and its members, made by `up`, `connect` or `simulated` (docs/reference/python.md).
 
     `hub` and `federation["east"]` are ordinary clusters. The faults and `wait` are the hub's, which reach all."""
 

@@ -37,7 +37,7 @@ class _Part(AsyncCluster):
 
 
 class AsyncFederation:
-    """A hub and its members, made by `up`, `connect` or `simulate` (docs/python.md).
+    """A hub and its members, made by `up`, `connect` or `simulate` (docs/reference/python.md).
 
     `hub` and `federation["east"]` are ordinary clusters. The faults and `wait` are the hub's, which reach all."""
 

@@ -59,7 +59,7 @@ def survive(
     cancel: threading.Event | None = None,
     pod_network: str = "",
 ) -> Survival:
-    """Puts an application through what production will do to it, as `capstan survive` does (docs/survive.md).
+    """Puts an application through what production will do to it, as `capstan survive` does (docs/reference/survive.md).
 
     `paths` are manifests, kustomize folders or Helm charts; or else `on` names a running cluster. `directory` has the
     `.capstan` with that cluster and with the images. The other arguments are the command's options, where `settings`

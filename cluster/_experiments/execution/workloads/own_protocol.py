@@ -1,4 +1,4 @@
-"""The lines that Capstan exchanges with a workload's own client. docs/your-client.md describes them."""
+"""The lines that Capstan exchanges with a workload's own client. docs/reference/your-client.md describes them."""
 
 from __future__ import annotations
 

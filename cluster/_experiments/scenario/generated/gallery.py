@@ -1,4 +1,4 @@
-"""The index of the shipped scenarios (docs/shipped-scenarios.md); `scenario show NAME` prints each in full."""
+"""The index of the shipped scenarios (docs/reference/shipped-scenarios.md); `scenario show NAME` prints each."""
 
 from __future__ import annotations
 

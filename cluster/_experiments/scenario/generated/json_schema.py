@@ -40,7 +40,7 @@ def schema(known: CheckSchemas) -> Schema:
     return {
         "$schema": "http://json-schema.org/draft-07/schema#",
         "title": "Capstan scenario",
-        "description": "A cluster, clients, faults and checks: docs/scenarios.md",
+        "description": "A cluster, clients, faults and checks: docs/reference/scenarios.md",
         **_object(TOP, "a scenario"),
         "definitions": _definitions(known),
     }

@@ -1,4 +1,4 @@
-"""The reference tables of docs/scenarios.md and docs/checkers.md, made from the tables that the reader reads by.
+"""The tables of scenarios and checks in the manual, made from the tables that the reader reads by.
 
 A page holds a table between two marks, `<!-- table: NAME -->` and `<!-- end -->`; `page` fills them, and a test keeps
 the pages in step.

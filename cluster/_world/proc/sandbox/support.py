@@ -37,7 +37,7 @@ def remedy() -> str:
         return f"`sudo sysctl {name}={value}` allows them"
     if os.path.exists("/.dockerenv") or os.path.exists("/run/.containerenv"):
         return "in Docker or Podman, `--privileged` allows them"
-    return "they need Linux 5.12 with user namespaces, seccomp notifications and ptrace (docs/containers.md)"
+    return "they need Linux 5.12 with user namespaces, seccomp notifications and ptrace (docs/reference/containers.md)"
 
 
 def _forbidding() -> list[tuple[str, str, str]]:

@@ -23,7 +23,7 @@ def test_names_and_values() -> None:
 
 
 def test_all_are_reported() -> None:
-    told = (Path(__file__).parents[4] / "docs/engines.md").read_text()
+    told = (Path(__file__).parents[4] / "docs/reference/engines.md").read_text()
     for name in STORE_OPTIONS:
         first, *rest = name.split("_")
         assert f"`{first}{''.join(map(str.capitalize, rest))}`" in told

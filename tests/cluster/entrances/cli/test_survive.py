@@ -21,7 +21,7 @@ from cluster._experiments.survival.result import Cell, Survival
 from tests.cluster.experiments.survival.applications import SHIPPED, deployment, service
 from tests.kubernetes_binaries import require_kubernetes
 
-PAGE = (SHIPPED.parents[1] / "docs/survive.md").read_text()
+PAGE = (SHIPPED.parents[1] / "docs/reference/survive.md").read_text()
 CHART = "apiVersion: v2\nname: shop\nversion: 1.0.0\n"
 
 

@@ -24,8 +24,8 @@ def problems(text: str) -> list[str]:
 
 ZONES = "such as [a, b, c]: one for each zone, and worker i is in zone i modulo their number"
 NOT_YAML = [
-    ("", f"f.yaml: an empty file; see docs/scenarios.md, or `{program()} scenario show`"),
-    ("# nothing\n", f"f.yaml: an empty file; see docs/scenarios.md, or `{program()} scenario show`"),
+    ("", f"f.yaml: an empty file; see docs/reference/scenarios.md, or `{program()} scenario show`"),
+    ("# nothing\n", f"f.yaml: an empty file; see docs/reference/scenarios.md, or `{program()} scenario show`"),
     ("a: [1", "f.yaml:1: not YAML: expected ',' or ']', but got '<stream end>'"),
     ("a: 1\na: 2\n", "f.yaml:2: not YAML: 'a' stands here twice"),
     ("? [a]\n: 1\n", "f.yaml:1: not YAML: a key is a word"),

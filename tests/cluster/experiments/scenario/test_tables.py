@@ -26,7 +26,7 @@ from cluster._experiments.scenario.sections import CHECK_WORKLOADS, STORE_OPTION
 from cluster._experiments.scenario.target import ROLES
 from store.config import Config
 
-DOCS = Path(__file__).resolve().parents[4] / "docs"
+DOCS = Path(__file__).resolve().parents[4] / "docs/reference"
 NOT_AN_OPTION = {"members", "peers", "trace"}
 """What a member is told by whoever starts it."""
 

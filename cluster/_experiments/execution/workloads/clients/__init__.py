@@ -1,1 +1,1 @@
-"""The ready clients. Each is a program that speaks the protocol of docs/your-client.md to one kind of database."""
+"""The ready clients. Each speaks the protocol of docs/reference/your-client.md to one kind of database."""
