@@ -13,7 +13,7 @@ from pathlib import Path
 
 import yaml
 
-from bench._harness.tutorial import write_shop
+from bench._harness.tutorial import MANIFESTS, build_images
 from bench.rows import Options, Row, missing, row
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.survive.request import survive
@@ -44,13 +44,13 @@ def run(options: Options) -> list[Row]:
     obstacle = support.unavailable() if "containers" in parts else ""
     with tempfile.TemporaryDirectory(prefix="capstan-") as place:
         folder = Path(place)
-        shop = write_shop(folder, images="containers" in parts and not obstacle)
         if "sim" in parts or "copies" in parts:
-            rows += _simulated(shop, folder, rounds, with_copies="copies" in parts)
+            rows += _simulated(MANIFESTS, folder, rounds, with_copies="copies" in parts)
         if obstacle:
             rows.append(missing(_REAL, f"namespaces are forbidden ({obstacle}); {support.remedy()}", "s"))
         elif "containers" in parts:
-            real = [_measure(shop, "proc", folder) for _ in range(rounds)]
+            build_images(folder)
+            real = [_measure(MANIFESTS, "proc", folder) for _ in range(rounds)]
             rows += [_row(_REAL, real), row("survive", f"{_REAL}, first result", [each.first for each in real], "s")]
     return rows
 

@@ -1,4 +1,4 @@
-"""`bench survive` runs through with one fault, on the shop that it takes from the tutorial. Nothing says how fast."""
+"""`bench survive` runs through with one fault, on the shop of the tutorial. Nothing says how fast."""
 
 import json
 
@@ -6,7 +6,7 @@ import pytest
 
 import bench.survive
 from bench._harness.table import PARTS
-from bench._harness.tutorial import write_shop
+from bench._harness.tutorial import MANIFESTS
 from bench.rows import bars
 from cluster._entrances.admin.survive.sources import Sources
 from cluster._entrances.cli.main import main
@@ -31,8 +31,8 @@ def test_the_shop_and_its_copies_in_the_simulator(monkeypatch, capsys):
     assert ratio["what"].replace("2", "10") in bars()["survive"]
 
 
-def test_the_shop_of_the_page_is_an_application_and_each_bar_is_in_the_table(tmp_path):
-    copies = bench.survive._write_copies(write_shop(tmp_path, images=False), tmp_path)
+def test_the_shipped_shop_is_an_application_and_each_bar_is_in_the_table(tmp_path):
+    copies = bench.survive._write_copies(MANIFESTS, tmp_path)
     services = Application(Sources([str(copies)]).read()).services.values()
     assert [len(each.workloads) for each in services] == [1] * 30
     assert {figure.row for figure in PARTS["survive"].figures} == set(bars()["survive"])

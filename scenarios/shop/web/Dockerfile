@@ -1,0 +1,4 @@
+FROM python
+WORKDIR /app
+COPY server.py .
+CMD ["python", "server.py"]
