@@ -96,12 +96,14 @@ SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
         "store": ("store.commands", "Manage the store: members, leader, backups, compaction, quota."),
         "certs": ("certs", "Show and renew certificates."),
         "secrets": ("secrets", "Manage the keys that encrypt Secrets in the store."),
+        "compile": ("compile", "Compile the cores of the store and the simulator, which makes them faster."),
     },
 }
 """By section of the help: command to its module and its line."""
 COMMANDS = {name: entry for section in SECTIONS.values() for name, entry in section.items()}
 _PORTABLE = frozenset(
     {*SECTIONS["Experiments"], "ui", "image", "container", "create", "apply", "store", "certs", "secrets"}
+    | {"tour", "compile", "ls", "help", "version", "completion", "doctor"}
 )
 """Commands that can do something without real processes, and so on a system other than Linux."""
 
