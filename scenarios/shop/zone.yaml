@@ -5,7 +5,7 @@ cluster:
   masters: 1
   workers: 2
   zones: [a, b]                           # one worker in each; the master is in neither
-  objects: [k8s]                          # all manifests in that folder
+  objects: [k8s/web.yaml, k8s/api.yaml, k8s/db.yaml]
 workload:
   type: http
   name: customers
