@@ -37,7 +37,8 @@ def main() -> None:
     compiled.select(compiled.COMPILED)
     from cluster._world.proc.supervisor.prefork import PreforkProcess, prefork_pool
 
-    if command in (["up"], ["tour"]) or words[:2] == ["federation", "up"]:
+    is_real_tour = command == ["tour"] and not {"sim", "--world=sim"} & set(words)
+    if sys.platform == "linux" and (is_real_tour or command == ["up"] or words[:2] == ["federation", "up"]):
         # It imports what the cluster's processes need, while this process imports what the command needs.
         prefork_pool.append(PreforkProcess("cluster._kubernetes.topology:MODULES"))
     from cluster._entrances.cli.main import main as run

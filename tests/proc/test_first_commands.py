@@ -2,8 +2,8 @@
 
 import pytest
 
-from cluster._entrances.cli import tour
 from cluster._entrances.cli.main import main
+from cluster._entrances.cli.tour_parts import steps
 from tests.proc.harness import SMALL, Command, running
 
 pytestmark = pytest.mark.proc
@@ -11,11 +11,11 @@ pytestmark = pytest.mark.proc
 
 @pytest.mark.parametrize("fails", [False, True])
 def test_the_tour_leaves_its_folder_only_if_it_failed(fails, tmp_path, monkeypatch, capsys):
-    async def part(report, *cluster_and_session):
+    async def part(report, stage):
         report.expect(not fails, "a part")
 
     for name in ("_deployment", "_cap", "_failover", "_daemonset"):
-        monkeypatch.setattr(tour, name, part)
+        monkeypatch.setattr(steps, name, part)
     monkeypatch.chdir(tmp_path)
     assert main(["tour"]) == fails
     assert (tmp_path / ".capstan/tour").exists() == fails

@@ -40,7 +40,8 @@ def capstan(line, folder):
     "line",
     [
         "up",
-        "tour",
+        "tour --world proc",
+        "tour --keep",
         "doctor",
         "get pods",
         "cap --world proc",

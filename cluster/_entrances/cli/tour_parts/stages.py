@@ -1,0 +1,150 @@
+"""The two worlds of the tour: how its cluster starts and stops, what the time is, and how a Service is asked."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import time
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from cluster._base.config import ClusterSpec
+from cluster._entrances.admin import boot, options
+from cluster._entrances.admin.boot import endpoint
+from cluster._entrances.admin.running_cluster import RunningCluster
+from cluster._entrances.admin.session import Session
+from cluster._entrances.cli.tour_parts.report import TourReport
+from cluster._kubernetes.api import views
+from cluster._kubernetes.api.meta import Object, name_of, uid_of
+from cluster._kubernetes.topology import ClusterPaths, Placement, placements
+from cluster._world.proc.launch import down
+from cluster._world.proc.supervisor.registry import is_free
+from cluster._world.proc.world import ProcWorld
+from cluster._world.sim import SimWorld
+
+_COMPONENTS = 19
+_REQUEST_TIMEOUT = 2.0
+_CLIENT = "tour-client"
+
+
+@dataclass(frozen=True, slots=True)
+class Stage:
+    """A cluster on which the steps run."""
+
+    running: RunningCluster
+    now: Callable[[], float]
+    """Returns the time of day by the clock that stamps the cluster's objects."""
+    ask: Callable[[str, int, Sequence[Object]], Awaitable[str]]
+    """Sends a request to an address and a port, and returns the name of the given pod that has answered, or "".
+    Raises OSError if no answer comes."""
+
+
+def _show_machines(tour: TourReport, machines: Mapping[str, str]) -> None:
+    """Prints the components of each machine. `machines` has the machine of each component."""
+    for machine in dict.fromkeys(machines.values()):
+        tour.write_line(f"   {machine}: {', '.join(name for name, on in machines.items() if on == machine)}")
+
+
+# ── real processes ───────────────────────────────────────────────────────────────────────────────────────────
+
+
+async def start_processes(tour: TourReport, plan: boot.Boot, where: Path) -> list[Placement]:
+    spec, placed = plan.spec, placements(plan.spec, ClusterPaths(pki="pki"))
+    tour.title(f"1 Start a cluster of {spec.masters} masters and {spec.workers} workers")
+    began = time.monotonic()
+    seconds = (await boot.up(where, plan)).ready - began
+    async with Session(where.name) as session:
+        hosts = list((await session.world.status())["hosts"].values())
+    _show_machines(tour, {host["name"]: host["machine"] for host in hosts})
+    alive = [h for h in hosts if _alive(h["pid"])]
+    tour.data["up"] = {"ready_seconds": round(seconds, 3), "pids": {h["name"]: h["pid"] for h in hosts}}
+    tour.expect(
+        len({h["pid"] for h in alive}) == len(placed) == _COMPONENTS,
+        f"{len(alive)} components run, each in a process of its own",
+    )
+    tour.expect(True, f"all nodes are Ready {seconds:.2f} s after the start")
+    return placed
+
+
+def _alive(pid: int | None) -> bool:
+    try:
+        os.kill(pid or -1, 0)
+    except (ProcessLookupError, PermissionError, OverflowError):
+        return False
+    return bool(pid)
+
+
+def process_stage(running: RunningCluster) -> Stage:
+    async def ask(ip: str, port: int, pods: Sequence[Object]) -> str:
+        text = await fetch(ip, port)
+        return next((name for name in map(name_of, pods) if name in text), "")
+
+    return Stage(running, time.time, ask)
+
+
+async def fetch(ip: str, port: int, timeout: float = _REQUEST_TIMEOUT) -> str:
+    """The response of one HTTP GET over a new TCP connection. OSError or TimeoutError if there is none."""
+    async with asyncio.timeout(timeout):
+        reader, writer = await asyncio.open_connection(ip, port)
+        try:
+            writer.write(f"GET / HTTP/1.1\r\nHost: {ip}\r\nConnection: close\r\n\r\n".encode())
+            data = await reader.read()
+        finally:
+            writer.close()
+    return data.decode(errors="replace")
+
+
+async def stop_processes(tour: TourReport, spec: ClusterSpec, where: Path, placed: list[Placement]) -> None:
+    if not (where / "cluster.json").exists():
+        return
+    tour.title("6 Stop the cluster")
+    pids = list(tour.data.get("up", {}).get("pids", {}).values())
+    if ProcWorld(where).layout.is_up():
+        down(where)
+    left = [pid for pid in pids if _alive(pid)]
+    taken = [f"{ip}:{port}" for ip, port in (endpoint(spec, p) for p in placed) if not is_free(ip, port)]
+    sockets = [p.name for p in (where / "run").glob("*.sock")] if (where / "run").exists() else []
+    tour.data["down"] = {"ended": len(pids) - len(left), "left": left, "ports": taken, "sockets": sockets}
+    tour.expect(not left, f"{len(pids) - len(left)} processes ended, {len(left)} are left")
+    tour.expect(
+        not taken and not sockets,
+        f"all {len(placed)} ports are free again{', but not ' + str(taken + sockets) if taken + sockets else ''}",
+    )
+
+
+# ── the simulator ────────────────────────────────────────────────────────────────────────────────────────────
+
+
+async def simulated_stage(tour: TourReport, world: SimWorld) -> Stage:
+    """Starts the cluster in a simulated world, where it ends with that world."""
+    from nodes._network.datapath.simulated import SimulatedDataPath  # the tour on processes starts without it
+
+    spec = options.simulated_spec({})
+    tour.title(f"1 Start a simulated cluster of {spec.masters} masters and {spec.workers} workers")
+    began = world.time()
+    running = await RunningCluster.simulated(world, spec)
+    seconds, hosts = world.time() - began, await world.host_statuses()
+    machines = {placed.name: placed.machine for placed in placements(spec)}
+    _show_machines(tour, machines)
+    alive = [name for name in machines if hosts[name].state == "running"]
+    tour.data["up"] = {"ready_seconds": round(seconds, 3), "components": alive}
+    tour.expect(len(alive) == len(machines), f"{len(alive)} components run, with the code that real processes run")
+    tour.expect(True, f"all nodes are Ready {seconds:.2f} s after the start")
+
+    host = await running.context.host(_CLIENT, "client")
+    network = world.network
+    path = SimulatedDataPath(network.rules, network.records, running.context.rng(_CLIENT), host.links, host.bus)
+
+    async def ask(ip: str, port: int, pods: Sequence[Object]) -> str:
+        by_uid = {uid_of(pod): pod for pod in pods}
+
+        def listens(uid: str, container: str, wanted: int) -> bool:
+            containers = views.containers(by_uid[uid]) if uid in by_uid else ()
+            return any(each["containerPort"] == wanted for c in containers for each in c.get("ports") or ())
+
+        async with asyncio.timeout(_REQUEST_TIMEOUT):
+            uid, *_ = await path.exchange(("127.0.0.1", ""), (ip, port), (0, 0), listens)
+        return name_of(by_uid[uid])
+
+    return Stage(running, host.clock.now, ask)

@@ -1,0 +1,59 @@
+"""Where processes cannot run, the tour runs in the simulator, and its expectations can fail there too."""
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from cluster._entrances.admin.handle import AsyncCluster
+from cluster._entrances.cli.main import main
+from cluster._entrances.cli.tour_parts import steps
+from tests.proc.test_without_linux import SITE
+
+pytestmark = pytest.mark.proc
+
+ROOT = Path(__file__).resolve().parents[2]
+# The standard library reads the name of the system too, and would look for modules that only a real Mac has.
+AS_ON_MACOS = f"""{SITE}
+import asyncio, sys, sysconfig, urllib.request, uuid
+sysconfig.get_config_vars()
+sys.platform = "darwin"
+sys.path.insert(0, {str(ROOT)!r})
+import launch
+launch.main()
+"""
+
+
+def test_on_macos_the_tour_is_simulated_and_names_a_next_step_that_exists(tmp_path):
+    done = subprocess.run([sys.executable, "-c", AS_ON_MACOS, "tour"], cwd=tmp_path, capture_output=True, text=True)
+    assert done.stderr == "A cluster of real processes needs Linux, so this tour runs in the simulator.\n"
+    assert done.returncode == 0, done.stdout
+    assert "15 of 15 expectations held" in done.stdout
+    assert list(tmp_path.iterdir()) == []
+    ending = done.stdout.partition("── Next ──")[2]
+    assert "scenarios/shop/k8s" in ending
+    assert list((ROOT / "scenarios/shop/k8s").glob("*.yaml"))
+    assert "--ui" not in ending
+
+
+def test_a_machine_that_keeps_its_power_fails_the_simulated_tour(monkeypatch, capsys):
+    async def nothing(*_):
+        pass
+
+    async def harmless(cluster, machine):
+        return await cluster.delay("1ms")
+
+    monkeypatch.setattr(steps, "_cap", nothing)
+    monkeypatch.setattr(steps, "_daemonset", nothing)
+    monkeypatch.setattr(AsyncCluster, "poweroff", harmless)
+    assert main(["tour", "--world", "sim", "-o", "json"]) == 1
+    data = json.loads(capsys.readouterr().out)
+    assert (data["world"], data["failed"]) == ("sim", ["every step of the failover was seen"])
+    assert all(data["deployment"]["answers"].values())
+
+
+def test_a_simulated_cluster_cannot_be_kept(capsys):
+    assert main(["tour", "--world", "sim", "--keep"]) == 2
+    assert "leave out --keep or --world sim" in capsys.readouterr().err
