@@ -1,14 +1,15 @@
 # make tour: the main job. make quick: the tests that fit into 90 s. make test: what CI runs. make soak: more seeds and long experiments (docs/contributing/testing.md).
 # make cores: compile the store and the simulator, if there is a C compiler. make core-types: would they compile on every Python?
 # Everything is installed into .venv and nowhere else; needs Python >= 3.11 and a package registry.
+# `make tour` must work with GNU make 3.81 and without GNU's coreutils, which is what macOS has.
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 SEEDS ?= 200
 SEED ?= 0
-JOBS ?= $(shell n=$$(nproc); echo $$((n < 8 ? n : 8)))
+JOBS ?= $(shell n=$$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN); echo $$((n < 8 ? n : 8)))
 CORES = $(if $(shell $(BIN)/python -m cluster._base.compiled.build --list),compiled,plain)
-PIP := $(BIN)/python -m pip install --disable-pip-version-check
+PIP := $(BIN)/python -m pip install --disable-pip-version-check --quiet
 PYTEST := $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 10
 # Each lane leaves what its tests cost in build/durations. `make soak` has other options here.
 MORE = -p tests.record_durations
@@ -21,7 +22,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: tour quick test soak mutants differential conformance durations pure plain cores core-types mypy-cache test-cache check coverage sim proc bench site bytecode clean
 
 tour: bytecode
-	$(BIN)/python launch.py tour
+	@$(BIN)/python launch.py tour
 
 quick: $(VENV)/.installed
 	$(BIN)/ruff check .
@@ -101,7 +102,7 @@ bench: bytecode cores
 
 # The manual as a site with search, in build/site.
 site: $(VENV)/.product
-	$(PIP) --quiet --no-build-isolation --editable ".[docs]"
+	$(PIP) --no-build-isolation --editable ".[docs]"
 	$(BIN)/mkdocs build --strict
 
 # Byte code once, also where PYTHONDONTWRITEBYTECODE is set: 125 modules compiled anew cost each start 0.4 s.
@@ -111,11 +112,14 @@ bytecode: $(VENV)/.product
 # raftos names exact versions of 2016 that would overwrite msgpack, so it comes without them; its setup script needs
 # a setuptools that still has pkg_resources (docs/course/raftos.md).
 $(VENV)/.product: pyproject.toml
+	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null || { \
+		echo "error: Capstan needs Python 3.11 or later, and $(PYTHON) is $$($(PYTHON) --version 2>/dev/null || echo missing)." >&2; \
+		echo "Name another one, as in: make $(or $(MAKECMDGOALS),tour) PYTHON=python3.13" >&2; exit 1; }
 	@echo "Installing Capstan and its libraries into $(VENV), about 120 MB. This happens once."
-	$(PYTHON) -m venv $(VENV)
-	$(PIP) --quiet "setuptools>=70.1,<81" wheel
-	$(PIP) --no-build-isolation --editable .
-	$(PIP) --quiet --no-build-isolation --no-deps "raftos==0.2.6"
+	@$(PYTHON) -m venv $(VENV)
+	@$(PIP) "setuptools>=70.1,<81" wheel
+	@$(PIP) --no-build-isolation --editable .
+	@$(PIP) --no-build-isolation --no-deps "raftos==0.2.6"
 	@touch $@
 
 $(VENV)/.installed: $(VENV)/.product
