@@ -1,5 +1,6 @@
 # The differences from Kubernetes that stay, on purpose or because the releases differ. The table "Where the API
-# differs" in docs/reference/kubernetes.md is made from `what`, `here` and `why` (pytest --rewrite tests/test_docs.py).
+# differs" in docs/reference/differences.md is made from `what`, `here` and `why`, by
+# `pytest --rewrite tests/differential/test_known.py`.
 #
 # `excuses` lists the differences of the suite that an entry covers. Each is a map of regular expressions, all of which
 # must match a whole text. Keep them narrow. An entry without `excuses` is about something that the suite does not send.

@@ -75,4 +75,4 @@ JOB_WALK_THROUGH = (
     row("delete cj tick"),
     row("delete job parts"),
 )
-"""The commands of docs/reference/kubernetes.md, each with what it shows."""
+"""The commands of docs/course/kubernetes-lessons.md, each with what it shows."""

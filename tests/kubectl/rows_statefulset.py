@@ -57,7 +57,7 @@ WALK_THROUGH = (
     row("delete statefulset web", 'statefulset.apps "web" deleted'),
     until(NAMES, r"\A\Z|No resources found"),
 )
-"""docs/reference/kubernetes.md tells it, without the looks between."""
+"""docs/course/kubernetes-lessons.md shows these commands, without the looks between."""
 
 STATEFUL_SETS: dict[str, tuple[Row, ...]] = {
     "statefulsets": (

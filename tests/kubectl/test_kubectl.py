@@ -112,8 +112,8 @@ def test_a_kustomization(kubectl: Kubectl) -> None:
 
 @pytest.mark.parametrize(("name", "rows"), [("statefulset", WALK_THROUGH), ("jobs", JOB_WALK_THROUGH)])
 def test_the_walk_throughs_of_the_documentation(kubectl: Kubectl, name: str, rows: tuple[Row, ...]) -> None:
-    text = (ROOT / "docs/reference/kubernetes.md").read_text().partition(f"walk-through: {name}")[2]
-    shown = re.findall("^    kubectl (.*?)(?:  +#.*)?$", text.partition("<!-- end")[0], re.M)
+    text = (ROOT / "docs/course/kubernetes-lessons.md").read_text().partition(f"walk-through: {name}")[2]
+    shown = re.findall("^kubectl (.*?)(?:  +#.*)?$", text.partition("<!-- end")[0], re.M)
     commands = iter(each.command for each in rows)
     assert len(shown) > 5
     assert all(command in commands for command in shown), "each must be one of the rows, in this order"

@@ -36,7 +36,7 @@ def run_scenario(scenario: Scenario, seed: int) -> None:
             client = await connect_client(world, SPEC)
             await wait_nodes_ready(client, workers(SPEC))
             # Each replica grants a lease separately: until these have converged, each component has three
-            # leaders, which undo each other's work (docs/reference/engines.md).
+            # leaders, which undo each other's work (docs/course/cap.md).
             await asyncio.sleep(SETTLING)
             await scenario(world, client)
 

@@ -12,7 +12,7 @@ from nodes._kubelet.pod_fields import BOTH, DONE, GAPS, REFUSED, SERVICE_ACCOUNT
 from nodes._kubelet.volumes import volume_of
 from tests.nodes.kubelet.fakes import pod
 
-MANUAL = Path(__file__).resolve().parents[3] / "docs/reference/kubernetes.md"
+MANUAL = Path(__file__).resolve().parents[3] / "docs/reference/pod-fields.md"
 
 
 def names(table):

@@ -1,6 +1,6 @@
 """One suite for every engine: what a client may rely on whichever is under it, and where they differ, how.
 
-docs/reference/engines.md has the table of promises; each engine's `promises` (store/engines) is what of it is checked
+docs/course/cap.md has the table of promises; each engine's `promises` (store/engines) is what of it is checked
 here. A test names those that it needs: it must fail for an engine that does not make them all.
 """
 
