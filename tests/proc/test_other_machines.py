@@ -1,0 +1,94 @@
+"""The workflow of the guide to CI, the dev container and `make tour`, as far as they can run on this machine."""
+
+import json
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+import yaml
+
+from cluster._world.proc.sandbox.support import APPARMOR
+
+pytestmark = pytest.mark.proc
+
+ROOT = Path(__file__).resolve().parents[2]
+(WORKFLOW,) = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/guides/ci.md").read_text(), re.DOTALL)
+CAPSTAN = shlex.join([sys.executable, str(ROOT / "launch.py")])
+RECORD = 'echo "${0##*/} $*" >> calls'
+
+
+def stand_ins(folder, **scripts):
+    """Returns an environment in which these shell scripts take the place of the programs of their names."""
+    (folder / "bin").mkdir()
+    for name, script in scripts.items():
+        (folder / "bin" / name).write_text(f"#!/bin/sh\n{script}\n")
+        (folder / "bin" / name).chmod(0o755)
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith(("MAKE", "PYTHON"))}
+    return inherited | {"PATH": f"{folder / 'bin'}:{os.environ['PATH']}"}
+
+
+def shell(line, folder, environment):
+    return subprocess.run(["bash", "-ec", line], cwd=folder, env=environment, capture_output=True, text=True)
+
+
+@pytest.mark.skipif(not shutil.which("actionlint"), reason="actionlint is not on PATH")
+@pytest.mark.parametrize(("text", "status"), [(WORKFLOW, 0), (WORKFLOW.replace("vars.", "war."), 1)], ids=["", "wrong"])
+def test_actionlint_accepts_the_workflow(text, status, tmp_path):
+    done = subprocess.run(["actionlint", "-"], input=text, cwd=tmp_path, capture_output=True, text=True)
+    assert done.returncode == status, done.stdout + done.stderr
+
+
+def test_the_workflow_fails_for_an_outage_and_still_shows_the_summary(tmp_path):
+    (tmp_path / "k8s").mkdir()
+    manifest = (ROOT / "scenarios/manifests/deployment-nginx.yaml").read_text()
+    (tmp_path / "k8s/web.yaml").write_text(manifest.replace("replicas: 2", "replicas: 1").replace("nginx:", "own:"))
+    one_fault = f'exec {CAPSTAN} "$@" --faults power --jobs 1'
+    environment = stand_ins(tmp_path, sudo=RECORD, pipx=RECORD, capstan=one_fault) | {
+        "CAPSTAN_SOURCE": "./a folder",
+        "RUNNER_TEMP": str(tmp_path / "runner temp"),
+        "GITHUB_STEP_SUMMARY": str(tmp_path / "page.md"),
+    }
+    (tmp_path / "runner temp").mkdir()
+    steps = [step for step in yaml.safe_load(WORKFLOW)["jobs"]["survive"]["steps"] if "run" in step]
+    done = [shell(step["run"], tmp_path, environment) for step in steps]
+    assert [each.returncode for each in done] == [0, 0, 1, 0], [each.stderr for each in done]
+    assert steps[-1]["if"] == "${{ !cancelled() }}"
+    assert (tmp_path / "calls").read_text().splitlines() == [f"sudo sysctl {APPARMOR}=0", "pipx install ./a folder"]
+    assert "Deployment nginx has one replica" in (tmp_path / "page.md").read_text()
+    unset = shell(steps[1]["run"], tmp_path, environment | {"CAPSTAN_SOURCE": ""})
+    assert (unset.returncode != 0, "CAPSTAN_SOURCE: set this variable" in unset.stderr) == (True, True)
+
+
+def test_the_dev_container_installs_the_clone_and_allows_containers(tmp_path):
+    text = (ROOT / ".devcontainer/devcontainer.json").read_text()
+    container = json.loads(re.sub(r"(?m)^ *//.*", "", text))
+    assert container["privileged"]
+    assert [mount for mount in container["mounts"] if "/.capstan,type=volume" in mount]
+    environment = stand_ins(tmp_path, python3=RECORD, capstan=f'exec {CAPSTAN} "$@"')
+    done = shell(container["postCreateCommand"], tmp_path, environment)
+    assert done.stdout.startswith("capstan "), done.stderr
+    assert re.fullmatch(r"python3 -m pip install .*--editable \.\n", (tmp_path / "calls").read_text())
+
+
+def test_make_refuses_an_old_python_before_it_installs(tmp_path):
+    for name in ("Makefile", "pyproject.toml"):
+        shutil.copy(ROOT / name, tmp_path)
+    old = f"""[ "$1" = --version ] && exec echo Python 3.9.6
+exec {shlex.quote(sys.executable)} -c "import sys; sys.version_info = (3, 9, 6); $2" """
+    done = shell("make tour", tmp_path, stand_ins(tmp_path, python3=old))
+    assert (done.returncode, done.stdout) == (2, "")
+    assert "needs Python 3.11 or later, and python3 is Python 3.9.6" in done.stderr
+    assert not (tmp_path / ".venv").exists()
+
+
+def test_make_counts_the_cores_without_nproc(tmp_path):
+    (tmp_path / "jobs.mk").write_text("jobs:\n\t@echo $(JOBS)\n")
+    environment = stand_ins(tmp_path, nproc="exit 127", getconf="echo 5")
+    environment.pop("JOBS", None)
+    done = shell(f"make -f {shlex.quote(str(ROOT / 'Makefile'))} -f jobs.mk jobs", tmp_path, environment)
+    assert (done.stdout, done.stderr) == ("5\n", "")
