@@ -24,8 +24,8 @@ if TYPE_CHECKING:
     from cluster._entrances.admin.handle import AsyncCluster, AsyncFault
     from cluster._entrances.admin.results import FaultInForce, Result, Status
     from cluster._entrances.admin.runs import run
+    from cluster._entrances.admin.survive.answer import Survival
     from cluster._entrances.admin.survive.request import survive
-    from cluster._experiments.survival.result import Survival
 
     __version__: str
 

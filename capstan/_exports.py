@@ -20,7 +20,7 @@ PLACES = {
     "Result": "cluster._entrances.admin.results",
     "Status": "cluster._entrances.admin.results",
     "StatusError": "cluster._base.errors",
-    "Survival": "cluster._experiments.survival.result",
+    "Survival": "cluster._entrances.admin.survive.answer",
     "UsageError": "cluster._base.errors",
     "run": "cluster._entrances.admin.runs",
     "survive": "cluster._entrances.admin.survive.request",

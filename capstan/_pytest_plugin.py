@@ -1,4 +1,4 @@
-"""The pytest plugin with the fixture `capstan_cluster` (docs/reference/controllers.md).
+"""The pytest plugin with the fixture `capstan_cluster` (docs/reference/python.md).
 
 pytest loads it in every project that has Capstan installed, so it imports nothing of `cluster`, `store` or `nodes`
 until a test asks for a fixture: the project may have modules of these names.

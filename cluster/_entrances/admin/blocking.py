@@ -12,6 +12,7 @@ from cluster._base.errors import UsageError
 from cluster._entrances.admin import waiting
 from cluster._entrances.admin.handle import AsyncCluster, AsyncFault
 from cluster._entrances.admin.loops import Caller, ThreadLoop, VirtualLoop
+from cluster._entrances.admin.notebook import clusters
 from cluster._entrances.admin.options import simulated_spec
 from cluster._entrances.admin.running_cluster import TIMEOUT, PathLike, RunningCluster
 from cluster._experiments.execution.nemesis.action import ActionResult
@@ -151,6 +152,14 @@ class Cluster:
 
     def __exit__(self, *error: object) -> None:
         self.close()
+
+    def __repr__(self) -> str:
+        if not hasattr(self, "_async"):  # the fixture's cluster starts when its block begins
+            return "<Cluster: not started>"
+        return clusters.line("Cluster", self._async._running)  # noqa: SLF001  (this is its blocking form)
+
+    def _repr_html_(self) -> str | None:
+        return self._async._repr_html_() if hasattr(self, "_async") else None
 
     @property
     def spec(self) -> ClusterSpec:

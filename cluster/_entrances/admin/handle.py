@@ -16,6 +16,8 @@ from cluster._entrances.admin.certificates import KUBECONFIG
 from cluster._entrances.admin.context import LiveContext
 from cluster._entrances.admin.exposed_ports import ExposedPort, exposed_ports, reachable
 from cluster._entrances.admin.fault_list import current_status
+from cluster._entrances.admin.notebook import clusters
+from cluster._entrances.admin.notebook.glance import Glance, glance_at
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.objects import access
 from cluster._entrances.admin.results import FaultInForce, Result, Status
@@ -36,9 +38,9 @@ from cluster._world.proc.world import by_fault, faults_in
 
 if TYPE_CHECKING:
     from cluster._entrances.admin.doctor.finding import Finding
+    from cluster._entrances.admin.survive.answer import Survival
     from cluster._experiments.history.run import InjectedFault
     from cluster._experiments.scenario.model import Scenario
-    from cluster._experiments.survival.result import Survival
     from cluster._experiments.survival.study import Step
     from cluster._world.sim import SimWorld
 
@@ -162,6 +164,15 @@ class AsyncCluster:
         await self.close()
 
     # ── what it is ───────────────────────────────────────────────────────────────────────────────────────────
+
+    def __repr__(self) -> str:
+        return clusters.line("AsyncCluster", self._running)
+
+    def _repr_html_(self) -> str:
+        return clusters.html(self._running, self._glance())
+
+    def _glance(self) -> Glance:
+        return glance_at(self._running, self._simulated)
 
     @property
     def spec(self) -> ClusterSpec:

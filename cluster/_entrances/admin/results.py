@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
+from cluster._base.name_ranges import summary
+
 if TYPE_CHECKING:
     from cluster._experiments.checkers.checker import CheckResult
     from cluster._experiments.history.run import Run
@@ -23,6 +25,20 @@ class Status:
     workers: tuple[str, ...]
     leader: str
     rules: tuple[Mapping[str, Any], ...]
+
+    def __repr__(self) -> str:
+        troubled = {name: host.state for name, host in self.hosts.items() if host.state != "running"}
+        size = f"members={summary(self.members)!r} workers={summary(self.workers)!r}"
+        rules = [rule["id"] for rule in self.rules]
+        return f"<Status leader={self.leader!r} {size} not running={troubled} rules={rules}>"
+
+    def _repr_html_(self) -> str:
+        from cluster._entrances.admin.notebook import machines
+
+        faults = [(each.id, each.type, each.targets) for each in map(FaultInForce.of, self.rules)]
+        title = f"{self.leader} leads the store" if self.leader else "No member leads the store"
+        colour = machines.colour_of(self.hosts, faults) if self.leader else "unknown"
+        return machines.card(colour, "status", title, (), self.hosts, faults, self.leader, "fault rule")
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,3 +79,10 @@ class Result:
 
     def __bool__(self) -> bool:
         return self.outcome == "holds"
+
+    def _repr_html_(self) -> str:
+        from cluster._experiments.checkers.registry import verdict_of
+        from cluster._experiments.report import still_strip, templates
+
+        caveats, report = verdict_of(self.run, self.checks).caveats, self.folder and self.folder / "report.html"
+        return templates.for_notebook("result", self, caveats, still_strip.strip_of(self.run), report)

@@ -29,6 +29,7 @@ MAX_WORKLOADS, MAX_ROWS = 5, 12
 """Rows of workloads, and rows in all, that fit on the first screen of a laptop."""
 FEW_BARS, MOST_BARS, PER_BAR = 60, 240, 4
 """A bar stands for a second, unless that makes too few or too many, and for at least `PER_BAR` requests on average."""
+OUTCOME_WORDS = {"ok": "answered", "fail": "failed", "unknown": "no answer"}
 
 Tone = Literal["ok", "unknown", "fail"]
 """The colour of a count: as many as usual, fewer, or none."""
@@ -82,6 +83,17 @@ class Overview:
     @property
     def rows(self) -> int:
         return len(self.workloads) + len(self.gauges)
+
+    @property
+    def legend(self) -> dict[str, list[tuple[str, str, float]]]:
+        """The colour, the meaning and the opacity of each key, by what the rows count."""
+        found = {}
+        if self.workloads:
+            found["Requests per second"] = [(outcome, word, 1.0) for outcome, word in OUTCOME_WORDS.items()]
+        if self.gauges:
+            keys = [("c1", "as at the start", 0.4), ("unknown", "fewer", 0.4), ("fail", "none", 1.0)]
+            found[self.gauges[0].what.capitalize()] = keys
+        return found
 
     def condensed(self) -> Overview:
         """Returns the same in at most `MAX_ROWS` rows."""

@@ -15,6 +15,7 @@ from typing import Any
 import jinja2
 from markupsafe import Markup
 
+from cluster._experiments.report.printable import printable
 from cluster._experiments.report.verdict import outcome_word, reason
 
 SCRIPTS = (
@@ -84,6 +85,7 @@ def _environment() -> jinja2.Environment:
         some_of=some_of,
         outcome_word=outcome_word,
         reason=reason,
+        tint=tint,
     )
     return environment
 
@@ -96,7 +98,19 @@ def render_in_pieces(name: str, values: Mapping[str, Any]) -> Iterator[str]:
     return _environment().get_template(name).generate(**values)
 
 
+def for_notebook(macro: str, *values: object) -> str:
+    """Returns what a macro of assets/notebook.html.j2 makes of the values."""
+    return printable(str(getattr(_environment().get_template("notebook.html.j2").module, macro)(*values)))
+
+
 # -- formats of values ------------------------------------------------------------------------------------------------
+
+
+@cache
+def tint(name: str, opacity: float = 1.0) -> str:
+    """Returns a colour of the light theme in assets/theme.css, for HTML that cannot bring that style sheet along."""
+    red, green, blue = bytes.fromhex(re.findall(rf"--{name}: #(\w{{6}});", asset("theme.css"))[0])
+    return f"rgba({red},{green},{blue},{opacity:g})"
 
 
 def seconds(value: float | None) -> str:

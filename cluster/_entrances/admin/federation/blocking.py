@@ -14,6 +14,7 @@ from cluster._entrances.admin.federation.status import MemberStatus
 from cluster._entrances.admin.federation.worlds import Simulation
 from cluster._entrances.admin.handle import AsyncCluster
 from cluster._entrances.admin.loops import Caller, ThreadLoop, VirtualLoop
+from cluster._entrances.admin.notebook import clusters
 from cluster._entrances.admin.running_cluster import PathLike
 
 
@@ -98,6 +99,12 @@ class Federation:
 
     def __exit__(self, *error: object) -> None:
         self.close()
+
+    def __repr__(self) -> str:
+        return clusters.line("Federation", self._async._world.hub, self.members)  # noqa: SLF001  (its blocking form)
+
+    def _repr_html_(self) -> str:
+        return self._async._repr_html_()
 
     def __getitem__(self, name: str) -> Cluster:
         cluster = self._async[name]

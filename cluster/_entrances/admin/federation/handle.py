@@ -16,6 +16,7 @@ from cluster._entrances.admin.federation import processes, registration, request
 from cluster._entrances.admin.federation.status import MemberStatus, describe
 from cluster._entrances.admin.federation.worlds import Processes, Simulation
 from cluster._entrances.admin.handle import AsyncCluster
+from cluster._entrances.admin.notebook import clusters as notebook
 from cluster._entrances.admin.running_cluster import PathLike, RunningCluster, place
 from cluster._kubernetes.api.meta import Object, deleting
 
@@ -118,6 +119,13 @@ class AsyncFederation:
         await self.close()
 
     # ── what it is ───────────────────────────────────────────────────────────────────────────────────────────
+
+    def __repr__(self) -> str:
+        return notebook.line("AsyncFederation", self._world.hub, self.members)
+
+    def _repr_html_(self) -> str:
+        seen = self.hub._glance()  # noqa: SLF001  (the hub sees the hosts and faults of all)
+        return notebook.html(self._world.hub, seen, self.members)
 
     def __getitem__(self, name: str) -> AsyncCluster:
         if name != HUB and name not in self._world.members:
@@ -242,6 +250,8 @@ class AsyncFederation:
         `force` does not wait for a member that is out of reach, which then keeps those objects. The cluster goes on
         running, unless `stop` makes it an ordinary cluster that is down, or `wipe` deletes it."""
         limit = waiting.seconds(within, "within")
+        if wipe:
+            self._world.hub.check_may_delete("federation", "leave", name, "--wipe", *["--force"] * force)
         async with self._changing() as (before, clusters):
             if name not in clusters and name not in before.members:
                 known = ", ".join(dict.fromkeys((*before.members, *clusters))) or "none"

@@ -6,5 +6,6 @@ world      chooses between real containers and the simulator, and the pod networ
 workers    the processes that run the trials side by side
 worker     one of these processes
 request    the whole job, from the user's arguments to the files of the answer
+answer     what that job returns, with its HTML for a notebook
 background that job for a running cluster, called from an event loop
 """

@@ -7,8 +7,8 @@ import threading
 from pathlib import Path
 from typing import Any
 
+from cluster._entrances.admin.survive.answer import Survival
 from cluster._entrances.admin.survive.request import survive
-from cluster._experiments.survival.result import Survival
 
 
 async def survive_in_cluster(where: Path, **options: Any) -> Survival:

@@ -18,7 +18,8 @@ from cluster._base.state_folder import RUNS, STATE, make_output_folder
 from cluster._base.units import parse_duration
 from cluster._entrances.admin.pod_network_choice import described
 from cluster._entrances.admin.run_folders import new_folder
-from cluster._entrances.admin.session import folder as cluster_folder
+from cluster._entrances.admin.session import nearest
+from cluster._entrances.admin.survive.answer import Survival
 from cluster._entrances.admin.survive.sources import Sources
 from cluster._entrances.admin.survive.workers import Order, Workers
 from cluster._entrances.admin.survive.world import choose_pod_network, choose_world
@@ -26,7 +27,6 @@ from cluster._experiments.scenario.components import check_pod_network
 from cluster._experiments.survival import records, wording
 from cluster._experiments.survival.application import Application
 from cluster._experiments.survival.observation import Observation
-from cluster._experiments.survival.result import Survival
 from cluster._experiments.survival.setup import Options
 from cluster._experiments.survival.staging import Stage
 from cluster._experiments.survival.study import Step, study
@@ -89,7 +89,7 @@ def survive(
     bench.keep(JUNIT, records.junit(survival))
     bench.keep(MARKDOWN, wording.markdown(survival))
     bench.keep(JSON, json.dumps(records.to_data(survival), indent=1) + "\n")
-    return survival
+    return Survival.of(survival)
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,7 +124,7 @@ def _in_cluster(sources: Sources, options: Options, home: Path, namespace: str) 
         raise UsageError("takes the application from the cluster, and not from files", place="--cluster", remedy=remedy)
     if options.world not in ("", "proc"):
         raise UsageError("a running cluster is not simulated", place="--cluster", remedy="leave out --world")
-    where = cluster_folder(options.on, home)
+    where = nearest(options.on, home)
     spec = spec_to_run_on(where)
     check_pod_network_fits(options.pod_network, spec, "--pod-network")
     sources.notes.append(described(spec.pod_network))

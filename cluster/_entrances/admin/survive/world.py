@@ -8,11 +8,11 @@ from pathlib import Path
 from cluster._base.address_plan import LOOPBACK, PRIVATE
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line
-from cluster._base.state_folder import STATE
+from cluster._base.state_search import find_images
 from cluster._containers.images.catalogue import CATALOGUE, why_missing
 from cluster._containers.images.entry_point import is_absent, short_name
 from cluster._containers.images.reference import Reference
-from cluster._containers.images.registry import REGISTRY, Registry
+from cluster._containers.images.registry import Registry
 from cluster._entrances.admin.pod_network_choice import best_pod_network, described, require_private_network
 from cluster._experiments.scenario.model import WORLDS
 from cluster._experiments.survival.application import Application
@@ -31,7 +31,7 @@ def choose_world(application: Application, wanted: str, directory: Path) -> tupl
         require_linux()
     elif why := _obstacle():
         return "sim", [f"Real containers do not run here, because {why}."]
-    registry = Registry(directory / STATE / REGISTRY)
+    registry = Registry(find_images(directory))
     unloaded = [image for image in _images(application) if not _is_loaded(image, registry)]
     if missing := [image for image in unloaded if is_absent(image) or why_missing(Reference.parse(image))]:
         commands = f"`{command_line('image', 'pull')}`, `image load` or `image build`"
