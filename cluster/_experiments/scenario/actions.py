@@ -101,7 +101,7 @@ LINK_FIELDS: dict[str, FieldSpec] = {
     "kinds": FieldSpec("words", "only messages of these kinds (patterns such as raft.*, lease.renew)", ()),
 }
 """Of every action on links."""
-_CORRELATION = FieldSpec("share", "correlation of each draw with the previous one", 0.0)
+CORRELATION = FieldSpec("share", "correlation of each draw with the previous one", 0.0)
 _CLOCK_DIFFERENCE = FieldSpec("duration", "difference; may be negative", required=True, signed=True, most=MAX_SECONDS)
 PARTITION_SHAPES = ("isolate", "halves", "majorities-ring", "bridge", "minority-with-leader", "minority", "random")
 DISTRIBUTIONS = ("constant", "uniform", "normal", "exponential")
@@ -120,7 +120,7 @@ _POWER_CUT = {
 }
 FIRST = "(first)"
 """Stands for the name of each pod's first container."""
-_CONTAINERS = FieldSpec("words", f"of pods: only the containers with these names, or `{FIRST}`", ())
+CONTAINERS = FieldSpec("words", f"of pods: only the containers with these names, or `{FIRST}`", ())
 _DISK_AFTER_KILL = ("keep", "synced", "wipe")
 _AMBUSHES = (
     *("vote", "leader", "rivals", "read", "lease", "transfer", "append", "commit", "overwrite", "late-append"),
@@ -169,7 +169,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "distribution": FieldSpec(
                 "word", "of the delay; with a jitter, constant means uniform", "constant", choices=DISTRIBUTIONS
             ),
-            "correlation": _CORRELATION,
+            "correlation": CORRELATION,
         },
         reversible=True,
     ),
@@ -179,7 +179,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         {
             **LINK_FIELDS,
             "probability": FieldSpec("share", "probability for each message", 1.0, short=True),
-            "correlation": _CORRELATION,
+            "correlation": CORRELATION,
         },
         reversible=True,
     ),
@@ -190,7 +190,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
             **LINK_FIELDS,
             "probability": FieldSpec("share", "probability for each message", 1.0, short=True),
             "spread": FieldSpec("duration", "longest delay of the copy", 0.05),
-            "correlation": _CORRELATION,
+            "correlation": CORRELATION,
         },
         reversible=True,
     ),
@@ -201,7 +201,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
             **LINK_FIELDS,
             "probability": FieldSpec("share", "probability for each message to be held back", 0.5, short=True),
             "window": FieldSpec("duration", "longest time for which it is held back", 0.05),
-            "correlation": _CORRELATION,
+            "correlation": CORRELATION,
         },
         reversible=True,
     ),
@@ -211,7 +211,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         {
             **LINK_FIELDS,
             "probability": FieldSpec("share", "probability for each message", 1.0, short=True),
-            "correlation": _CORRELATION,
+            "correlation": CORRELATION,
         },
         reversible=True,
     ),
@@ -302,25 +302,27 @@ ACTIONS: Mapping[str, ActionSpec] = {
     ),
     # ── processes ──
     "kill": ActionSpec(
-        "SIGKILL. The host or container stays dead until it is restarted, or until the end of `for`.",
+        "Kill hosts or containers with SIGKILL. They stay dead until they are restarted, or until the end of `for`.",
         "process",
         {
             "targets": _targets_field("hosts, machines with all their hosts, or pods"),
             "disk": FieldSpec(
                 "word", "disk at the next boot; `synced` has lost all unsynced writes", "keep", choices=_DISK_AFTER_KILL
             ),
-            "containers": _CONTAINERS,
+            "containers": CONTAINERS,
         },
         reversible=True,
     ),
     "pause": ActionSpec(
-        "SIGSTOP; SIGCONT at the end.",
+        "Stop the processes of hosts or containers with SIGSTOP, until the fault ends.",
         "process",
-        {"targets": _targets_field("hosts or pods"), "containers": _CONTAINERS},
+        {"targets": _targets_field("hosts or pods"), "containers": CONTAINERS},
         reversible=True,
     ),
     "resume": ActionSpec(
-        "SIGCONT.", "process", {"targets": _targets_field("hosts or pods"), "containers": _CONTAINERS}
+        "Let paused hosts or containers go on, with SIGCONT.",
+        "process",
+        {"targets": _targets_field("hosts or pods"), "containers": CONTAINERS},
     ),
     "restart": ActionSpec(
         "Kill hosts and boot them again, or kill containers and leave the rest to their pod's restartPolicy.",
@@ -328,7 +330,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         {
             "targets": _targets_field("hosts or pods"),
             "disk": FieldSpec("word", "disk at the next boot", "keep", choices=("keep", "wipe")),
-            "containers": _CONTAINERS,
+            "containers": CONTAINERS,
         },
     ),
     "crashLoop": ActionSpec(
@@ -337,7 +339,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         {
             "targets": _targets_field("hosts or pods"),
             "up": FieldSpec("duration", "lifetime of each boot", 1.0, least=0.001),
-            "containers": _CONTAINERS,
+            "containers": CONTAINERS,
         },
         reversible=True,
     ),
@@ -391,7 +393,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "calls": FieldSpec("words", "calls that count; default: all three", (), choices=CRASH_CALLS),
             "volume": FieldSpec("text", "only the volume with this mountPath or name", ""),
             "files": FieldSpec("words", "only these files or folders, from the top of the volume: wal/*", ()),
-            "containers": _CONTAINERS,
+            "containers": CONTAINERS,
             **_POWER_CUT,
             "restart": FieldSpec("duration", "time until the power returns", 0.0),
         },
@@ -430,7 +432,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         {
             "targets": _targets_field("machines or pods"),
             "by": _CLOCK_DIFFERENCE,
-            "containers": _CONTAINERS,
+            "containers": CONTAINERS,
         },
         reversible=True,
     ),
@@ -439,7 +441,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "clock",
         {
             "targets": _targets_field("machines or pods"),
-            "containers": _CONTAINERS,
+            "containers": CONTAINERS,
             "rate": FieldSpec("number", "speed; 1.0 is true time", required=True, most=100),
         },
         reversible=True,
@@ -451,7 +453,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "targets": _targets_field("machines or pods"),
             "by": _CLOCK_DIFFERENCE,
             "period": FieldSpec("duration", "time for one jump forth and back", 0.2, least=0.01),
-            "containers": _CONTAINERS,
+            "containers": CONTAINERS,
         },
         reversible=True,
     ),
@@ -464,9 +466,9 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "targets": _targets_field("hosts, machines with all their hosts, or pods"),
             "way": FieldSpec("word", "kind of failure", required=True, choices=VOLUME_FAULTS),
             "probability": FieldSpec("share", "probability for each sync of a host, or each call of a pod", 1.0),
-            "by": FieldSpec("duration", "slow: delay of each of them", 0.05),
+            "by": FieldSpec("duration", "slow: delay of each sync or call", 0.05),
             "files": FieldSpec("words", "only these files or folders, from the top of the disk or volume: wal/*", ()),
-            "containers": _CONTAINERS,
+            "containers": CONTAINERS,
             "volume": FieldSpec("text", "of pods: only the volume with this mountPath or name", ""),
             "calls": FieldSpec("words", "of pods: these calls instead of the way's own", (), choices=VOLUME_CALLS),
             "errno": FieldSpec(
@@ -516,7 +518,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
     ),
     "ambush": ActionSpec(
         "Wait for a worst moment in the store, such as a vote or a commit, and strike before any time passes. It ends "
-        "by itself. The ways are explained in [faults.md](faults.md#worst-moments).",
+        "by itself. The ways are explained in docs/contributing/component-checks.md.",
         "store",
         {
             "way": FieldSpec("word", "the moment and the fault", required=True, choices=_AMBUSHES, short=True),
@@ -545,7 +547,8 @@ ACTIONS: Mapping[str, ActionSpec] = {
         reversible=True,
     ),
     "cloud": ActionSpec(
-        "Let the cloud be `slow`, `refuse`, or `lie`: that instances and routes are gone, that balancers are made.",
+        "Let the cloud be `slow`, `refuse` requests, or `lie`. A lying cloud says that instances and routes are gone, "
+        "and that balancers were made.",
         "api",
         {
             "way": FieldSpec("word", "kind of failure", required=True, choices=("slow", "refuse", "lie"), short=True),
@@ -565,10 +568,10 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "Delete pods by a target, or objects of any kind by name or labels.",
         "objects",
         {
-            "targets": FieldSpec("targets", "pods; or", (), short=True),
+            "targets": FieldSpec("targets", "pods, instead of `kind`", (), short=True),
             "kind": FieldSpec("word", "kind of the objects", ""),
-            "name": FieldSpec("text", "name of one object; or", ""),
-            "labels": FieldSpec("text", "labels of several, such as app=nginx", ""),
+            "name": FieldSpec("text", "name of one object of that kind", ""),
+            "labels": FieldSpec("text", "labels of several objects, instead of `name`, such as app=nginx", ""),
             "amount": FieldSpec("text", "how many of those with the labels: all, one, 2, 50%, up to 40%, some", "all"),
             "namespace": FieldSpec("text", "namespace", "default"),
             "grace": FieldSpec("duration", "grace period; -1: the object's own", -1.0, signed=True),

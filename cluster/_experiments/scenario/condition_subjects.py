@@ -144,7 +144,7 @@ SUBJECTS: Mapping[str, Subject] = {
         name="NAME",
     ),
     "endpoints": Subject(
-        "what a Service leads to",
+        "the endpoints of a Service",
         {"count": _count("addresses that are ready (`count` may be left out)", "endpoints nginx = 3")},
         name="SERVICE",
     ),
@@ -188,7 +188,7 @@ SUBJECTS: Mapping[str, Subject] = {
         where="KIND/NAME",
     ),
     "cluster": Subject(
-        "a member of a federation, as its Cluster in the hub has it",
+        "a member of a federation, as its Cluster in the hub reports it",
         {
             "is Ready": Predicate(
                 "its condition Ready is True, and the hub's NoSchedule taint is gone", "", "cluster east is Ready"
@@ -205,7 +205,7 @@ SUBJECTS: Mapping[str, Subject] = {
         name="MEMBER",
     ),
     "placement": Subject(
-        "where a hub has placed an object, as its binding has it",
+        "where a hub has placed an object, as its binding reports it",
         {
             "count": _count("replicas (`count` may be left out)", "placement deployment/web on east = 2"),
             "clusters": _count("members that it is placed on", "placement deployment/web clusters = 2"),
@@ -219,7 +219,7 @@ SUBJECTS: Mapping[str, Subject] = {
         where="MEMBER",
     ),
     "store": Subject(
-        "the store as its members say",
+        "the store, as its members report it",
         {
             "has a leader": Predicate("a majority follows one member", "", "store has no leader"),
             "is writable": Predicate("a write of the run's own observer is acknowledged", "", "store is writable"),
@@ -230,7 +230,7 @@ SUBJECTS: Mapping[str, Subject] = {
         },
     ),
     "role": Subject(
-        "a role that one host has: leader:store, leader:scheduler, holder:LEASE, apiserver-of:HOST, node-of:POD",
+        "a role that one host has: leader:store, leader:scheduler, holder:LEASE, apiserver-of:HOST or node-of:POD",
         {
             "changed": Predicate(
                 "its holder has changed since the last fault began, or else since the timeline's start",
@@ -247,7 +247,7 @@ SUBJECTS: Mapping[str, Subject] = {
         name="ROLE",
     ),
     "host": Subject(
-        "a process: one host by name, or by a role",
+        "one host, by its name or by a role",
         {
             "is running": Predicate("it runs, and is not stopped", "", "host store-1 is running"),
             "is down": Predicate("it does not run", "", "store-1 is down"),
@@ -264,7 +264,7 @@ SUBJECTS: Mapping[str, Subject] = {
         name="MACHINE",
     ),
     "replicas": Subject(
-        "the members' key spaces",
+        "the data of the store's members",
         {"agree": Predicate("every member answers with one revision and one hash", "", "replicas agree")},
     ),
     "steady": Subject(
@@ -272,7 +272,7 @@ SUBJECTS: Mapping[str, Subject] = {
         {"state holds": Predicate("all conditions of `steadyState` hold", "", "steady state holds")},
     ),
     "operations": Subject(
-        "of all workloads, or of one by its name, since the timeline began",
+        "the operations of all workloads, or of one by its name, since the timeline began",
         {
             "ok": _count("those that were answered", "operations ok >= 100"),
             "failed": _count("those that certainly had no effect", "operations failed >= 1"),

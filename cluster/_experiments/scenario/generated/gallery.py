@@ -12,10 +12,12 @@ QUIET = ("control", "objects")
 
 HEAD = """# Shipped scenarios
 
-These [scenarios](scenarios.md) come with Capstan. Run one by its name, or save it as a file and change it:
+These scenarios come with Capstan. Run one by its name, or save it as a file and [change it](../guides/scenarios.md):
 
-    capstan run NAME                        # takes --world sim or proc, --seed N, and --seeds N for a campaign
-    capstan scenario show NAME > mine.yaml  # the file says what it teaches, and what each check should find
+```sh
+capstan run NAME                        # takes --world sim or proc, --seed N, and --seeds N for a campaign
+capstan scenario show NAME > mine.yaml  # the file says what it teaches, and what each check should find
+```
 
 Some scenarios show how something breaks. They expect a check to be *violated*, and the run holds if that check finds
 the violation.

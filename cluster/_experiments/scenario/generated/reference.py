@@ -1,6 +1,6 @@
-"""The tables of scenarios and checks in the manual, made from the tables that the reader reads by.
+"""Writes the manual's tables and lists of scenarios and checks, from the tables by which scenarios are read.
 
-A page holds a table between two marks, `<!-- table: NAME -->` and `<!-- end -->`; `page` fills them, and a test keeps
+A page holds each between two marks, `<!-- table: NAME -->` and `<!-- end -->`; `page` fills them, and a test keeps
 the pages in step.
 """
 
@@ -8,15 +8,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Protocol
 
 from cluster._base.errors import UsageError
 from cluster._base.units import format_duration, format_number, format_share, format_size
 from cluster._experiments.scenario import limits
-from cluster._experiments.scenario.actions import ACTIONS, LINK_FIELDS, FieldSpec
-from cluster._experiments.scenario.condition_subjects import SUBJECTS
+from cluster._experiments.scenario.actions import ACTIONS, CONTAINERS, CORRELATION, LINK_FIELDS, ActionSpec, FieldSpec
+from cluster._experiments.scenario.condition_subjects import SUBJECTS, Predicate
 from cluster._experiments.scenario.fields import format_bound
 from cluster._experiments.scenario.model import WORLDS
-from cluster._experiments.scenario.parse_context import CheckSchemas
+from cluster._experiments.scenario.parse_context import CheckSchema
 from cluster._experiments.scenario.sections import (
     CHART,
     CHECK,
@@ -33,24 +36,58 @@ from cluster._experiments.scenario.sections import (
 from cluster._experiments.scenario.target import AMOUNTS, ROLES
 
 _MARK = re.compile(r"(<!-- table: ([a-z-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
+_PAGE = re.compile(r"docs/([\w/-]+\.md)")
+"""A page that a text for the terminal names. In the manual it becomes a link."""
 
 _TAKES = {"": "", "number": " OP NUMBER", "word": " WORD", "output": ' TEXT for "COMMAND"'}
 _TAKES |= {"type": " TYPE[=STATUS]", "path": " JSONPATH [OP VALUE]"}
 """What follows a predicate, as the table of conditions shows it."""
 
+_ACTION_GROUPS = {
+    "network": "Network",
+    "process": "Processes",
+    "container": "Containers",
+    "machine": "Machines",
+    "clock": "Clocks",
+    "disk": "Disks",
+    "membership": "Members of the store",
+    "store": "Inside the store",
+    "api": "The API and the cloud",
+    "objects": "Objects",
+    "control": "Order and time",
+}
+"""The heading of each group. None may be the name of an action, which is a heading too."""
 
-def page(text: str, known: CheckSchemas) -> str:
-    """The page with every table as it is now. UsageError for a mark that names no table."""
+_SHARED_FIELDS = {**LINK_FIELDS, "correlation": CORRELATION, "containers": CONTAINERS}
+"""Many actions have these, so the manual explains them once."""
+
+_APPLICATION_CHECKS = (
+    *("availability", "latency", "failover", "drains-end", "one-running-pod-per-identity", "one-writer-per-volume"),
+    *("replicas-over-clusters", "runs-once", "steady-state", "faults-hit", "own"),
+)
+"""The checks that the tester of an application chooses from, the most used first."""
+
+
+class ListedCheck(CheckSchema, Protocol):
+    """A check, with the facts that decide which page lists it."""
+
+    @property
+    def about(self) -> str: ...
+    @property
+    def clusters(self) -> str: ...
+
+
+ListedChecks = Mapping[str, ListedCheck]
+
+
+def page(text: str, known: ListedChecks) -> str:
+    """Returns the page with every table as it is now; raises UsageError for a mark that names no table."""
+    writers = tables(known)
 
     def fill(match: re.Match[str]) -> str:
-        name = match[2]
-        if name == "checks":
-            made = checks(known)
-        elif name in TABLES:
-            made = TABLES[name]()
-        else:
-            raise UsageError(f"there is no table {name!r}", remedy=f"one of {', '.join([*TABLES, 'checks'])}")
-        return f"{match[1]}\n{made}\n{match[3]}"
+        if match[2] not in writers:
+            raise UsageError(f"there is no table {match[2]!r}", remedy=f"one of {', '.join(writers)}")
+        return f"{match[1]}\n{writers[match[2]]()}\n{match[3]}"
 
     return _MARK.sub(fill, text)
 
@@ -62,6 +99,10 @@ def _table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
 
 def _code(text: str) -> str:
     return f"`{text}`" if text else ""
+
+
+def _either(words: Sequence[str]) -> str:
+    return f"{', '.join(words[:-1])} or {words[-1]}" if len(words) > 1 else words[0]
 
 
 def _default(spec: FieldSpec) -> str:
@@ -86,7 +127,8 @@ def _default(spec: FieldSpec) -> str:
 
 def _type(spec: FieldSpec) -> str:
     if spec.choices:
-        return ", ".join(_code(choice) for choice in spec.choices)
+        choices = [_code(choice) for choice in spec.choices]
+        return f"any of {', '.join(choices)}" if spec.type == "words" else _either(choices)
     bounds = (("from", spec.least), ("up to", spec.most))
     return " ".join([spec.type, *(f"{word} {format_bound(spec, bound)}" for word, bound in bounds if bound)])
 
@@ -96,36 +138,58 @@ def _fields(specs: Mapping[str, FieldSpec]) -> str:
     return _table(["field", "type", "default", "meaning"], rows)
 
 
-def _inline(specs: Mapping[str, FieldSpec]) -> str:
-    """The fields of an action in one cell: the short form in bold. Those of links have a table of their own."""
-    links = LINK_FIELDS.keys() <= specs.keys()
-    cells = ["the fields of links"] if links else []
-    for name, spec in specs.items():
-        if links and name in LINK_FIELDS:
-            continue
-        shown = f"**{_code(name)}**" if spec.short else _code(name)
-        notes = [_type(spec), "required" if spec.required else "", spec.doc]
-        default = "" if spec.required else _default(spec)
-        text = ", ".join(note for note in notes if note)
-        cells.append(f"{shown}: {text}{f' ({default})' if default else ''}")
-    return "<br>".join(cells)
+def _field(name: str, spec: FieldSpec) -> str:
+    """Returns one field as a line of text. The name is bold if the action's short form sets it."""
+    shown = f"**{_code(name)}**" if spec.short else _code(name)
+    default = _default(spec)
+    note = f"; default {default}" if default and not spec.required else f"; {default}" if default else ""
+    return f"{shown} ({_type(spec)}{note}): {spec.doc}"
+
+
+def _cell(specs: Mapping[str, FieldSpec]) -> str:
+    return "<br>".join(_field(name, spec) for name, spec in specs.items())
+
+
+def _entry(name: str, text: str, items: Sequence[str]) -> str:
+    """Returns a heading that can be linked to, with its text and a list."""
+    return f"### {name}\n\n{text}\n" + ("\n" if items else "") + "".join(f"- {item}\n" for item in items)
+
+
+def _actions_in(group: str) -> list[str]:
+    return [name for name, action in ACTIONS.items() if action.group == group]
+
+
+def action_index() -> str:
+    rows = [
+        [title, ", ".join(f"[{name}](#{name.lower()})" for name in _actions_in(group))]
+        for group, title in _ACTION_GROUPS.items()
+    ]
+    return _table(["group", "actions"], rows)
 
 
 def actions() -> str:
-    """One table for each group."""
-    made = []
-    for group in dict.fromkeys(action.group for action in ACTIONS.values()):
-        rows = []
-        for name, action in ACTIONS.items():
-            if action.group != group:
-                continue
-            marks = ["lasts"] if action.reversible else []
-            marks += ["waits"] if action.blocking else []
-            if action.worlds != WORLDS:
-                marks.append(f"{' and '.join(action.worlds)} only: {action.world_reason}")
-            rows.append([_code(name), action.doc, ", ".join(marks), _inline(action.fields)])
-        made.append(f"**{group}**\n\n" + _table(["action", "what it does", "notes", "fields"], rows))
-    return "\n".join(made)
+    parts = []
+    for group, title in _ACTION_GROUPS.items():
+        parts += [f"## {title}\n", *(_action(name, ACTIONS[name]) for name in _actions_in(group))]
+    return "\n".join(parts)
+
+
+def _action(name: str, action: ActionSpec) -> str:
+    sentences = [_PAGE.sub(r"[\1](../\1)", action.doc)]
+    sentences += ["It takes `for`."] if action.reversible else []
+    sentences += ["The next entry waits for it."] if action.blocking else []
+    if action.worlds != WORLDS:
+        world = "the simulator" if action.worlds == ("sim",) else "real processes"
+        sentences.append(f"It needs {world}, because {action.world_reason}.")
+    shared = [key for key, spec in action.fields.items() if spec == _SHARED_FIELDS.get(key)]
+    # In an action, a default of 0 stands for a field that is not set.
+    items = [
+        _field(key, spec if spec.default else replace(spec, default=None))
+        for key, spec in action.fields.items()
+        if key not in shared
+    ]
+    items += [f"[shared](#shared-fields): {', '.join(map(_code, shared))}"] if shared else []
+    return _entry(name, " ".join(sentences), items)
 
 
 def roles() -> str:
@@ -142,13 +206,24 @@ def amounts() -> str:
 
 
 def subjects() -> str:
-    rows = []
+    """Returns an entry for each subject. Subjects with the same predicates share one."""
+    alike: dict[tuple[tuple[str, str], ...], list[str]] = {}
     for name, subject in SUBJECTS.items():
-        head = _head(name)
-        for predicate, spec in subject.predicates.items():
-            takes = _TAKES[spec.takes]
-            rows.append([_code(f"{head} {predicate}{takes}"), spec.doc, _code(spec.example)])
-    return _table(["condition", "what holds, or what is counted", "example"], rows)
+        alike.setdefault(tuple((key, each.doc) for key, each in subject.predicates.items()), []).append(name)
+    return "\n".join(_subject(names) for names in alike.values())
+
+
+def _subject(names: Sequence[str]) -> str:
+    subject = SUBJECTS[names[0]]
+    first, *_ = subject.predicates.values()
+    meaning = _either([SUBJECTS[name].doc for name in names])
+    text = f"{_either([_code(_head(name)) for name in names])} means {meaning}. Example: {_code(first.example)}."
+    return _entry(", ".join(names), text, [_predicate(key, each) for key, each in subject.predicates.items()])
+
+
+def _predicate(name: str, predicate: Predicate) -> str:
+    example = "" if predicate.takes in ("", "number") else f", as in {_code(predicate.example)}"
+    return f"{_code(name + _TAKES[predicate.takes])}: {predicate.doc}{example}"
 
 
 def _head(name: str) -> str:
@@ -159,23 +234,56 @@ def _head(name: str) -> str:
 
 
 def workloads() -> str:
-    rows = [[_code(name), form.doc, _inline(form.options)] for name, form in WORKLOADS.items()]
+    rows = [[_code(name), form.doc, _cell(form.options)] for name, form in WORKLOADS.items()]
     return _table(["type", "what its clients do", "options"], rows)
 
 
-def checks(known: CheckSchemas) -> str:
-    rows = []
-    for name, check in known.items():
-        options = {
-            key: FieldSpec(o.type, o.doc, o.default, choices=tuple(o.choices))
-            for key, o in check.options.items()
-            if key != "cluster"  # nearly every check has it, so the page explains it once
-        }
-        rows.append([_code(name), check.doc, ", ".join(check.looks_at), _inline(options)])
-    return _table(["check", "what it looks for", "looks at", "options"], rows)
+def _section_of(name: str, check: ListedCheck) -> str:
+    """Returns the one table that lists a check, so that a new check is never missing from the manual."""
+    if name in _APPLICATION_CHECKS:
+        return "application"
+    if check.clusters == "compared":
+        return "federation"
+    return "data" if "workload" in check.options else check.about
 
 
-TABLES: Mapping[str, Callable[[], str]] = {
+def _options(check: ListedCheck, *explained: str) -> dict[str, FieldSpec]:
+    """Returns the options of a check, without those that its page has `explained` once for all checks."""
+    return {
+        key: FieldSpec(option.type, option.doc, option.default, choices=tuple(option.choices))
+        for key, option in check.options.items()
+        if key not in explained
+    }
+
+
+def application_checks(known: ListedChecks) -> str:
+    return "\n".join(
+        _entry(name, known[name].doc, [_field(*option) for option in _options(known[name], "cluster").items()])
+        for name in _APPLICATION_CHECKS
+    )
+
+
+def checks(known: ListedChecks, section: str) -> str:
+    rows = [
+        [_code(name), check.doc, _cell(_options(check, "cluster", "workload")) if section == "data" else _names(check)]
+        for name, check in known.items()
+        if _section_of(name, check) == section
+    ]
+    return _table(["check", "what must hold", "options"], rows)
+
+
+def _names(check: ListedCheck) -> str:
+    """Returns only the names of a check's options, which `check --list` explains."""
+    return ", ".join(map(_code, _options(check, "cluster")))
+
+
+def tables(known: ListedChecks) -> dict[str, Callable[[], str]]:
+    """Returns the function that writes each table, by the name in its mark."""
+    sections = {f"{name}-checks": partial(checks, known, name) for name in ("data", "store", "cluster", "federation")}
+    return {**_TABLES, "application-checks": partial(application_checks, known), **sections}
+
+
+_TABLES: Mapping[str, Callable[[], str]] = {
     "top": lambda: _fields(TOP),
     "cluster": lambda: _fields(CLUSTER),
     "member": lambda: _fields(MEMBER),
@@ -187,7 +295,8 @@ TABLES: Mapping[str, Callable[[], str]] = {
     "steady": lambda: _fields(STEADY),
     "step": lambda: _fields(STEP),
     "check": lambda: _fields(CHECK),
-    "links": lambda: _fields(LINK_FIELDS),
+    "shared": lambda: _fields(_SHARED_FIELDS),
+    "action-index": action_index,
     "actions": actions,
     "limits": lambda: _table(["what", "at most"], limits.ROWS),
     "roles": roles,

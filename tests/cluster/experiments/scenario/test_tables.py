@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from dataclasses import fields
 from pathlib import Path
 from typing import Any
@@ -26,7 +27,12 @@ from cluster._experiments.scenario.sections import CHECK_WORKLOADS, STORE_OPTION
 from cluster._experiments.scenario.target import ROLES
 from store.config import Config
 
-DOCS = Path(__file__).resolve().parents[4] / "docs/reference"
+DOCS = Path(__file__).resolve().parents[4] / "docs"
+GENERATED = (
+    *(f"reference/{name}.md" for name in ("scenarios", "workloads", "actions", "targets", "conditions")),
+    *("reference/checkers.md", "reference/data-checks.md", "contributing/component-checks.md"),
+)
+"""The pages that have generated tables."""
 NOT_AN_OPTION = {"members", "peers", "trace"}
 """What a member is told by whoever starts it."""
 
@@ -56,7 +62,7 @@ def test_the_schema_is_printed_as_json() -> None:
     assert json.loads(schema_text()) == schema(CHECKS)
 
 
-@pytest.mark.parametrize("name", ["scenarios.md", "checkers.md"])
+@pytest.mark.parametrize("name", GENERATED)
 def test_the_tables_of_the_manual_are_in_step(name: str, rewrite: bool) -> None:
     file = DOCS / name
     page = reference.page(file.read_text(), CHECKS)
@@ -65,13 +71,32 @@ def test_the_tables_of_the_manual_are_in_step(name: str, rewrite: bool) -> None:
     assert file.read_text() == page, "pytest --rewrite tests/cluster/experiments/scenario/test_tables.py"
 
 
-def test_the_first_scenario_of_the_page_is_one() -> None:
-    page = (DOCS / "scenarios.md").read_text()
-    blocks = [part.partition("```")[0] for part in page.split("```yaml\n")[1:]]
-    stories = [block for block in blocks if block.startswith("capstan: 1")]
-    assert stories
-    for story in stories:
-        assert read(story, "first.yaml", None, CHECKS).checks
+def test_each_table_stands_on_one_page() -> None:
+    marks = [mark for name in GENERATED for mark in re.findall(r"<!-- table: (.*) -->", (DOCS / name).read_text())]
+    assert sorted(marks) == sorted(reference.tables(CHECKS))
+
+
+def test_each_check_and_each_action_is_listed_once() -> None:
+    made = {name: write() for name, write in reference.tables(CHECKS).items()}
+    checks = "".join(text for name, text in made.items() if name.endswith("-checks"))
+    assert sorted(re.findall(r"^(?:### |\| `)([\w-]+)", checks, re.MULTILINE)) == sorted(CHECKS)
+    assert sorted(re.findall(r"^### (.*)", made["actions"], re.MULTILINE)) == sorted(ACTIONS)
+
+
+def test_subjects_with_the_same_predicates_share_an_entry() -> None:
+    text = reference.subjects()
+    headings = re.findall(r"^### (.*)", text, re.MULTILINE)
+    assert sorted(", ".join(headings).split(", ")) == sorted(SUBJECTS)
+    assert text.count("`is rolled out`") == 1
+
+
+@pytest.mark.parametrize("name", ["guides/scenarios.md", "contributing/component-checks.md"])
+def test_the_whole_scenarios_of_a_page_can_be_read(name: str) -> None:
+    blocks = [part.partition("```")[0] for part in (DOCS / name).read_text().split("```yaml\n")[1:]]
+    scenarios = [block for block in blocks if block.startswith("capstan: 1")]
+    assert scenarios
+    for scenario in scenarios:
+        assert read(scenario, "first.yaml", None, CHECKS).checks
 
 
 VALIDATOR = jsonschema.Draft7Validator(schema(CHECKS))

@@ -1,0 +1,34 @@
+"""The guide to scenarios shows what its scenario really prints."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from cluster._entrances.cli.main import main
+
+GUIDE = (Path(__file__).resolve().parents[2] / "docs/guides/scenarios.md").read_text()
+
+
+def blocks(language: str) -> list[str]:
+    return re.findall(rf"^```{language}\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL)
+
+
+@pytest.mark.parametrize(("number", "action", "status"), [(0, "poweroff", 1), (1, "drain", 0)])
+def test_the_scenario_prints_what_the_guide_shows(
+    number: int,
+    action: str,
+    status: int,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    """In the guide, `...` stands for any text."""
+    (scenario,) = blocks("yaml")
+    command, _, shown = blocks("console")[number].partition("\n")
+    words = command.split()[2:]
+    monkeypatch.chdir(tmp_path)
+    Path(words[1]).write_text(scenario.replace("poweroff:", f"{action}:"))
+    assert main(words) == status
+    printed = capsys.readouterr().out
+    assert re.fullmatch(".*".join(map(re.escape, shown.split("..."))), printed, re.DOTALL), printed
