@@ -112,6 +112,16 @@ def test_shipped_scenarios_are_listed(installed: Installed) -> None:
     assert installed.run("scenario", "show", STORY) == (ROOT / "scenarios" / f"{STORY}.yaml").read_text()
 
 
+def test_the_shop_is_shipped_whole(installed: Installed) -> None:
+    def contents(folder: Path) -> dict[Path, bytes]:
+        found = (path.relative_to(folder) for path in folder.rglob("*") if path.is_file())
+        return {path: (folder / path).read_bytes() for path in found if not {"__pycache__", ".capstan"} & {*path.parts}}
+
+    (shop,) = installed.programs.parent.glob("lib/*/site-packages/cluster/scenarios/shop")
+    assert contents(shop) == contents(ROOT / "scenarios/shop")
+    assert Path("web/Dockerfile") in contents(shop)
+
+
 def test_dask_takes_the_wheel_for_the_same_capstan(installed: Installed) -> None:
     ask = "from cluster._experiments.campaign.dask_pool import source; print(source())"
     assert _done([str(installed.programs / "python"), "-c", ask], installed.folder).stdout.strip() == source()

@@ -4,6 +4,7 @@ import os
 import shutil
 import subprocess
 import sys
+import tomllib
 
 import pytest
 
@@ -81,18 +82,27 @@ def test_without_a_compiler_the_cores_stay_plain(copy):
     assert python("-c", WHICH, cwd=copy, cores="compiled") == "plain"
 
 
-@pytest.mark.parametrize(
-    ("cores", "status", "said"),
-    [("", 0, "WARNING: Capstan is built without compiled cores"), ("compiled", 1, "error: CAPSTAN_CORES is compiled")],
-)
-def test_the_build_of_a_wheel_says_why_it_has_no_cores(cores, status, said, copy):
+@pytest.mark.parametrize(("cores", "status"), [("", 0), ("compiled", 1)])
+def test_the_build_of_a_wheel_compiles_only_if_it_is_asked_to(cores, status, copy):
     shutil.rmtree(copy / compiled.LIBRARY, ignore_errors=True)
     command = [sys.executable, "-c", "from cluster._base.compiled.wheel import _library; assert _library() == []"]
     environment = os.environ | {compiled.VARIABLE: cores, "CC": "absent-cc"}
-    done = subprocess.run(command, cwd=copy, env=environment, capture_output=True, text=True, start_new_session=True)
+    done = subprocess.run(command, cwd=copy, env=environment, capture_output=True, text=True)
     assert done.returncode == status
-    assert said in done.stderr
-    assert "no C compiler 'absent-cc'" in done.stderr
+    assert ("error: CAPSTAN_CORES is compiled" in done.stderr) == bool(status)
+    assert ("no C compiler 'absent-cc'" in done.stdout + done.stderr) == bool(status)
+
+
+@pytest.mark.parametrize(("cores", "wanted"), [("", ()), ("compiled", compiled.COMPILER)])
+def test_a_build_fetches_the_compiler_only_if_it_compiles(cores, wanted, tmp_path):
+    project = tomllib.loads((compiled.ROOT / "pyproject.toml").read_text())
+    assert [name for name in project["build-system"]["requires"] if "mypy" in name] == []
+    assert compiled.COMPILER[0] in project["project"]["optional-dependencies"]["dev"]
+    (tmp_path / "cluster/_base/compiled").mkdir(parents=True)
+    for name in ("setup.py", "cluster/_base/compiled/__init__.py"):
+        shutil.copy(compiled.ROOT / name, tmp_path / name)
+    ask = "from setuptools import build_meta; print(build_meta.get_requires_for_build_wheel())"
+    assert python("-c", ask, cwd=tmp_path, cores=cores).splitlines()[-1] == str(list(wanted))
 
 
 def test_a_misspelt_choice_is_named():

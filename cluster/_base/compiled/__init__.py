@@ -24,6 +24,9 @@ SUFFIX = EXTENSION_SUFFIXES[0]
 """It names interpreter and platform."""
 MANIFEST = f"sources{SUFFIX}.txt"
 """A line for each file that the library depends on: checksum and path."""
+MYPY_RELEASE = "2.5"
+COMPILER = (f"mypy~={MYPY_RELEASE}.0", "setuptools>=70.1")
+"""The packages that compile the cores. mypy is held to the release that the tests have run on."""
 
 
 class PlainCoresNeeded(BaseException):
@@ -78,7 +81,7 @@ def unmet_wish() -> str:
     if wish not in (PLAIN, COMPILED):
         return f"{VARIABLE}: {wish!r} is taken for {PLAIN}; use {PLAIN} or {COMPILED}"
     if wish == COMPILED and not in_use():
-        return f"{VARIABLE}: {obstacle()}, so they run as plain Python; run `python -m cluster._base.compiled.build`"
+        return f"{VARIABLE}: {obstacle()}, so they run as plain Python; run `capstan compile`"
     return ""
 
 

@@ -1,4 +1,4 @@
-"""Compiles the cores with mypyc: `python -m cluster._base.compiled.build`, which `make cores` and a wheel's build call.
+"""Compiles the cores with mypyc. `make cores`, `capstan compile` and the build of a compiled wheel run this program.
 
 What compiled code does otherwise than plain Python: it checks annotations as it runs, turns an int into a float where
 one is declared, believes mypy that a call leaves a narrowed attribute as it was, and makes a list of a generator
@@ -45,12 +45,18 @@ FLAGS = ("-O1", "-g0", "-w", "-DNDEBUG", "-fwrapv", "-fno-plt", "-fvisibility=hi
 The last flag keeps floats as the interpreter's to the bit, also on processors that multiply and add in one step."""
 
 
-def missing_tool() -> str:
-    if not shutil.which(_command("CC")[0]):
-        return f"there is no C compiler {_command('CC')[0]!r}"
+def missing_from_system() -> str:
+    """Returns what compiling needs and no Python package brings, or "" if all of that is here."""
+    missing = []
+    if not shutil.which(compiler := _command("CC")[0]):
+        missing.append(f"there is no C compiler {compiler!r} (Debian: gcc and libc6-dev; macOS: Xcode's tools)")
     if not Path(sysconfig.get_path("include"), "Python.h").exists():
-        return "Python's headers are missing (Debian: python3-dev)"
-    return "" if find_spec("mypyc") else "mypy is not installed"
+        missing.append("Python's headers are missing (Debian: python3-dev; Fedora: python3-devel)")
+    return ", and ".join(missing)
+
+
+def missing_tool() -> str:
+    return missing_from_system() or ("" if find_spec("mypyc") else "mypy is not installed")
 
 
 def build() -> None:

@@ -1,6 +1,7 @@
 """The commands of setuptools that put the compiled cores, the scenarios and the labs into a wheel.
 
-Where the cores cannot be compiled, the build warns and the wheel is plain Python; with CAPSTAN_CORES=compiled it fails.
+Compiling takes minutes, so a build does it only with CAPSTAN_CORES=compiled, and then fails if it cannot. Otherwise the
+wheel gets the cores that the checkout has compiled already, or is plain Python.
 """
 
 from __future__ import annotations
@@ -8,7 +9,6 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
-from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
@@ -16,17 +16,20 @@ from setuptools.command.bdist_wheel import bdist_wheel
 from setuptools.command.build_py import build_py
 
 _SHIPPED = {
-    "scenarios": ("cluster/scenarios", ("**/*.yaml", "real/*/*.py", "operator/*/*.py", "real/*/*.md")),
+    "scenarios": ("cluster/scenarios", ("**/*.yaml", "real/*/*.py", "operator/*/*.py", "real/*/*.md", "shop/**/*")),
     "labs": ("cluster/labs/course", ("[0-9]*/**/*.py", "[0-9]*/**/*.yaml", "[0-9]*/*.md")),
 }
 """For each folder of the checkout: where its files lie in a wheel, and which ones."""
+_LEFTOVERS = {"__pycache__", ".capstan"}
+"""Work in a shipped folder leaves these behind, and the second holds a cluster's keys."""
 
 
 def _shipped_files() -> dict[Path, Path]:
     """Maps each shipped file of the checkout to its place in a wheel."""
     files: dict[Path, Path] = {}
     for folder, (target, patterns) in _SHIPPED.items():
-        found = sorted(path for pattern in patterns for path in Path(folder).glob(pattern))
+        matches = (path for pattern in patterns for path in Path(folder).glob(pattern))
+        found = sorted(path for path in matches if path.is_file() and not _LEFTOVERS.intersection(path.parts))
         if not found:
             sys.exit(f"error: the folder {folder} is missing or empty; build from a whole checkout")
         files |= {path: target / path.relative_to(folder) for path in found}
@@ -35,26 +38,18 @@ def _shipped_files() -> dict[Path, Path]:
 
 @cache
 def _library() -> list[Path]:
-    """In another process: mypyc ends its own when it fails, and setuptools loads this file outside its package."""
+    """Returns the files of the compiled cores. Another process finds and makes them, because mypyc ends its own when
+    it fails, and setuptools loads this file outside its package."""
     command = [sys.executable, "-m", "cluster._base.compiled.build"]
-    built = subprocess.run(command, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    print(built.stdout, end="")
-    listed = subprocess.run([*command, "--list"], check=False, stdout=subprocess.PIPE, text=True)
-    wish = os.environ.get("CAPSTAN_CORES")
-    if not listed.stdout and wish != "plain":
+    is_wanted, why = os.environ.get("CAPSTAN_CORES") == "compiled", ""
+    if is_wanted:
+        built = subprocess.run(command, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        print(built.stdout, end="")
         why = "\n".join(built.stdout.splitlines()[-10:])
-        if wish == "compiled":
-            sys.exit(f"error: CAPSTAN_CORES is {wish}, but the cores were not compiled:\n{why}")
-        _warn(f"WARNING: Capstan is built without compiled cores. It works, but its store is slower.\n{why}")
+    listed = subprocess.run([*command, "--list"], check=False, stdout=subprocess.PIPE, text=True)
+    if is_wanted and not listed.stdout:
+        sys.exit(f"error: CAPSTAN_CORES is compiled, but the cores were not compiled:\n{why}")
     return [Path(line) for line in listed.stdout.splitlines()]
-
-
-def _warn(text: str) -> None:
-    """Prints a warning, on the terminal too, because pip and uv hide the output of a build that succeeds."""
-    print(text, file=sys.stderr)
-    if not sys.stderr.isatty():
-        with suppress(OSError), open("/dev/tty", "w") as terminal:
-            print(f"\n{text}", file=terminal)
 
 
 class BuildPy(build_py):  # type: ignore[misc]
