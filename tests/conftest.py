@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
+from cluster._base import state_search
 from cluster._entrances.cli.command_server import client as command_client
 from tests import examples, lanes, soak
 
@@ -39,6 +40,8 @@ def pytest_configure(config: pytest.Config) -> None:
     gc.set_threshold(400_000, 2, 5)
     # The tests' commands are forked from a process that has their imports already (tests/proc/command_server.py).
     os.environ[command_client.VARIABLE] = command_client.OFF
+    # A test sees only the clusters of its own folder, and notes none in the home folder.
+    os.environ[state_search.ROOT_VARIABLE] = os.devnull
     # A shell has what it starts in the background ignore Ctrl-C, and so would the commands that are tried here.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)

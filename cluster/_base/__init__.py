@@ -10,5 +10,6 @@ protobuf                        writes the wire format of Protocol Buffers
 durable, trees                  write files, and sync whole trees, so that they survive a loss of power
 framing, spool                  records with checksums; sequences too long for memory
 state_folder, formats           makes and guards `.capstan`; checks the version of what is stored
+state_search                    finds a cluster and its images from a subfolder
 compiled                        builds and finds the compiled cores
 """

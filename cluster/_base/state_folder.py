@@ -18,10 +18,11 @@ from pathlib import Path
 
 from cluster._base.durable import make_folder, sync_folder
 from cluster._base.errors import UsageError
+from cluster._base.state_search import IMAGES as IMAGES
+from cluster._base.state_search import STATE as STATE
 
-STATE = ".capstan"
-IMAGES, RUNS, CAP, FAILURES, BENCH_STORE = ".images", "runs", "cap", "failures.html", "bench-store"
-"""The entries of `.capstan` besides the folders of clusters."""
+RUNS, CAP, FAILURES, BENCH_STORE = "runs", "cap", "failures.html", "bench-store"
+"""The entries of `.capstan` besides the images and the folders of clusters."""
 PRIVATE = 0o700
 _GITIGNORE = ".gitignore"
 _KNOWN = (IMAGES, RUNS, CAP, FAILURES, BENCH_STORE, _GITIGNORE)
@@ -125,6 +126,9 @@ def _make(folder: Path) -> None:
             folder.mkdir(PRIVATE)
         sync_folder(folder.parent)
     refuse_foreign(folder)
+    if folder.name == IMAGES and folder.is_symlink() and not folder.exists():  # those of a folder above were deleted
+        text = f"it is a link to the images in {os.path.realpath(folder)}, which are gone"
+        raise UsageError(text, place=str(folder), remedy="remove the link, and load the images again", status=1)
     make_folder(folder)  # raises if a file or a broken link is in the way
 
 

@@ -56,6 +56,18 @@ def only_server(shell):
     return until(lambda: len(found := servers(shell)) == 1 and found)[0]
 
 
+def test_a_command_in_a_subfolder_is_served_and_reads_its_own_files(shell, monkeypatch):
+    monkeypatch.setenv("CAPSTAN_SEARCH_ROOT", str(shell.folder))
+    (below := shell.folder / "docs").mkdir()
+    (below / "map.yaml").write_text(MAP % "below")
+    before = servers(shell)
+    assert call(shell, "apply", "-f", "map.yaml", cwd=below) == (0, "configmap/below created\n", "")
+    # The variable gives this command a server of its own, which the other tests must not count.
+    (own,) = until(lambda: len(new := set(servers(shell)) - set(before)) == 1 and new)
+    os.kill(own, signal.SIGTERM)
+    until(lambda: not is_alive(own))
+
+
 @pytest.mark.parametrize(
     ("words", "status"), [("get namespaces -o name", 0), ("get pod absent", 1), ("isolate", 2), ("status --help", 0)]
 )
@@ -167,7 +179,7 @@ def test_an_edit_of_the_source_counts_at_once_and_the_server_ends_with_its_clust
     copy, work = tmp_path / "copy", tmp_path / "work"
     for package in ("cluster", "nodes", "store"):
         shutil.copytree(Path(LAUNCH).with_name(package), copy / package, ignore=shutil.ignore_patterns("lib"))
-    launch, source = shutil.copy(LAUNCH, copy), copy / "cluster/_entrances/cli/session.py"
+    launch, source = shutil.copy(LAUNCH, copy), copy / "cluster/_entrances/admin/option_names.py"
     work.mkdir()
     with free_subnet() as subnet, running(work, "--runtime", "simulated", "--subnet", subnet) as shell:
         assert "Name of the cluster" in call(shell, "status", "--help", launch=launch)[1]

@@ -35,6 +35,8 @@ from cluster._entrances.admin.session import (
     save_spec,
     suggest,
 )
+from cluster._entrances.admin.subfolders import prepare_for_new
+from cluster._entrances.admin.whereabouts import remember
 from cluster._experiments.execution.cluster_hosts import wait_controllers, wait_nodes_ready
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._kubernetes.api.meta import name_of, parse_time
@@ -273,12 +275,15 @@ def launch_supervisor(spec: ClusterSpec, where: Path, log_level: str) -> ProcWor
     """Start the supervisor, without hosts. The cluster's folder is removed again if that fails and it was new."""
     new = not where.exists()
     config = replace(proc_config(spec), log_level=log_level, retention=True, journal_bytes=JOURNAL_FILE_BYTES)
+    prepare_for_new(where)
     try:
-        return launch(where, config, cores=_cores(replaced=spec.runs_own_code))
+        world = launch(where, config, cores=_cores(replaced=spec.runs_own_code))
     except (UsageError, OSError):
         if new:
             remove_tree(where)
         raise
+    remember(where)
+    return world
 
 
 async def attach(world: ProcWorld, where: Path, spec: ClusterSpec) -> None:

@@ -8,11 +8,12 @@ from pathlib import Path
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line, install_command
+from cluster._base.state_search import find_images
 from cluster._containers.images.catalogue import CATALOGUE
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import REGISTRY, Registry
 from cluster._entrances.admin.pod_network_choice import require_private_network
-from cluster._entrances.admin.session import STATE, load_spec
+from cluster._entrances.admin.session import load_spec
 from cluster._experiments.execution import helm
 from cluster._experiments.execution.context import RunEnvironment, cluster_spec
 from cluster._experiments.scenario.images import named_images, required_images
@@ -23,10 +24,10 @@ from cluster._world.proc.programs import check_programs
 
 
 def with_own_images(scenario: Scenario) -> Scenario:
-    """Returns the scenario with the built-in names that images of the current folder have.
+    """Returns the scenario with the built-in names that the images at hand have.
 
     The simulator reads no image, so the verdict has to say where it took one of these for the built-in one."""
-    names = {reference.name for reference in Registry(Path.cwd() / STATE / REGISTRY).references()}
+    names = {reference.name for reference in Registry(find_images()).references()}
     return replace(scenario, own_images=tuple(sorted(names & CATALOGUE.keys())))
 
 
@@ -39,7 +40,7 @@ def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
         spec = cluster_spec(scenario, RunEnvironment("proc"))
         check_programs(upstream_programs(spec).values())
         _check_pod_network(spec, scenario.place)
-    state = Path.cwd() / STATE if cluster is None else cluster.absolute().parent
+    state = find_images().parent if cluster is None else cluster.absolute().parent
     folder = None if state.parent == Path.cwd() else state.parent
     images = _missing_images(scenario, cluster, Registry(state / REGISTRY)) if scenario.real_images else []
     needs = [f"the real image{'s' * (len(images) > 1)} {', '.join(images)}"] if images else []

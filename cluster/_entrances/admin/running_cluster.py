@@ -21,7 +21,8 @@ from cluster._entrances.admin.context import LiveContext, SimulatedContext
 from cluster._entrances.admin.faults import ListingInjector
 from cluster._entrances.admin.keeper import Keeper
 from cluster._entrances.admin.notices import notice
-from cluster._entrances.admin.session import Session, folder
+from cluster._entrances.admin.session import Session, folder, nearest
+from cluster._entrances.admin.subfolders import refuse_from_below
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.injector import Entry, describe_missed, out_of_reach
@@ -58,6 +59,7 @@ class RunningCluster:
         self.faults: list[HeldFault] = []
         self._started_here = self._closed = False
         self._keeper: Keeper | None = None
+        self._found_from: Path | None = None
 
     # ── beginning and end ────────────────────────────────────────────────────────────────────────────────────
 
@@ -76,7 +78,9 @@ class RunningCluster:
 
     @classmethod
     async def connect(cls, name: str, directory: PathLike) -> Self:
-        cluster = cls(LiveContext(await Session(name, Path(directory), observer=True).__aenter__()))
+        start = Path.cwd() / directory
+        cluster = cls(LiveContext(await Session.at(nearest(name, start), observer=True).__aenter__()))
+        cluster._found_from = start
         with suppress(UsageError):  # no apiserver runs, but faults can still be injected
             await cluster.prepare_client()
         return cluster
@@ -113,7 +117,18 @@ class RunningCluster:
             finally:
                 await self._disconnect()
 
+    def check_may_delete(self, *words: str) -> None:
+        """Raises UsageError if `connect` has found the cluster above its folder. `words` are the command that may."""
+        if self._found_from is not None:
+            refuse_from_below(self.folder, *words, start=self._found_from)
+
     async def down(self, *, wipe: bool = False) -> None:
+        try:
+            if wipe:
+                self.check_may_delete("down", "--wipe")
+        except UsageError:
+            await self.close()  # the caller takes the handle for ended
+            raise
         try:
             if not self._closed and self._is_up():
                 with suppress(UsageError, StatusError, OSError):
@@ -209,7 +224,7 @@ class RunningCluster:
 
 @asynccontextmanager
 async def opened(name: str, seed: int = 0) -> AsyncIterator[RunningCluster]:
-    """Gives a command the cluster of that name in the current folder. What the command injects stays in force."""
+    """Gives a command the nearest cluster of that name. What the command injects stays in force."""
     async with Session(name, observer=True) as session:
         yield RunningCluster(LiveContext(session, seed), attends=False)
 

@@ -19,12 +19,13 @@ from cluster._base.address_plan import LOOPBACK
 from cluster._base.cluster_names import HUB
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
+from cluster._base.state_search import find_images
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.pod_network_choice import best_pod_network
 from cluster._entrances.admin.requirements import check_requirements, with_own_images
 from cluster._entrances.admin.results import Result
 from cluster._entrances.admin.runtime_choice import default_runtime
-from cluster._entrances.admin.session import STATE, load_spec
+from cluster._entrances.admin.session import load_spec
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.registry import CHECKS, evaluate
 from cluster._experiments.execution import run_directory
@@ -187,13 +188,12 @@ async def on_own_processes(
     images: Path | None = None,
 ) -> Run:
     """Runs a scenario in a new cluster below the run's folder, and keeps only the logs of that cluster. `images` is
-    its image store, by default that of the current folder."""
-    from cluster._containers.images.registry import REGISTRY
+    its image store, by default the nearest."""
     from cluster._entrances.admin import boot, certificates
     from cluster._entrances.admin.scenario_names import with_names
     from cluster._entrances.admin.subnets import free_subnet
 
-    where, images = (place / "cluster").absolute(), images or Path.cwd() / STATE / REGISTRY
+    where, images = (place / "cluster").absolute(), images or find_images()
     environment = replace(environment, subnet=free_subnet(str(where)))
     spec = cluster_spec(scenario, environment)
     if (spec.workers and not spec.pack) or spec.federation or spec.addresses.private:

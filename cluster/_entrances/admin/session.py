@@ -21,6 +21,8 @@ from cluster._base.durable import replace_file
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import cluster_command
 from cluster._base.state_folder import STATE as STATE
+from cluster._base.state_search import find_cluster, visible_clusters
+from cluster._entrances.admin.whereabouts import elsewhere
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import apiservers, etcd_of, members
 from cluster._world.proc.launch import is_running
@@ -57,10 +59,26 @@ def suggest(where: Path, words: str) -> str:
 
 
 def folder(name: str, directory: Path | None = None) -> Path:
-    """The folder of a cluster: its data, logs, keys and kubeconfig."""
+    """Returns the folder with a cluster's data, logs, keys and kubeconfig.
+
+    With a `directory` it is the one in exactly that folder. Without, it is the nearest from the current folder."""
+    return nearest(name) if directory is None else directory.absolute() / STATE / _checked(name)
+
+
+def own_folder(name: str) -> Path:
+    """Returns the folder in which a command makes a cluster, which is never one above the current folder."""
+    return folder(name, Path())
+
+
+def nearest(name: str, start: Path | None = None) -> Path:
+    """Returns the folder of the cluster of that name in `start`, or else in the nearest folder above that has one."""
+    return find_cluster(_checked(name), start)
+
+
+def _checked(name: str) -> str:
     if not name or not all(c.isalnum() or c in "-_" for c in name):
         raise UsageError(f"{name!r} is not a cluster's name", place="--cluster", remedy="letters, digits, - and _")
-    return (directory or Path.cwd()).absolute() / STATE / name
+    return name
 
 
 def hides_faults(where: Path) -> bool:
@@ -82,8 +100,9 @@ def load_spec(path: Path, name: str = SPEC) -> ClusterSpec:
     except FileNotFoundError:
         if not has_run(path):
             require_linux()
-            others = ", ".join(sorted(found.parent.name for found in path.parent.glob(f"*/{SPEC}")))
+            others = ", ".join(sorted({found.name for found in visible_clusters(path.parent.parent)} - {path.name}))
             remedy = f"start one with {suggest(path, 'up')}" + (f", or name one of: {others}" if others else "")
+            remedy += elsewhere(path)
             if path.name == HUB and (hubs := _hubs_in(path.parent)):
                 remedy = f"the federation's hub is named by its folder: use --cluster {' or --cluster '.join(hubs)}"
             raise UsageError(f"there is no cluster {path.name!r} here", remedy=remedy, status=1) from None

@@ -13,6 +13,7 @@ import click
 
 from cluster._base.errors import UsageError
 from cluster._base.state_folder import IMAGES, RUNS, guard
+from cluster._base.state_search import find_images
 from cluster._base.units import parse_duration
 from cluster._entrances.admin.objects.access import read_objects
 from cluster._entrances.admin.option_names import renamed
@@ -117,7 +118,7 @@ def check_operator_command(
 def _directory() -> Iterator[Path]:
     """Yields a temporary folder for the cluster, which has the images of the current one."""
     with tempfile.TemporaryDirectory(prefix="capstan-") as directory:
-        if (images := Path(STATE, IMAGES).absolute()).is_dir():
+        if (images := find_images()).is_dir():
             guard(Path(directory, STATE))
             Path(directory, STATE, IMAGES).symlink_to(images)
         yield Path(directory)

@@ -8,16 +8,18 @@ import time
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import asdict
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from cluster._base.errors import UsageError
-from cluster._base.program import program
+from cluster._base.program import cluster_command
+from cluster._base.state_search import is_above
 from cluster._entrances.admin.certificates import KUBECONFIG
 from cluster._entrances.admin.federation import processes, request
 from cluster._entrances.admin.option_names import renamed
-from cluster._entrances.admin.session import folder
+from cluster._entrances.admin.session import folder, own_folder
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.up_down import take_down, ui_option
@@ -112,7 +114,7 @@ def _places(words: Mapping[str, Sequence[str]]) -> dict[str, Any]:
 
 
 async def start(cluster: str, members: request.Members | None, given: Mapping[str, Any], output: str, ui: bool) -> int:
-    began, where = time.monotonic(), folder(cluster)
+    began, where = time.monotonic(), own_folder(cluster)
     plan = processes.plan(where, request.read(members, given))
     await processes.up(where, plan)
     seconds, kubeconfig = time.monotonic() - began, str(where / KUBECONFIG)
@@ -132,7 +134,7 @@ async def start(cluster: str, members: request.Members | None, given: Mapping[st
             print(
                 f"the pod network is private{ranges}; `status --cluster MEMBER` says where this shell reaches Services"
             )
-        _print_next(cluster, next(iter(modes), ""))
+        _print_next(where, next(iter(modes), ""))
     if ui:
         from cluster._entrances.cli.ui import serve_page
 
@@ -140,12 +142,12 @@ async def start(cluster: str, members: request.Members | None, given: Mapping[st
     return 0
 
 
-def _print_next(cluster: str, member: str) -> None:
-    hub = "" if cluster == "dev" else f" --cluster {cluster}"
-    steps = [f"federation status{hub}"]
+def _print_next(hub: Path, member: str) -> None:
+    steps = [cluster_command(hub, "federation", "status")]
     if member:
-        steps += [f"get nodes --cluster {member}", f'partition "cluster:hub | cluster:{member}"{hub}']
-    print("next:", *(f"  {program()} {step}" for step in (*steps, f"federation down --wipe{hub}")), sep="\n")
+        steps.append(cluster_command(hub.parent / member, "get", "nodes"))
+        steps.append(cluster_command(hub, "partition", f"cluster:hub | cluster:{member}"))
+    print("next:", *steps, cluster_command(hub, "federation", "down", "--wipe"), sep="\n  ")
 
 
 @asynccontextmanager
@@ -233,7 +235,7 @@ async def _leave(cluster: str, member: str, **flags: Any) -> None:
     """Delete a member's Cluster. The hub removes what it has placed there, and the cluster goes on running."""
     async with _connected(cluster) as (federation, hub):
         ran = member in federation.members
-        if not flags["force"]:
+        if not flags["force"] and not (flags["wipe"] and is_above(hub.folder)):  # that one is refused at once
             await _announce_wait(hub, member, flags["within"])
         await federation.leave(member, **flags)
     after = f"it goes on running, and `federation join {member}` registers it again"

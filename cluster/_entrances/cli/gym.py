@@ -23,7 +23,7 @@ from cluster._entrances.admin import boot
 from cluster._entrances.admin.option_names import cluster_option, renamed
 from cluster._entrances.admin.running_cluster import RunningCluster, opened
 from cluster._entrances.admin.runtime_choice import default_runtime
-from cluster._entrances.admin.session import folder, suggest
+from cluster._entrances.admin.session import folder, own_folder, suggest
 from cluster._entrances.admin.subnets import free_subnet
 from cluster._entrances.cli import output as out
 from cluster._entrances.gym import moves, shop, state
@@ -83,7 +83,7 @@ def _command(function: Callable[..., Coroutine[Any, Any, int]]) -> Callable[...,
 async def start_command(cluster: str, output: str, seed: int | None, calm: str, **wanted: str | None) -> int:
     """Start the cluster `gym`, in which something will break. It replaces that of the last round."""
     seed = Random().randrange(1_000_000) if seed is None else seed
-    name, longest, where = choose(seed, **wanted), parse_duration(calm, place="--calm"), folder(cluster)
+    name, longest, where = choose(seed, **wanted), parse_duration(calm, place="--calm"), own_folder(cluster)
     _clear(where)
     await _boot(where)
     try:

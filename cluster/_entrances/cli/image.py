@@ -1,4 +1,4 @@
-"""image ls, load, pull, build, tag, inspect, rm, prune: the registry that the clusters of this folder pull from."""
+"""image ls, load, pull, build, tag, inspect, rm, prune: the registry that the nearest clusters pull from."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ import click
 
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line
+from cluster._base.state_search import find_images, is_above, visible_clusters
 from cluster._containers.images.build import build, declared_arguments
 from cluster._containers.images.catalogue import CATALOGUE, why_missing
 from cluster._containers.images.load import load, new_name
@@ -19,12 +20,24 @@ from cluster._containers.images.prune import prune_all
 from cluster._containers.images.pull import pull
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import REGISTRY, Registry, StoredImage
-from cluster._entrances.admin.session import STATE
+from cluster._entrances.admin.notices import notice
 from cluster._entrances.cli import output as out
 
 
 def local_registry() -> Registry:
-    return Registry(Path.cwd() / STATE / REGISTRY)
+    return Registry(find_images())
+
+
+def _registry_to_change() -> Registry:
+    """Returns the nearest image store, and says if it is another folder's, or if a cluster in reach has another."""
+    images = find_images()
+    if is_above(images):
+        notice(f"note: these are the images of {images.parent.parent}")
+    nearest = {where.name: where for where in reversed(visible_clusters())}
+    if apart := [where for where in nearest.values() if (where.parent / REGISTRY).resolve() != images.resolve()]:
+        command = command_line("image", folder=apart[-1].parent.parent)
+        notice(f"note: the cluster {apart[-1].name!r} above this folder has other images, which `{command}` manages")
+    return Registry(images)
 
 
 def parse_pairs(words: Iterable[str], option: str) -> dict[str, str]:
@@ -38,7 +51,7 @@ def parse_pairs(words: Iterable[str], option: str) -> dict[str, str]:
 
 @click.group("image")
 def image_command() -> None:
-    """Load, pull, build and list images. All clusters of this folder use them; none has to be up."""
+    """Load, pull, build and list images. They are kept beside the nearest cluster, which does not have to be up."""
 
 
 @image_command.command("ls")
@@ -73,7 +86,8 @@ def _load_command(file: str, tags: tuple[str, ...]) -> None:
     if file == "-" and (sys.stdin is None or sys.stdin.isatty()):
         state = "closed" if sys.stdin is None else "a terminal"
         raise UsageError(f"standard input is {state}", place="-", remedy="pipe `docker save IMAGE` into it")
-    for reference, image in load(local_registry(), sys.stdin.buffer if file == "-" else Path(file), tags).items():
+    source = sys.stdin.buffer if file == "-" else Path(file)
+    for reference, image in load(_registry_to_change(), source, tags).items():
         _report("loaded", reference, image)
 
 
@@ -82,7 +96,7 @@ def _load_command(file: str, tags: tuple[str, ...]) -> None:
 @click.option("--plain-http", is_flag=True, help="Allow a registry without TLS that is not on this machine.")
 def _pull_command(image: str, plain_http: bool) -> None:
     """Download an image from its registry, with the login that `docker login` has stored."""
-    registry, reference = local_registry(), Reference.parse(image)
+    registry, reference = _registry_to_change(), Reference.parse(image)
     shown: dict[str, int] = {}
 
     def progress(digest: str, have: int, size: int) -> None:
@@ -106,7 +120,7 @@ def _pull_command(image: str, plain_http: bool) -> None:
 @click.option("--build-arg", "args", multiple=True, help="NAME=VALUE for an ARG.")
 def build_command(folder: Path, tag: str, file: Path | None, args: tuple[str, ...]) -> None:
     """Build an image from a Dockerfile. RUN needs a loaded or pulled image in FROM."""
-    registry, reference = local_registry(), new_name(tag)
+    registry, reference = _registry_to_change(), new_name(tag)
     file, given = file or folder / "Dockerfile", parse_pairs(args, "--build-arg")
     for name in sorted(given.keys() - declared_arguments(file)):
         print(f"warning: --build-arg {name} has no effect, since {file} has no `ARG {name}`", file=sys.stderr)
@@ -120,7 +134,7 @@ def build_command(folder: Path, tag: str, file: Path | None, args: tuple[str, ..
 @click.argument("target")
 def tag_command(source: str, target: str) -> None:
     """Give an image another name, unless it is built in."""
-    registry, reference = local_registry(), Reference.parse(source)
+    registry, reference = _registry_to_change(), Reference.parse(source)
     image = registry.find(reference)
     if image is None:
         raise _not_built(reference)
@@ -143,7 +157,7 @@ def inspect_command(image: str) -> None:
 @click.argument("images", nargs=-1, required=True)
 def rm_command(images: tuple[str, ...]) -> None:
     """Remove images that are not built in. Nodes that have used one keep it."""
-    registry, references = local_registry(), [Reference.parse(image) for image in images]
+    registry, references = _registry_to_change(), [Reference.parse(image) for image in images]
     known = {reference.familiar() for reference in registry.references()}
     if missing := sorted(reference for reference in references if reference.familiar() not in known):
         raise _not_built(missing[0])
@@ -156,7 +170,7 @@ def rm_command(images: tuple[str, ...]) -> None:
 @image_command.command("prune")
 def _prune_command() -> None:
     """Free the disk space of removed images that only deleted clusters had kept, and of unfinished loads and pulls."""
-    pruned = prune_all(local_registry())
+    pruned = prune_all(_registry_to_change())
     counts = {"image": pruned.images, "layer": pruned.layers, "unfinished change": pruned.leftovers}
     removed = ", ".join(f"{count} {word}{'s' * (count > 1)}" for word, count in counts.items() if count)
     print(f"removed {removed} ({_size(pruned.size)})" if removed else "nothing to remove")

@@ -9,7 +9,7 @@ import click
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.options import given_in, up_options
 from cluster._entrances.admin.replacements import with_labs
-from cluster._entrances.admin.session import folder, suggest
+from cluster._entrances.admin.session import own_folder, suggest
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.lifecycle import bring_up
 from cluster._entrances.cli.session import command
@@ -28,7 +28,7 @@ async def up_command(folders: tuple[str, ...], cluster: str, output: str, ui: bo
     """Start a cluster that runs your solutions of labs 3 to 5, 7 to 10, 13 and 14 (docs/course/lab-cluster.md).
 
     It takes the options of `up`. With your Raft the cluster has four masters."""
-    given, where = with_labs(given_in(click.get_current_context()), folders), folder(cluster)
+    given, where = with_labs(given_in(click.get_current_context()), folders), own_folder(cluster)
     if is_running(Layout.of(where)):
         remedy = f"{suggest(where, 'down')} first, or another --cluster"
         raise UsageError(f"cluster {cluster!r} is up already", remedy=remedy)

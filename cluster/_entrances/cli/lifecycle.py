@@ -21,7 +21,7 @@ from cluster._entrances.admin.doctor.finding import summed_up
 from cluster._entrances.admin.fault_list import current_status
 from cluster._entrances.admin.options import given_in, up_options
 from cluster._entrances.admin.replacements import check_labs
-from cluster._entrances.admin.session import Session, folder, hides_faults
+from cluster._entrances.admin.session import Session, hides_faults, own_folder
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.host_table import host_table
 from cluster._entrances.cli.session import command
@@ -38,9 +38,10 @@ from cluster._world.proc.world import by_fault, faults_in
 async def up_command(cluster: str, output: str, ui: bool, **options: Any) -> int:
     """Start a cluster and wait until its nodes are Ready.
 
-    A cluster that was stopped with `down` goes on with its data, and with the options that it had."""
+    The cluster is made in the current folder, also if a folder above has one. A cluster that was stopped with `down`
+    goes on with its data, and with the options that it had."""
     given = given_in(click.get_current_context())
-    if boot.is_hub(folder(cluster)) and not given:
+    if boot.is_hub(own_folder(cluster)) and not given:
         from cluster._entrances.cli.federation import start
 
         return await start(cluster, None, {}, output, ui)
@@ -48,7 +49,7 @@ async def up_command(cluster: str, output: str, ui: bool, **options: Any) -> int
 
 
 async def bring_up(cluster: str, given: dict[str, Any], output: str, ui: bool) -> int:
-    began, where = time.monotonic(), folder(cluster)
+    began, where = time.monotonic(), own_folder(cluster)
     plan = boot.plan(where, given)
     labs = check_labs(plan.spec.replace)
     booted, spec = await boot.up(where, plan), plan.spec
@@ -89,7 +90,7 @@ async def bring_up(cluster: str, given: dict[str, Any], output: str, ui: bool) -
 
 
 @click.command("down")
-@click.option("--wipe", is_flag=True, help="Delete its files too, with all stored objects.")
+@click.option("--wipe", is_flag=True, help="Delete its files too, with all stored objects. Refused in a subfolder.")
 @command
 async def down_command(cluster: str, wipe: bool) -> int:
     """Stop every process of the cluster. `up` starts it again with its data.

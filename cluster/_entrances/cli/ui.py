@@ -11,8 +11,11 @@ from contextlib import suppress
 
 import click
 
+from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.session import folder
+from cluster._entrances.admin.whereabouts import reminder, running_clusters
 from cluster._entrances.cli.session import command
+from cluster._world.proc.layout import Layout
 
 
 @click.command("ui")
@@ -23,14 +26,14 @@ from cluster._entrances.cli.session import command
 async def ui_command(cluster: str, port: int, read_only: bool, show: bool) -> int:
     """See the cluster in a browser, break it with a click, and keep what you did as a scenario.
 
-    Faults that were clicked heal when the page is closed, or when Ctrl-C ends this command."""
+    Faults that were clicked heal when the page is closed, or when Ctrl-C ends this command. The cluster goes on."""
     return await serve_page(cluster, port, read_only=read_only, show=show)
 
 
 async def serve_page(cluster: str, port: int = 0, *, read_only: bool = False, show: bool = True) -> int:
     from cluster._entrances.ui.server import serving
 
-    folder(cluster)  # UsageError for what is no name
+    where = folder(cluster)
     ended = asyncio.Event()
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         asyncio.get_running_loop().add_signal_handler(number, ended.set)
@@ -39,6 +42,11 @@ async def serve_page(cluster: str, port: int = 0, *, read_only: bool = False, sh
         if show:  # some browsers return only when they are closed
             threading.Thread(target=_open, args=(address,), daemon=True).start()
         await ended.wait()
+    own = Layout.of(where).world.root
+    running = sorted((each for each in running_clusters() if each.has_name), key=lambda each: each.where != own)
+    if running:
+        with suppress(OSError):  # the terminal was closed
+            notice("\n".join(["the live page has ended", *reminder(running)]))
     return 0
 
 

@@ -2,27 +2,47 @@
 
 from __future__ import annotations
 
+import sys
 from contextlib import suppress
 
 import click
 
 from cluster._base.errors import UsageError
+from cluster._base.state_search import is_above
 from cluster._entrances.admin import boot
-from cluster._entrances.admin.session import folder, load_spec
+from cluster._entrances.admin.notices import notice
+from cluster._entrances.admin.session import folder, load_spec, suggest
+from cluster._entrances.admin.subfolders import refuse_from_below
+from cluster._entrances.admin.whereabouts import others_than, reminder
+from cluster._world.proc.launch import is_running
 from cluster._world.proc.layout import Layout
 
 ui_option = click.option("--ui", is_flag=True, help="Then serve the live page, as `ui` does.")
 
 
 def take_down(cluster: str, wipe: bool) -> None:
+    """Stops the nearest cluster of that name, and says which others still run."""
     where = folder(cluster)
+    if wipe:
+        Layout.of(where).refuse_member("does not stop alone", "federation down")
+        refuse_from_below(where, "down", "--wipe")
     outside, members = False, ", ".join(Layout.of(where).members())
     with suppress(UsageError):  # a damaged folder can be wiped too
         outside = wipe and load_spec(where).etcd is not None
-    boot.stop(where, wipe=wipe)
+    try:
+        boot.stop(where, wipe=wipe)
+    except UsageError as error:
+        if not is_running(Layout.of(where)):
+            error.remedy = "\n".join([error.remedy, *reminder(others_than(where))])
+        raise
     what = f"federation {cluster!r} ({members})" if members else f"cluster {cluster!r}"
     print(f"{what} is down{', its files are removed' if wipe else ''}")
     if outside:
         print(
             "etcd still has its objects: `etcdctl del --prefix /registry/` deletes them, for another cluster to use it"
         )
+    sys.stdout.flush()  # the notes come last, also in a log that has both streams
+    if is_above(where):
+        notice(f"that cluster belongs to {where.parent.parent}; {suggest(where, 'up')} starts it again")
+    for line in reminder(others_than(where)):
+        notice(line)

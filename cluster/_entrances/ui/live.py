@@ -70,7 +70,7 @@ class Live:
                     words = ("federation", "up") if self.layout.members() else ("up",)
                     remedy = f"start it with `{clicks.command_line(self.name, *words)}`"
                     raise UsageError(f"Cluster {self.name} is not up", remedy=remedy)
-                async with Session(self.name, observer=True) as session:
+                async with Session.at(self.layout.root, observer=True) as session:
                     rpc = await session.rpc()
                     self._connection = Connection(session, rpc, self.picture, self._publish, self.draft_changed)
                     await self._connection.run()

@@ -14,7 +14,8 @@ from typing import Any
 from cluster._base.cluster_names import HUB
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line, program
-from cluster._entrances.admin.session import SPEC, STATE, folder
+from cluster._base.state_search import visible_clusters
+from cluster._entrances.admin.session import SPEC, folder
 from cluster._entrances.admin.survive.standing import refuse_gym
 from cluster._entrances.gym import moves
 from cluster._entrances.gym.catalogue import PARTS
@@ -91,7 +92,7 @@ class Operations:
         }
 
     def _names(self) -> list[str]:
-        found = (file.parent.name for file in Path(STATE).glob(f"*/{SPEC}"))
+        found = (where.name for where in visible_clusters() if (where / SPEC).exists())
         return sorted({self._first, *(name for name in found if re.fullmatch(r"[\w-]+", name))})
 
     def live(self, name: str) -> Live:

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from cluster._base.config import ClusterSpec, FederationMembers, Member
 from cluster._base.errors import UsageError
+from cluster._base.state_search import visible_clusters
 from cluster._entrances.admin import boot, options, startup
 from cluster._entrances.admin.certificates import make_identities, write_federation_kubeconfig
 from cluster._entrances.admin.federation import registration
@@ -19,6 +20,7 @@ from cluster._entrances.admin.federation.request import Request, check_unchanged
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.session import SPEC, Session, load_members, load_spec, save_spec, suggest
 from cluster._entrances.admin.subnets import free_subnet
+from cluster._entrances.admin.whereabouts import elsewhere
 from cluster._experiments.execution import federation
 from cluster._experiments.execution.context import gather_all
 from cluster._kubernetes.topology import Placement, member_spec, placements
@@ -97,13 +99,14 @@ def require_hub(where: Path) -> None:
     """Raises UsageError unless the folder is that of a hub."""
     if boot.is_hub(where):
         return
-    hubs = [file.parent.name for file in sorted(where.parent.glob(f"*/{SPEC}")) if boot.is_hub(file.parent)]
+    hubs = [each.name for each in visible_clusters(where.parent.parent) if boot.is_hub(each)]
     text = (
         f"the cluster {where.name!r} is no hub" if (where / SPEC).exists() else f"there is no federation {where.name!r}"
     )
     remedy = (
         f"name a hub: --cluster {' or '.join(hubs)}" if hubs else "start one with `federation up --members east,west`"
     )
+    remedy += elsewhere(where)
     raise UsageError(text, remedy=remedy, status=1)
 
 

@@ -16,7 +16,7 @@ from cluster._entrances.admin.context import LiveContext, SimulatedContext
 from cluster._entrances.admin.federation import processes, registration
 from cluster._entrances.admin.federation.request import Request
 from cluster._entrances.admin.running_cluster import TIMEOUT, PathLike, RunningCluster
-from cluster._entrances.admin.session import folder, load_members
+from cluster._entrances.admin.session import load_members, nearest
 from cluster._experiments.execution import federation as federation_runs
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._kubernetes.topology import agent_hosts, member_spec, workers
@@ -55,7 +55,7 @@ class _World:
 class Processes(_World):
     @classmethod
     async def connect(cls, name: str, directory: PathLike) -> Self:
-        processes.require_hub(folder(name, Path(directory)))
+        processes.require_hub(nearest(name, Path(directory)))
         world = cls(await RunningCluster.connect(name, directory))
         await world.refresh()
         return world

@@ -16,7 +16,7 @@ from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 
 from cluster._base.errors import UsageError
-from cluster._base.state_folder import IMAGES, STATE
+from cluster._base.state_search import find_images
 from cluster._containers.images.registry import Registry
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.real_hunt.remote_worker import RemoteWorker, addresses
@@ -49,7 +49,7 @@ class DaskRuns:
         self._stopping, self._has_begun, self._had_workers = threading.Event(), False, time.monotonic()
         with ExitStack() as stack:
             scratch = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="capstan-"))).resolve()
-            self._supplies = collect(example, Registry(Path.cwd() / STATE / IMAGES), scratch)
+            self._supplies = collect(example, Registry(find_images()), scratch)
             self._client = stack.enter_context(closing(connect(where, self._version)))
             stack.callback(self._stop)
             while not self._ready or self._threads.keys() != self._ready or not self._news.empty():

@@ -13,6 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from cluster._base.program import named_cluster, split_folder
+from cluster._base.state_search import find_cluster
 
 VARIABLE, OFF = "CAPSTAN_COMMAND_SERVER", "off"
 SERVED = frozenset(
@@ -30,10 +31,9 @@ def delegate(args: Sequence[str]) -> int | None:
     folder, words = split_folder(args)
     if not _may_be_served(words):
         return None
-    home = Path(folder or "", ".capstan", named_cluster(words))
     with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as server:
         try:
-            _connect(server, home)
+            _connect(server, find_cluster(named_cluster(words), folder))
             pid = _hand_over(server, args)
         except OSError:
             return None

@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
+import os
 import sys
 
 import click
 
+from cluster._base import compiled
 from cluster._base.errors import UsageError
+from cluster._base.program import command_line
+from cluster._base.state_search import is_above
 from cluster._entrances.admin.doctor.examine import examine, exists
 from cluster._entrances.admin.doctor.finding import Finding, summed_up
+from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.session import folder
+from cluster._entrances.admin.whereabouts import others_than, reminder
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._world.proc.launch import is_running
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.os_errors import explain
+from cluster._world.proc.platform import require_linux
 
 
 @click.command("doctor")
@@ -26,6 +33,11 @@ async def doctor_command(fix: bool, output: str, cluster: str) -> int:
 
     Exit status 1 if there is an error; warnings alone give 0."""
     layout = Layout.of(folder(cluster))
+    try:
+        require_linux()
+    except UsageError:
+        _say_what_works(cluster, output)
+        return 0
     found, tried = await examine(layout), list[Finding]()
     # A repair may bring more to light; each kind is tried once.
     while fix and (todo := [f for f in found if f.fix and f.remedy not in [done.remedy for done in tried]]):
@@ -50,7 +62,35 @@ async def doctor_command(fix: bool, output: str, cluster: str) -> int:
             )
         head = f"there is no cluster {cluster!r} here" if state == "absent" else f"cluster {cluster!r} is {state}"
         print(f"{head}; {len(found) or 'no'} {'problem' if len(found) == 1 else 'problems'} found")
+        sys.stdout.flush()  # the notes come last, also in a log that has both streams
+        if is_above(layout.root):
+            notice(f"that cluster belongs to {layout.root.parent.parent}")
+        for line in (*reminder(others_than(layout.world.root)), *_advice()):
+            notice(line)
     return int(any(f.level == "error" for f in found))
+
+
+def _say_what_works(cluster: str, output: str) -> None:
+    if output == "json":
+        print(out.to_json({"cluster": cluster, "state": "unsupported", "findings": [], "fixed": []}))
+        return
+    print(
+        f"this system ({sys.platform}) runs the simulator: `{command_line('tour')}`, `run`, `hunt` and `survive` in the"
+        " simulated world, `check`, `report` and the labs",
+        "`up`, real containers and the gym need Linux, such as a virtual machine or the dev container"
+        " (docs/start/install.md)",
+        sep="\n",
+        flush=True,
+    )
+    for line in _advice():
+        notice(line)
+
+
+def _advice() -> list[str]:
+    """Returns what would help, although nothing is wrong."""
+    if os.environ.get(compiled.VARIABLE) == compiled.PLAIN or not (why := compiled.obstacle()):
+        return []
+    return [f"advice: {why}; `{command_line('compile')}` makes the store and the simulator faster"]
 
 
 def _repair(finding: Finding) -> None:

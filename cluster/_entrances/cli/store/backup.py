@@ -10,7 +10,8 @@ import click
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.backup import MOST, inspect, restore_cluster, take, take_from_disk
 from cluster._entrances.admin.certificates import PKI
-from cluster._entrances.admin.session import Session, folder, suggest
+from cluster._entrances.admin.session import Session, folder, own_folder, suggest
+from cluster._entrances.admin.subfolders import prepare_for_new
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._experiments.checkers.numbers import counted
@@ -98,7 +99,8 @@ async def restore_command(file: Path, keys: Path | None, output: str, cluster: s
     """Create a new cluster with the objects and the options of a backup; `up` then starts it.
 
     Its revisions begin above every one that the old cluster can have used, so that no watch goes back."""
-    where = folder(cluster)
+    where = own_folder(cluster)
+    prepare_for_new(where)
     masters, subnet = options["masters"] or 0, options["subnet"] or 0
     data = await restore_cluster(file, where, keys=keys, masters=masters, subnet=subnet, bump=options["bump"])
     begin = f"its store ({', '.join(data['members'])}) begins at revision {data['revision']}"

@@ -6,6 +6,7 @@ import click
 
 from cluster._entrances.admin.backup import recover
 from cluster._entrances.admin.session import folder, suggest
+from cluster._entrances.admin.subfolders import refuse_from_below
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 
@@ -18,6 +19,8 @@ from cluster._entrances.cli.session import command
 async def recover_command(member: str, accepted: bool, output: str, cluster: str) -> int:
     """Rebuild the store from one member, when a majority of the disks is lost. The old disks are kept."""
     where = folder(cluster)
+    if accepted:
+        refuse_from_below(where, "store", "recover", "--accept-data-loss", *(("--member", member) if member else ()))
     data = await recover(where, member, accepted=accepted)
     names = ", ".join(data["members"])
     text = (
