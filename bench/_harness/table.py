@@ -9,7 +9,7 @@ import platform
 import re
 import subprocess
 import sys
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -45,6 +45,21 @@ class Part:
     options: str
     figures: tuple[Figure, ...]
     benchmark: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Machine:
+    """What the figures were measured on. `versions` has the peers that are installed, by their names in the table."""
+
+    description: str
+    versions: Mapping[str, str]
+    is_compiled: bool
+
+    def sentences(self, peers: Collection[str]) -> str:
+        """Returns the footer of a table that has figures of these peers."""
+        versions = "".join(f", {name} {version}" for name, version in self.versions.items() if name in peers)
+        cores = "were compiled" if self.is_compiled else "ran as plain Python"
+        return f"Measured on {self.description}{versions}. The store and the simulator {cores}."
 
 
 _KILL = "kill -9 of the leader to the next acknowledged write"
@@ -236,9 +251,10 @@ def gaps(results: Results) -> list[str]:
     return found
 
 
-def render(results: Results, machine: str, *, headlines: bool = False) -> str:
+def render(results: Results, machine: Machine, *, headlines: bool = False) -> str:
     """The table, the machine, and the targets that were missed. With `headlines`, the README's shorter form."""
     table, missed = [["what", "Capstan", "peer in the same run", "ratio"], ["---"] * 4], []
+    peers: set[str] = set()
     for name, rows in results.items():
         for figure in PARTS[name].figures:
             if not _is_measured(figure, rows) or (headlines and not figure.headline):
@@ -249,12 +265,14 @@ def render(results: Results, machine: str, *, headlines: bool = False) -> str:
             beside = "" if peer is None else f"{figure.peer}: {number(peer)} {unit}"
             ratio = "" if peer is None or row.ratio is None else f"{row.ratio:.2f}"
             table.append([figure.text, f"{number(row.value)} {unit}{spread}", beside, ratio])
+            if peer is not None:
+                peers.add(figure.peer)
             if row.holds is False:
                 target = f"`{row.bar}` {unit}" if row.ratio is None else f"`{row.bar}`"
                 missed.append(f"- {figure.text}: {target}")
     # A ratio is not the quotient of the two medians beside it, and only the page of benchmarks explains that.
     lines = [f"| {' | '.join(cells[:-1] if headlines else cells)} |" for cells in table]
-    lines += ["", machine]
+    lines += ["", machine.sentences(peers)]
     if missed and not headlines:
         lines += ["", "These figures miss the targets in `bench/bars.toml`:", "", *missed]
     return "\n".join(lines)
@@ -270,19 +288,18 @@ def _peer(figure: Figure, rows: Mapping[str, Row]) -> float | None:
     return rows[figure.row].peer
 
 
-def describe_machine() -> str:
-    """One sentence on the hardware, the interpreter and the peers' versions."""
+def describe_machine() -> Machine:
+    """Looks up the hardware, the interpreter and the peers' versions."""
     model = re.search(r"^model name\s*: (.*)", Path("/proc/cpuinfo").read_text(), re.MULTILINE)
     memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30
     is_plain = compiled.obstacle() or os.environ.get(compiled.VARIABLE) == compiled.PLAIN
     versions = {"etcd": _version("etcd", "--version"), "nginx": _version(os.getenv("CAPSTAN_NGINX") or "nginx", "-v")}
     versions["Kubernetes"] = _version("kube-apiserver", "--version")
-    peers = "".join(f", {name} {version}" for name, version in versions.items() if version)
-    return (
-        f"Measured on {len(os.sched_getaffinity(0))} cores ({model[1] if model else platform.machine()}) with "
-        f"{memory:.0f} GiB of memory, on Linux with Python {platform.python_version()}{peers}. "
-        f"The store and the simulator {'ran as plain Python' if is_plain else 'were compiled'}."
+    description = (
+        f"{len(os.sched_getaffinity(0))} cores ({model[1] if model else platform.machine()}) with "
+        f"{memory:.0f} GiB of memory, on Linux with Python {platform.python_version()}"
     )
+    return Machine(description, {name: version for name, version in versions.items() if version}, not is_plain)
 
 
 def _version(*command: str) -> str:

@@ -22,16 +22,24 @@ ROWS = (
     missing("etcd", "it did not come up again"),
 )
 RESULTS = {"store": {row.what: row for row in ROWS}}
+MACHINE = table.Machine("a laptop", {"etcd": "3.4.23", "nginx": "1.22.1"}, is_compiled=True)
 
 
 def test_a_figure_stands_beside_its_peer_and_a_missed_target_is_named():
-    assert table.render(RESULTS, "A machine.").splitlines()[2:] == [
+    assert table.render(RESULTS, MACHINE).splitlines()[2:] == [
         "| Writes to the store, 1 client | 1,472 per s (1,400 to 1,500) | etcd: 1,617 per s | 0.91 |",
         "| Writes to the store, 64 clients | 37,605 per s |  |  |",
         "| SIGKILL of the store's leader until the next write | 279 ms | etcd: 1,300 ms |  |",
-        *("", "A machine.", "", "These figures miss the targets in `bench/bars.toml`:", ""),
+        *("", "Measured on a laptop, etcd 3.4.23. The store and the simulator were compiled."),
+        *("", "These figures miss the targets in `bench/bars.toml`:", ""),
         "- Writes to the store, 1 client: `>= 1.1 x peer`",
     ]
+
+
+def test_the_footer_names_no_peer_whose_figures_are_left_out():
+    results = {"store": {row.what: row for row in ROWS[1:]}}
+    assert "a laptop, etcd 3.4.23." in table.render(results, MACHINE)
+    assert "etcd" not in table.render(results, MACHINE, headlines=True)
 
 
 def test_a_figure_or_a_peer_without_a_value_is_named_with_the_reason():
