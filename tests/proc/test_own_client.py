@@ -16,7 +16,8 @@ from tests.proc.harness import Shell, running, until
 pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason="seccomp is forbidden")]
 
 PAGE = (Path(__file__).parents[2] / "docs/reference/your-client.md").read_text()
-SERVER = (Path(__file__).parent / "applications" / "key_values.py").read_text()
+APPLICATIONS = Path(__file__).parent / "applications"
+SERVER = (APPLICATIONS / "key_values.py").read_text()
 RELAY = """
 echo "client $CAPSTAN_CLIENT connects to $HOST" >&2
 while read -r request; do
@@ -89,13 +90,9 @@ def save_examples(shell):
         shell.file(name, text)
 
 
-def test_the_example_of_the_manual_loses_writes_and_is_judged_the_same_again(tmp_path):
+def test_a_restart_loses_writes_and_is_judged_the_same_again(tmp_path):
     shell = Shell(tmp_path)
-    save_examples(shell)
-    scenario = (tmp_path / "restart.yaml").read_text()
-    scenario = scenario.replace("rate: 10", "rate: 30\n  timeout: 100s").replace("env: {", "within: 100s, env: {")
-    shell.file("restart.yaml", scenario + "duration: 1s\nsettle: 0s\n")
-    printed = shell.run("run", "restart.yaml", "--out", "run", status=1)
+    printed = shell.run("run", APPLICATIONS / "redis-restart.yaml", "--out", "run", status=1)
     summary = re.search(r"lost-writes: [1-9]\d* of \d+ acknowledged writes were lost.*", printed)[0]
     assert "not real: a small built-in program, and not the real database, ran for the image redis:7" in printed
     assert "The fault `restart pod/default/db-" in printed
