@@ -140,7 +140,7 @@ def _lines(hunt: Hunt, replay: Callable[[int], str], *, brief: bool = False, of_
     if tally.done and len(hunt.untested) == tally.done:
         first = hunt.untested[0]
         return [f"unknown: no run tested anything; seed {first.seed}: {first.reason}", f"    {replay(first.seed)}"]
-    is_short = of_manifests and not tally.divergences and all(f.is_about_requests for f in hunt.findings.values())
+    is_short = of_manifests and not tally.divergences and all(f.is_about_application for f in hunt.findings.values())
     lines = [_invariants_in_short(hunt)] if is_short else _search_lines(hunt, brief=brief)
     lines += (f"lost: {line}" for line in tally.lost)
     lines += _notes(hunt)

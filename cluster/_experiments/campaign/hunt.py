@@ -35,6 +35,11 @@ class Finding:
         """Whether clients have noticed it, as they do when a Service does not answer."""
         return self.kind in CHECKS and bool(CHECKS[self.kind].needs.requests)
 
+    @property
+    def is_about_application(self) -> bool:
+        """Whether it concerns the user's own Services or workloads, rather than a rule of Capstan's components."""
+        return self.is_about_requests or self.kind == "steady-state"
+
 
 @dataclass(slots=True)
 class Judgements:

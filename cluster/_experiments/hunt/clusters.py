@@ -417,6 +417,8 @@ def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
     # A check that has nothing to look at is unknown. The drawn application ends pods by itself, and the user's may not.
     built_in, actions = stage.has("builtIn"), set(map(action_of, walk(entries)))
     pods_end = built_in or bool(actions & _END_PODS)
+    if not built_in and not any(map(_runs_without_probes, objects(stage, *edits.ROLLED_OUT, "ReplicaSet"))):
+        checks.remove("ready-again")
     checks += ["crash-backoff"] if built_in or "restart" in actions else []
     checks += ["evicted-by-the-rules"] if built_in or actions & _LOSE_NODES else []
     checks += ["restart-policy"] if pods_end or actions & {"poweroff", "restart"} else []
@@ -436,6 +438,10 @@ def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
     if asks and stage.theme == _ALONE and stage["nemesis.lanes"] == 1 and not stage.has("timeline"):
         checks.append({"availability": {"within": _SILENCE}})
     return checks
+
+
+def _runs_without_probes(workload: Entry) -> bool:
+    return not any("readinessProbe" in each or "startupProbe" in each for each in edits.containers(workload))
 
 
 def _makes_stale(entry: Entry) -> bool:

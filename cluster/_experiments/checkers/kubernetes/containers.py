@@ -353,7 +353,7 @@ def check_status_restored(run: Run, options: Options) -> Finding:
                 pod,
                 hosts=[node],
             )
-    return violations.finding("running pods at the end")
+    return violations.finding("running pods without probes at the end")
 
 
 EVENTS, RECORDS, BOTH = ("events",), ("records",), ("records", "events")

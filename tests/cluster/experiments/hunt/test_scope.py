@@ -212,3 +212,15 @@ def test_a_plan_for_manifests_can_be_previewed(tmp_path, capsys):
     (tmp_path / "a.yaml").write_text("{apiVersion: v1, kind: ConfigMap, metadata: {name: mine}}")
     assert main(["scenario", "show", "hunt/cluster", "--seed", "1", "-f", str(tmp_path), "-o", "json"]) == 0
     assert [each["metadata"]["name"] for each in json.loads(capsys.readouterr().out)["cluster"]["objects"]] == ["mine"]
+
+
+@pytest.mark.parametrize(("probe", "is_asked"), [("", True), ("readinessProbe", False), ("startupProbe", False)])
+def test_the_check_of_pods_without_probes_is_asked_only_if_there_are_such_pods(probe, is_asked):
+    text = ONE.replace("image:", f"{probe}: {{tcpSocket: {{port: 80}}}}, image:") if probe else ONE
+    assert ("ready-again" in checks(scenario(text + "nemesis: all"), 0)) == is_asked
+
+
+@pytest.mark.parametrize(("check", "is_short"), [("steady-state", True), ("bound-once", False)])
+def test_a_finding_about_the_users_workload_is_not_buried_under_capstans_own_checks(check, is_short):
+    hunt = hunted_within(scope_of(scenario(ONE + "nemesis: all")), lambda seed: violates(seed, check))
+    assert hunt_progress._lines(hunt, str, of_manifests=True)[0].startswith("the seeds: ") == is_short
