@@ -25,6 +25,10 @@ MAX_SECONDS = 1e9
 """Seconds; more than that is a typing error, and no clock of ours counts so far."""
 
 
+def is_bare_number(text: str) -> bool:
+    return _PLAIN.fullmatch(text) is not None
+
+
 def parse_duration(value: str | float, *, signed: bool = False, place: str = "") -> float:
     """Seconds, from a text or a number. UsageError, with `place`, for anything else; a sign only if `signed`."""
     if type(value) in (int, float):

@@ -1,4 +1,4 @@
-"""The table of commands, and the one place where errors become messages and exit statuses.
+"""The root of all commands, and the one place where errors become messages and exit statuses.
 
 A command's module is imported only when it is called, to keep the start short. Exit status: 0 done, or it holds; 1 it
 failed, or is violated; 2 wrong arguments, or unknown; 130 interrupted.
@@ -19,88 +19,17 @@ from pathlib import Path
 
 import click
 
-from cluster._base import compiled
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import cluster_command, named_cluster, program, split_folder
+from cluster._base.state_search import find_cluster
+from cluster._entrances.cli.command_table import COMMANDS as COMMANDS
+from cluster._entrances.cli.command_table import FIRST_HELP, SECTIONS
 from cluster._entrances.cli.exit_status import INTERRUPTED
+from cluster._entrances.cli.help import print_version, write_commands
 from cluster._world.proc.os_errors import explain
 from cluster._world.proc.platform import require_linux
 from cluster._world.wire import WireError
 
-SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
-    "Cluster": {
-        "up": ("lifecycle", "Start a cluster and wait until its nodes are Ready."),
-        "down": ("lifecycle", "Stop every process of a cluster; --wipe deletes its files too."),
-        "status": ("lifecycle", "Show machines, processes, network faults and the store's leader."),
-        "ui": ("ui", "See the cluster in a browser, and break it with a click."),
-        "doctor": ("doctor.command", "Say what is wrong with a cluster, what is lost, and what mends it."),
-        "node": ("lifecycle", "Add a worker to the running cluster, or remove one."),
-        "federation": ("federation", "Run several clusters under one hub: up, status, join, leave, down."),
-        "tour": ("tour", "See it all at work: start, deploy, partition, failover, stop."),
-    },
-    "Objects, as with kubectl": {
-        "get": ("kubectl.get", "Print objects."),
-        "describe": ("kubectl.get", "Print objects in detail, with their events."),
-        "apply": ("kubectl.objects", "Create or change objects from files."),
-        "create": ("kubectl.objects", "Create objects from files, or a deployment, namespace, configmap or secret."),
-        "delete": ("kubectl.objects", "Delete objects by file, name or label."),
-        "scale": ("kubectl.workloads", "Set the number of replicas."),
-        "label": ("kubectl.objects", "Set or remove labels."),
-        "placement": ("kubectl.placement", "Show why a pod is on its node, or on none."),
-        "top": ("kubectl.top", "Show the CPU and memory that nodes or pods use."),
-        "logs": ("kubectl.pods", "Print the log of a container."),
-        "exec": ("kubectl.pods", "Run a command in a container."),
-        "rollout": ("kubectl.workloads", "Manage rollouts: status, history, undo, pause, resume, restart."),
-    },
-    "Images and containers, as with docker": {
-        "image": ("image", "Load, pull, build and list images."),
-        "container": ("container", "run, ps, logs, exec, port, stats, rm: each container is a pod."),
-    },
-    "Faults": {
-        "kill": ("faults", "Kill processes or containers, until `restart` or `heal ID`."),
-        "pause": ("faults", "Stop processes or containers, until `resume` or `heal ID`."),
-        "resume": ("faults", "Let paused processes or containers go on."),
-        "restart": ("faults", "Start processes or containers again, with their disks."),
-        "poweroff": ("faults", "Cut the power of machines, until `poweron` or `heal ID`."),
-        "poweron": ("faults", "Start machines that are off."),
-        "partition": ("faults", 'Cut the links between groups: "master-0 | rest".'),
-        "isolate": ("faults", "Cut machines or hosts off from all others."),
-        "delay": ("faults", "Deliver messages later."),
-        "loss": ("faults", "Lose messages."),
-        "faults": ("faults", "List the faults in force, with what each has hit."),
-        "heal": ("faults", "End one fault by its ID, or all with --all."),
-        "strike": ("strike", "Carry out any action of scenarios, and undo it when it is over."),
-    },
-    "Traffic": {
-        "run-on": ("run_on", "Run a command of yours on a machine, so that its network faults hold for it."),
-        "trace": ("traffic", "Show the way of a connection: rule, endpoint, policies, faults."),
-        "policy": ("traffic", "Show what NetworkPolicies allow."),
-    },
-    "Experiments": {
-        "survive": ("survive", "Find out what takes your application down, and what mends it."),
-        "run": ("run", "Run a scenario, simulated or with real processes, and check what happened."),
-        "hunt": ("hunt", "Search for runs that break a promise, under faults that each seed draws."),
-        "replay": ("run", "Repeat a simulated run, and compare the two byte by byte."),
-        "scenario": ("scenario", "List, show, check and convert scenario files."),
-        "report": ("report", "Write the HTML page of a run, or of two runs side by side."),
-        "check": ("check", "Check a history or a recorded run; convert histories."),
-        "check-operator": ("check_operator", "See whether an operator of yours is safe on a stale cache."),
-        "cap": ("cap", "Partition a store, and see what each engine gives up: consistency or availability."),
-        "gym": ("gym", "Find and mend an incident whose cause is hidden."),
-        "failures": ("failures", "Compute what stops after each single and double loss, and what comes back."),
-        "zoo": ("zoo", "Test the checks themselves: do they find planted bugs?"),
-        "bench": ("bench", "Run benchmarks: boot, failover, links, sim, ..."),
-        "lab": ("lab", "A course that grades itself: start, check and grade labs."),
-    },
-    "Administration": {
-        "store": ("store.commands", "Manage the store: members, leader, backups, compaction, quota."),
-        "certs": ("certs", "Show and renew certificates."),
-        "secrets": ("secrets", "Manage the keys that encrypt Secrets in the store."),
-        "compile": ("compile", "Compile the cores of the store and the simulator, which makes them faster."),
-    },
-}
-"""By section of the help: command to its module and its line."""
-COMMANDS = {name: entry for section in SECTIONS.values() for name, entry in section.items()}
 _PORTABLE = frozenset(
     {*SECTIONS["Experiments"], "ui", "image", "container", "create", "apply", "store", "certs", "secrets"}
     | {"tour", "compile", "ls", "help", "version", "completion", "doctor"}
@@ -121,39 +50,23 @@ class LazyGroup(click.Group):
         return command
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        width = max(map(len, COMMANDS))
-        for title, commands in SECTIONS.items():
-            with formatter.section(title):
-                formatter.write_dl([(name.ljust(width), text) for name, (_, text) in commands.items()])
+        write_commands(ctx, formatter, FIRST_HELP)
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        if args and args[0] not in COMMANDS:
-            import difflib
-
-            near = difflib.get_close_matches(args[0], COMMANDS, n=1)
-            remedy = f"did you mean {near[0]!r}?" if near else f"see `{program()} --help`"
-            raise UsageError(f"unknown command {args[0]!r}", remedy=remedy)
-        if args and args[0] not in _PORTABLE and not {"-h", "--help"} & set(args):
+        if args and args[0] in COMMANDS.keys() - _PORTABLE and not {"-h", "--help"} & set(args):
             require_linux()
         return super().resolve_command(ctx, args)
 
 
 def _print_version(context: click.Context, option: click.Parameter, wanted: bool) -> None:
     if wanted:
-        from importlib import metadata
-
-        try:
-            version = metadata.version("capstan")
-        except metadata.PackageNotFoundError:
-            version = "(not installed, so its version is unknown)"
-        cores = compiled.COMPILED if compiled.in_use() else compiled.PLAIN
-        click.echo(f"capstan {version}, Python {sys.version.split()[0]}, {cores} cores")
+        print_version()
         context.exit()
 
 
-@click.group(cls=LazyGroup, context_settings={"help_option_names": ["-h", "--help"]})
+@click.group(cls=LazyGroup, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100})
 @click.option(  # for the help only: `main` takes it off the arguments, so that it holds while errors are reported too
     "-C", metavar="DIR", expose_value=False, help="Work as if started in DIR, with the clusters and runs there."
 )
@@ -161,10 +74,11 @@ def _print_version(context: click.Context, option: click.Parameter, wanted: bool
     "--version", is_flag=True, is_eager=True, expose_value=False, callback=_print_version, help="Show the version."
 )
 def cli() -> None:
-    """Capstan: a Kubernetes cluster of real processes that you can break on purpose.
+    """Capstan: a Kubernetes-shaped cluster that you break on purpose.
 
-    Begin with `up`, then `get nodes`, `isolate leader:store --for 5s` and `status`; `down --wipe` removes it all.
-    Most commands take --cluster for a cluster other than `dev`."""
+    \b
+    capstan survive manifests/    what takes your application down, and what mends it?
+    capstan up --ui               a cluster to break with a click"""
 
 
 JUDGING = frozenset({"survive", "run", "hunt", "replay", "check", "cap", "check-operator", "gym", "lab"})
@@ -178,8 +92,9 @@ def main(args: Sequence[str]) -> int:
     folder, args = split_folder(args)
     if folder is not None and not (os.path.isdir(folder) and os.access(folder, os.X_OK)):
         return _print_error(f"-C: {str(folder)!r} is not a folder that you can enter", 2)
+    folder = folder and folder.absolute()
     with nullcontext() if folder is None else chdir(folder), _sigterm_as_interrupt():
-        return _run(args)
+        return _run(args, folder)
 
 
 @contextmanager
@@ -208,19 +123,33 @@ def _on_sigterm(number: int, frame: object) -> None:
         raise KeyboardInterrupt
 
 
-def _run(args: Sequence[str]) -> int:
+def _dispatch(args: Sequence[str], folder: Path | None) -> object:
+    try:
+        if any(word.rpartition("=")[2].replace(".", "").isdecimal() for word in args):  # others spare the imports
+            from cluster._entrances.cli import bare_numbers, typed_line
+
+            for note in bare_numbers.notes(typed_line.read_line(cli, args)):
+                print(note, file=sys.stderr, flush=True)
+        return cli.main(args=list(args), prog_name="capstan", standalone_mode=False)
+    except (click.UsageError, UsageError, StatusError) as error:
+        from cluster._entrances.cli.mistakes.advice import advise
+
+        raise advise(error, cli, args, folder) from None
+
+
+def _run(args: Sequence[str], folder: Path | None) -> int:
     broken = 2 if args and args[0] in JUDGING else 1
     try:
-        result = cli.main(args=list(args), prog_name="capstan", standalone_mode=False)
+        result = _dispatch(args, folder)
         return result if isinstance(result, int) else 0
     except click.exceptions.Exit as stop:
         return stop.exit_code
     except click.ClickException as error:
         return _print_usage_error(error)
     except UsageError as error:
-        return _print_error(str(error), max(error.status, broken))
+        return _print_error(str(error) + _hints(error), max(error.status, broken))
     except StatusError as error:
-        return _print_error(_describe(error, "", args), broken)
+        return _print_error(_describe(error, "", args) + _hints(error), broken)
     except (KeyboardInterrupt, click.Abort):
         return INTERRUPTED
     except BrokenPipeError:
@@ -242,6 +171,10 @@ def _run(args: Sequence[str]) -> int:
         at = traceback.extract_tb(error.__traceback__)[-1]
         where = f"{os.path.basename(at.filename)}:{at.lineno}"
         return _print_error(f"a bug at {where}: {type(error).__name__}: {error}; CAPSTAN_TRACE=1 shows more", broken)
+
+
+def _hints(error: Exception) -> str:
+    return "".join(f"; {note}" for note in getattr(error, "__notes__", ()))
 
 
 def _first_undecodable(args: Sequence[str]) -> str:
@@ -268,7 +201,7 @@ def _describe(error: StatusError, doing: str, args: Sequence[str]) -> str:
 def _status_command(args: Sequence[str]) -> str:
     """Returns the command `status` for the cluster that the arguments name."""
     try:
-        return cluster_command(Path(".capstan", named_cluster(args)), "status")
+        return cluster_command(find_cluster(named_cluster(args)), "status")
     except OSError:  # the current folder was deleted
         return f"{program()} status"
 

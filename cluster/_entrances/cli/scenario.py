@@ -112,17 +112,27 @@ def check_command(paths: tuple[str, ...]) -> int:
                 validate(scenario, "sim" if "sim" in scenario.worlds else "proc")
         except FileError as error:
             wrong += 1
-            for problem in error.problems:
+            for problem in _of_other_sort(path) or error.problems:
                 print(problem, file=sys.stderr)
         except UsageError as error:
             wrong += 1
-            print(error, file=sys.stderr)
+            print(*_of_other_sort(path) or [error], file=sys.stderr)
         else:
             entries, checks = _count(len(scenario.timeline), "entry", "entries"), _count(len(scenario.checks), "check")
             print(f"{path}: {scenario.title}: {entries}, {checks}{' and a nemesis' if scenario.nemesis else ''}")
             for place, note in (*((path, note) for note in files.conversion_notes(scenario)), *notes(scenario)):
                 print(printable(f"{place}: note: {note}"))
     return 2 if wrong else 0
+
+
+def _of_other_sort(path: str) -> list[UsageError]:
+    """Returns the one problem of a file that is no scenario at all, such as a manifest."""
+    from cluster._entrances.cli.mistakes.answers import Answers
+    from cluster._entrances.cli.mistakes.wrong_files import wrong_file
+    from cluster._entrances.cli.typed_line import read_line
+
+    line = read_line(click.get_current_context().find_root().command, ["scenario", "check", "--", path])
+    return list(filter(None, [wrong_file(Answers(line, None))]))
 
 
 def _count(number: int, one: str, more: str = "") -> str:

@@ -146,6 +146,8 @@ AMOUNTS: Mapping[str, str] = {
     "majority": "the smallest number that is more than half",
 }
 
+_NODE_WORDS = ("node", "nodes", "no")
+_KIND_WORDS = ("deployment", "deploy", "statefulset", "daemonset", "service", "svc")
 _NAME = re.compile(r"[a-z0-9]([-a-z0-9.]*[a-z0-9])?", re.ASCII)
 _POD = re.compile(r"([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[a-z0-9]([-a-z0-9.]*[a-z0-9])?", re.ASCII)
 _ONE = r"[-a-zA-Z0-9_./]+=[-a-zA-Z0-9_.]*"
@@ -258,6 +260,8 @@ def _atom(word: str, written: str) -> TargetTerm:
         if word in ROLES and not ROLES[word].argument:
             return TargetTerm(word)
         return TargetTerm("name", _named(word))
+    if role in (*_NODE_WORDS, "machine", "host") and arg:
+        raise UsageError(f"unknown role {role!r} in {word!r}", remedy=f"write just {arg}")
     if role not in ROLES:
         near = difflib.get_close_matches(role, ROLES, n=1)
         forms = sorted({_form(name) for name in ROLES if ROLES[name].argument and name != "name"})
@@ -285,17 +289,42 @@ def _named(word: str) -> str:
         )
     kind, _, name = word.partition("/")
     remedy = _REMEDY
-    if _POD.fullmatch(name):  # as kubectl names an object
+    if "=" in word:
+        remedy = f"write pods:{word} for the pods with this label, or label:{word} for the nodes"
+    elif _NAME.fullmatch(word.lower()):
+        remedy = "names are in lower case"
+    elif kind in _NODE_WORDS and _NAME.fullmatch(name):
+        remedy = f"write just {name}"
+    elif _POD.fullmatch(name):  # as kubectl names an object
         labels = f"name pods by their labels, as pods:LABEL=VALUE (such as pods:app={name.rpartition('/')[2]})"
         remedy = f"write pod:{name}" if kind in ("pod", "pods", "po") else f"{labels}, or one as pod:[NAMESPACE/]NAME"
     raise UsageError(f"{word!r} is not a name of a host or machine", remedy=remedy)
 
 
 def or_pod(remedy: str, word: str, near: list[str]) -> str:
-    """Adds to the remedy for an unknown name how a pod is named, unless the word is nearly one of the names `near`."""
+    """Adds to the remedy for an unknown name how a pod is named, unless the word is nearly one of the names `near`.
+
+    A word that is evidently something other than a name gets a remedy of its own."""
+    if other := _other_meaning(word):
+        return other
     if difflib.get_close_matches(word, near, cutoff=0.75):
         return remedy
-    return f"{remedy} (for a pod write pod:{word}, for several pods:LABEL=VALUE)"
+    return f"{remedy} (for a pod write pod:{word}, for several pods:LABEL=VALUE, such as pods:app={word})"
+
+
+def _other_meaning(word: str) -> str:
+    component = "store" if word == "etcd" else word.removeprefix("kube-")
+    if word in ROLES and word != "name":
+        return f"{word} needs a colon and more, such as {ROLES[word].example}"
+    if word in _NODE_WORDS:
+        return "name a node by itself, such as worker-0"
+    if word in _KIND_WORDS:
+        return "name its pods by their labels, such as pods:app=web"
+    if component != word and component in COMPONENTS:
+        return f"it is called {component} here: write {component}-0 for one, or kind:{component} for all"
+    if re.fullmatch(r"[\d.]+(ms|s|m|h)", word):
+        return f"a duration follows --for, or `for:` in a scenario: --for {word}"
+    return "name a process by its host, such as store-0, and not by a number" if word.isdecimal() else ""
 
 
 def _argument(role: str, spec: Role, arg: str) -> str:

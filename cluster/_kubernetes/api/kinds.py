@@ -101,9 +101,10 @@ def lookup(word: str, words: Mapping[str, Kind] = _WORDS) -> Kind:
     found = words.get(word.lower())
     if found is not None:
         return found
-    near = difflib.get_close_matches(word.lower(), words, n=1)
+    near = difflib.get_close_matches(word.lower(), words, n=1, cutoff=0.75)
     known = dict.fromkeys(entry.plural for entry in words.values())
-    remedy = f"did you mean {near[0]!r}?" if near else "known: " + ", ".join(known)
+    as_name = f"if it is a name, put its kind before it, as in deployment/{word}; known: {', '.join(known)}"
+    remedy = f"did you mean {near[0]!r}?" if near else as_name
     raise UsageError(f"the server doesn't have a resource type {word!r}", place=word, remedy=remedy)
 
 

@@ -16,6 +16,9 @@ def generate(words: Sequence[str], *, image: str, replicas: int, literals: Seque
     """The object that the arguments describe. UsageError if they are incomplete."""
     if len(words) == 3 and words[0] == "secret" and words[1] == "generic":
         words = ("secret", words[2])
+    if len(words) > 2:
+        remedy = f"-f FILE, or one of {KNOWN} and a name; an image follows --image, and kubectl creates more kinds"
+        raise UsageError(f"cannot create {' '.join(words)!r}", place="create", remedy=remedy)
     if len(words) != 2:
         raise UsageError("what to create is missing", place="create", remedy=f"-f FILE, or one of {KNOWN} and a name")
     kind, name = words
@@ -33,7 +36,7 @@ def generate(words: Sequence[str], *, image: str, replicas: int, literals: Seque
 
 def _deployment(name: str, image: str, replicas: int) -> Object:
     if not image:
-        raise UsageError("--image is missing", place="create deployment")
+        raise UsageError("--image is missing", place="create deployment", remedy="such as --image=nginx")
     container = image.rpartition("/")[2].partition(":")[0].partition("@")[0]
     labels = {"app": name}
     return {

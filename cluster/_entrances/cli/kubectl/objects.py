@@ -220,6 +220,9 @@ async def create_command(
 # ── delete, label ────────────────────────────────────────────────────────────────────────────────────────────
 
 
+_WHICH_OBJECTS = "write a kind and a name, as in `pod web-0`, or a kind with -l SELECTOR or --all"
+
+
 @click.command("delete")
 @click.argument("words", nargs=-1, metavar="KIND [NAME...]")
 @file_option
@@ -250,7 +253,7 @@ async def delete_command(
         raise UsageError("a kind and -f cannot be mixed", place=" ".join(words))
     given = _to_delete(files) if files else []
     if not files and any(not name for _, name in split(words)) and not flags["labels"] and not flags["everything"]:
-        raise UsageError("names are missing", place="delete", remedy="a name, -l SELECTOR, or --all")
+        raise UsageError("names are missing", place="delete", remedy=_WHICH_OBJECTS)
     async with Session(cluster) as session:
         client = await session.client()
         if files:
@@ -360,7 +363,7 @@ async def label_command(words: tuple[str, ...], namespace: str, cluster: str, **
     if not changes or "" in changes:
         raise UsageError("no label is given", place="label", remedy="KEY=VALUE, or KEY- to remove it")
     if any(not name for _, name in split(rest)) and not flags["selector"] and not flags["everything"]:
-        raise UsageError("a name is missing", place="label", remedy="a name, -l SELECTOR, or --all")
+        raise UsageError("a name is missing", place="label", remedy=_WHICH_OBJECTS)
     async with Session(cluster) as session:
         client = await session.client()
         objects: list[tuple[Kind, Object]] = []

@@ -77,7 +77,7 @@ async def _named(client: Client, words: tuple[str, ...], kinds: tuple[str, ...])
             right = " or ".join(kinds).lower()
             raise UsageError(f"not possible for {target.kind.plural}", place=" ".join(words), remedy=f"{right}/NAME")
         if not target.name:
-            raise UsageError("a name is missing", place=" ".join(words))
+            raise UsageError("a name is missing", place=" ".join(words), remedy=f"write {target.kind.singular}/NAME")
     return found
 
 

@@ -1,0 +1,94 @@
+"""The names of all commands, and what the help says about each. It imports none of them."""
+
+from __future__ import annotations
+
+SECTIONS: dict[str, dict[str, tuple[str, str]]] = {
+    "Cluster": {
+        "up": ("lifecycle", "Start a cluster and wait until its nodes are Ready."),
+        "down": ("lifecycle", "Stop every process of a cluster; --wipe deletes its files too."),
+        "status": ("lifecycle", "Show machines, processes, faults and the store's leader."),
+        "ls": ("clusters", "List all clusters of your account, in whatever folder."),
+        "ui": ("ui", "See the cluster in a browser, and break it with a click."),
+        "doctor": ("doctor.command", "Say what is wrong with a cluster, and what mends it."),
+        "node": ("lifecycle", "Add a worker to the running cluster, or remove one."),
+        "federation": ("federation", "Run several clusters under one hub: up, status, join, leave, down."),
+        "tour": ("tour", "See it all at work: start, deploy, partition, failover, stop."),
+    },
+    "Objects, as with kubectl": {
+        "get": ("kubectl.get", "List objects: pods, nodes, deployments and any other kind."),
+        "describe": ("kubectl.get", "Print objects in detail, with their events."),
+        "apply": ("kubectl.objects", "Create or change objects from files."),
+        "create": ("kubectl.objects", "Create objects from files, or a deployment, namespace, configmap or secret."),
+        "delete": ("kubectl.objects", "Delete objects by file, name or label."),
+        "scale": ("kubectl.workloads", "Set the number of replicas."),
+        "label": ("kubectl.objects", "Set or remove labels."),
+        "placement": ("kubectl.placement", "Show why a pod is on its node, or on none."),
+        "top": ("kubectl.top", "Show the CPU and memory that nodes or pods use."),
+        "logs": ("kubectl.pods", "Print the log of a container."),
+        "exec": ("kubectl.pods", "Run a command in a container."),
+        "rollout": ("kubectl.workloads", "Manage rollouts: status, history, undo, pause, resume, restart."),
+    },
+    "Images and containers, as with docker": {
+        "image": ("image", "Load, pull, build and list images."),
+        "container": ("container", "run, ps, logs, exec, port, stats, rm: each container is a pod."),
+    },
+    "Faults": {
+        "kill": ("faults", "Kill processes or containers, until `restart` or `heal ID`."),
+        "pause": ("faults", "Stop processes or containers, until `resume` or `heal ID`."),
+        "resume": ("faults", "Let paused processes or containers go on."),
+        "restart": ("faults", "Start processes or containers again, with their disks."),
+        "poweroff": ("faults", "Cut the power of machines, until `poweron` or `heal ID`."),
+        "poweron": ("faults", "Start machines that are off."),
+        "partition": ("faults", 'Cut the links between groups: "master-0 | rest".'),
+        "isolate": ("faults", "Cut machines or hosts off from all others."),
+        "delay": ("faults", "Deliver messages later."),
+        "loss": ("faults", "Lose messages."),
+        "faults": ("faults", "List the faults in force, with what each has hit."),
+        "heal": ("faults", "End one fault by its ID, or all with --all."),
+        "strike": ("strike", "Carry out any action of scenarios, and undo it when it is over."),
+    },
+    "Traffic": {
+        "run-on": ("run_on", "Run a command of yours on a machine, so that its network faults hold for it."),
+        "trace": ("traffic", "Show the way of a connection: rule, endpoint, policies, faults."),
+        "policy": ("traffic", "Show what NetworkPolicies allow."),
+    },
+    "Experiments": {
+        "survive": ("survive", "Find out what takes your application down, and what mends it."),
+        "run": ("run", "Run a scenario, simulated or real, and check what happened."),
+        "hunt": ("hunt", "Search for random faults that break a promise."),
+        "replay": ("run", "Repeat a simulated run, and compare the two byte by byte."),
+        "scenario": ("scenario", "List, show, check and convert scenario files."),
+        "report": ("report", "Write the HTML page of a run, or of two runs side by side."),
+        "check": ("check", "Check a history or a recorded run; convert histories."),
+        "check-operator": ("check_operator", "See whether an operator of yours is safe on a stale cache."),
+        "cap": ("cap", "Partition a store, and see what each engine gives up: consistency or availability."),
+        "gym": ("gym", "Find and mend an incident whose cause is hidden."),
+        "failures": ("failures", "Compute what stops after each single and double loss, and what comes back."),
+        "zoo": ("zoo", "Test the checks themselves: do they find planted bugs?"),
+        "bench": ("bench", "Run benchmarks: boot, failover, links, sim, ..."),
+        "lab": ("lab", "A course that grades itself: start, check and grade labs."),
+    },
+    "Administration": {
+        "store": ("store.commands", "Manage the store: members, leader, backups, compaction, quota."),
+        "certs": ("certs", "Show and renew certificates."),
+        "secrets": ("secrets", "Manage the keys that encrypt Secrets in the store."),
+        "compile": ("compile", "Compile the cores of the store and the simulator, which makes them faster."),
+    },
+    "This program": {
+        "help": ("help", "Show the help of a command, or all commands with --all."),
+        "version": ("help", "Show the version."),
+        "completion": ("completion.command", "Print the script with which bash, zsh or fish completes commands."),
+    },
+}
+"""All commands by their section of `help --all`, each with its module and its line."""
+COMMANDS = {name: entry for section in SECTIONS.values() for name, entry in section.items()}
+FIRST_HELP = {
+    "Begin here": ("survive", "tour"),
+    "Run a cluster": ("up", "status", "ui", "ls", "doctor", "down"),
+    "Use it, as with kubectl": ("apply", "get", "logs"),
+    "Break it": ("kill", "poweroff", "isolate", "partition", "heal"),
+    "Test and learn": ("run", "hunt", "gym", "lab"),
+}
+"""The commands that `capstan --help` shows, in the order in which a newcomer wants them."""
+AS_KUBECTL = frozenset(SECTIONS["Objects, as with kubectl"]) - {"placement"}
+"""The commands that kubectl has too."""

@@ -1,0 +1,69 @@
+"""Asks a running cluster for names. A cluster that is missing, broken or slow gives none, and causes no message."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import threading
+from collections.abc import Awaitable, Callable
+from typing import TypeVar
+
+from cluster._base.errors import StatusError, UsageError
+from cluster._entrances.admin.objects.kinds import DEFINITION, api_kind, resolve
+from cluster._entrances.admin.session import Session, hides_faults
+from cluster._entrances.cli.typed_line import TypedLine
+from cluster._kubernetes.api.meta import Object
+from cluster._world.proc.world import by_fault, faults_in
+from cluster._world.wire import WireError
+
+T = TypeVar("T")
+PATIENCE = 2.0
+"""Seconds for which the shell may stand still. Clusters here are broken on purpose, so this limit is often reached."""
+
+
+def hosts(line: TypedLine) -> dict[str, str]:
+    """Returns each host with its machine."""
+
+    async def question(session: Session) -> dict[str, str]:
+        return {name: host["machine"] for name, host in (await session.world.call("hosts")).items()}
+
+    return _ask(line, question) or {}
+
+
+def fault_ids(line: TypedLine) -> list[str]:
+    async def question(session: Session) -> list[str]:
+        return [] if hides_faults(session.folder) else list(by_fault(faults_in(await session.world.status())))
+
+    return _ask(line, question) or []
+
+
+def objects(line: TypedLine, word: str) -> list[Object]:
+    """Returns the objects of the kind that `word` names, in the namespace of the line."""
+
+    async def question(session: Session) -> list[Object]:
+        client = await session.client()
+        kind = (await resolve(client, [word]))[0].kind
+        namespace = (["default", *line.values("--namespace")][-1] or "default") if kind.namespaced else ""
+        return list((await client.list(api_kind(kind), namespace))["items"])
+
+    return _ask(line, question) or []
+
+
+def custom_kinds(line: TypedLine) -> list[str]:
+    return [each["spec"]["names"]["plural"] for each in objects(line, DEFINITION)]
+
+
+def _ask(line: TypedLine, question: Callable[[Session], Awaitable[T]]) -> T | None:
+    async def ask() -> T:
+        async with asyncio.timeout(PATIENCE), Session(["dev", *line.values("--cluster")][-1], observer=True) as session:
+            return await question(session)
+
+    # Closing the connection to a supervisor that stands still can block too, where no timeout of asyncio reaches.
+    last_resort = threading.Timer(2 * PATIENCE, os._exit, (0,))
+    last_resort.start()
+    try:
+        return asyncio.run(ask())
+    except (UsageError, StatusError, OSError, WireError):
+        return None
+    finally:
+        last_resort.cancel()

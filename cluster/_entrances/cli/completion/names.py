@@ -1,0 +1,126 @@
+"""The names that completion offers. Each function imports what it needs, because every press of Tab pays for it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from cluster._base.state_search import visible_clusters
+from cluster._entrances.cli.typed_line import TypedLine
+
+
+def clusters(line: TypedLine, begun: str) -> Iterable[str]:
+    return sorted(folder.name for folder in visible_clusters())
+
+
+def scenarios(line: TypedLine, begun: str) -> Iterable[str]:
+    from cluster._experiments.scenario import files
+
+    return ["store", "cluster", "federation", *files.shelf()] if line.name == "hunt" else files.listed()
+
+
+def engines(line: TypedLine, begun: str) -> Iterable[str]:
+    from store.engines import ENGINES
+
+    return ENGINES
+
+
+def formats(line: TypedLine, begun: str) -> Iterable[str]:
+    of_objects = {"get": ("wide", "yaml", "name"), "apply": ("yaml", "name"), "create": ("yaml", "name")}
+    return ("json", *of_objects.get(line.name, ()))
+
+
+def generated(line: TypedLine, begun: str) -> Iterable[str]:
+    from cluster._entrances.cli.kubectl.generators import KNOWN
+
+    return () if line.arguments else KNOWN.split(", ")
+
+
+def hosts(line: TypedLine, begun: str) -> Iterable[str]:
+    from cluster._entrances.cli.completion import live
+
+    return live.hosts(line)
+
+
+def machines(line: TypedLine, begun: str) -> Iterable[str]:
+    from cluster._entrances.cli.completion import live
+
+    return live.hosts(line).values()
+
+
+def faults(line: TypedLine, begun: str) -> Iterable[str]:
+    from cluster._entrances.cli.completion import live
+
+    return live.fault_ids(line)
+
+
+def namespaces(line: TypedLine, begun: str) -> Iterable[str]:
+    return _names(line, "namespaces")
+
+
+def pods(line: TypedLine, begun: str) -> Iterable[str]:
+    return objects(line, begun) if "/" in begun else _names(line, "pods")
+
+
+def measured(line: TypedLine, begun: str) -> Iterable[str]:
+    return _names(line, line.arguments[0]) if line.arguments else ("nodes", "pods")
+
+
+def objects(line: TypedLine, begun: str) -> Iterator[str]:
+    """Completes KIND NAME... and KIND/NAME..."""
+    from cluster._entrances.cli.completion import live
+    from cluster._kubernetes.api.kinds import KINDS
+
+    given = line.arguments[line.name == "rollout" :]
+    kind, slash, _ = begun.partition("/")
+    if slash:
+        yield from (f"{kind}/{name}" for name in _names(line, kind))
+    elif given and "/" not in given[0]:
+        yield from _names(line, given[0])
+    elif line.name in ("scale", "rollout") or given:
+        from cluster._entrances.cli.kubectl.workloads import ROLLED, SCALABLE
+
+        fitting = {"scale": SCALABLE, "rollout": ROLLED}.get(line.name, KINDS)
+        yield from (f"{KINDS[each].singular}/" for each in fitting)
+    else:
+        yield from (each.plural for each in KINDS.values())
+        yield from live.custom_kinds(line)
+
+
+def _names(line: TypedLine, kind: str) -> list[str]:
+    from cluster._entrances.cli.completion import live
+
+    return [each["metadata"]["name"] for each in live.objects(line, kind)]
+
+
+def targets(line: TypedLine, begun: str) -> Iterator[str]:
+    from cluster._entrances.cli.completion import live
+    from cluster._experiments.scenario.target import ROLES
+
+    role, colon, _ = begun.partition(":")
+    if colon:
+        yield from (f"{role}:{each}" for each in (_role_arguments(line, role) if role in ROLES else ()))
+        return
+    for name, each in ROLES.items():
+        if name != "name" and (each.needs != "groups" or line.name == "partition"):
+            yield f"{name}:" if each.argument else name
+    found = live.hosts(line)
+    yield from found.values()
+    if line.name not in ("poweroff", "poweron"):  # a host has no power of its own
+        yield from found
+
+
+def _role_arguments(line: TypedLine, role: str) -> Iterable[str]:
+    from cluster._entrances.cli.completion import live
+    from cluster._experiments.scenario.target import ROLES
+
+    match ROLES[role].argument:
+        case "POD":
+            return _names(line, "pods")
+        case "NODE":
+            return _names(line, "nodes")
+        case "HOST":
+            return live.hosts(line)
+        case "KEY=VALUE":
+            labelled = live.objects(line, ROLES[role].needs)
+            return sorted(f"{k}={v}" for each in labelled for k, v in (each["metadata"].get("labels") or {}).items())
+    return ROLES[role].choices
