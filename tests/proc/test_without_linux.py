@@ -42,7 +42,6 @@ def capstan(line, folder):
         "up",
         "tour --world proc",
         "tour --keep",
-        "doctor",
         "get pods",
         "cap --world proc",
         "gym start",
@@ -63,6 +62,7 @@ def test_real_processes_are_refused(line, work):
     "line",
     [
         "up --help",
+        "doctor",
         "run minority-with-leader --world sim",
         "cap --engines raft --seconds 2",
         "failures scheduler --for 5s",
