@@ -28,12 +28,13 @@ from cluster._entrances.cli.tour_parts.stages import fetch
 from cluster._entrances.cli.tour_parts.steps import LABELS, take_steps
 from cluster._entrances.cli.tour_parts.watcher import Listener, ObjectWatcher
 from cluster._experiments.scenario.parse_context import MANIFESTS
+from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.topology import Placement
 from cluster._world.proc.launch import down
 from cluster._world.proc.platform import require_linux
 from cluster._world.sim import SimWorld
 
-__all__ = ["LABELS", "NAME", "Listener", "ObjectWatcher", "TourReport", "fetch", "tour_command"]
+__all__ = ["LABELS", "NAME", "Listener", "Object", "ObjectWatcher", "TourReport", "fetch", "tour_command"]
 """Earlier releases defined all of these here."""
 
 NAME = "tour"
