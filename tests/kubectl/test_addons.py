@@ -1,4 +1,4 @@
-"""The lessons of docs/reference/networking.md in a cluster with all add-ons, and a foreign watch under faults."""
+"""Runs docs/course/networking-lessons.md in a cluster with all add-ons, and a foreign watch under faults."""
 
 import json
 import queue

@@ -1,4 +1,4 @@
-"""docs/reference/images.md on a real cluster, and the built-in servers with their real clients."""
+"""Images and their lessons on a real cluster, and the built-in servers with their real clients."""
 
 import re
 import shlex
@@ -80,7 +80,8 @@ def server(kubectl, capstan):
 
 
 def test_the_page_shows_these_commands():
-    shown = re.findall("^    kubectl (.*?)(?:  +#.*)?$", (ROOT / "docs/reference/images.md").read_text(), re.M)
+    lessons = (ROOT / "docs/course/networking-lessons.md").read_text().partition("## A mistyped image\n")[2]
+    shown = re.findall("^kubectl (.*?)(?:  +#.*)?$", lessons, re.M)
     commands = iter(each.command for each in (*TYPO, *AUTOSCALING))
     assert shown
     assert all(command in commands for command in shown)

@@ -56,7 +56,8 @@ def kubectl(request, tmp_path):
 @pytest.mark.skipif(bool(support.unavailable()), reason="without containers its absolute paths are the machine's")
 @pytest.mark.parametrize("kubectl", ["--workers 2 --runtime container"], indirect=True)
 def test_the_walk_through_of_the_documentation(kubectl):
-    shown = re.findall("^    kubectl (.*?)(?:  +#.*)?$", (ROOT / "docs/reference/volumes.md").read_text(), re.M)
+    lesson = (ROOT / "docs/course/networking-lessons.md").read_text().partition("## Volumes\n")[2].partition("\n## ")[0]
+    shown = re.findall("^kubectl (.*?)(?:  +#.*)?$", lesson, re.M)
     commands = iter(each.command for each in WALK_THROUGH)
     assert len(shown) > 5
     assert all(command in commands for command in shown), "each must be one of the rows, in this order"

@@ -379,9 +379,8 @@ def test_the_lesson_shows_what_the_manual_says(cluster):
         return {" ".join(re.sub(r"\d+", "N", line).split()) for line in text.splitlines()}
 
     lesson = ROOT / "scenarios/manifests/lesson-pod-network.yaml"
-    steps = re.findall(
-        r"^    \$ \w+ (.*)\n((?:    [^$].*\n)+)", (ROOT / "docs/reference/pod-network.md").read_text(), re.M
-    )
+    page = (ROOT / "docs/course/networking-lessons.md").read_text()
+    steps = re.findall(r"^\$ \w+ (.*)\n((?:[^$`].*\n)+)", page, re.M)
     assert len(steps) == 5
     cluster.run("apply", "-f", lesson)
     try:

@@ -36,13 +36,33 @@ def write(name, *objects):
     Path(name).write_text(objects[0] if isinstance(objects[0], str) else yaml.safe_dump_all(objects))
 
 
-def test_the_example_of_the_manual_prints_what_it_shows_and_writes_its_files(capsys):
-    command, _, shown = PAGE.partition("```console\n")[2].partition("```")[0].partition("\n")
+RECREATE = """\
+...
+                   portal
+a pod is deleted   unharmed
+a rollout          degraded, 100% for ...
+
+1. The strategy Recreate of Deployment portal stops all old pods before a new one is ready.
+   Where:  scenarios/survive/recreate/flawed.yaml:..., Deployment portal, spec.strategy.type
+   Harm:   When there is a rollout of portal, portal: degraded, 100% for ...
+   Repeat: ... run .capstan/runs/survive/rollout-portal.yaml
+   Mend:   Use a rolling update that starts each new pod first. Two versions then run side by side for a while.
+   Patch:  .capstan/runs/survive/portal-recreate.patch.yaml
+   Proof:  The patch helped: when there is a rollout of portal, portal went from "degraded, 100% for ...
+...
+DEGRADED  No Service went down; portal was harmed under 1 of the 2 faults tried. 1 cause was found, and its patch
+          helped.
+...
+"""
+
+
+def test_one_flaw_is_printed_with_its_cause_and_proof_and_written_into_files(capsys):
+    command = "survive scenarios/survive/recreate/flawed.yaml --world sim --faults delete,rollout"
     shutil.copytree(SHIPPED / "recreate", "scenarios/survive/recreate")
     before = Path("scenarios/survive/recreate/flawed.yaml").read_bytes()
-    assert main(command.split()[2:]) == 0
+    assert main(command.split()) == 0
     printed, progress = capsys.readouterr()
-    assert re.fullmatch(".*".join(map(re.escape, shown.split("..."))), printed, re.DOTALL), printed
+    assert re.fullmatch(".*".join(map(re.escape, RECREATE.split("..."))), printed, re.DOTALL), printed
     assert "there is a rollout of portal: portal degraded" in progress
     assert Path("scenarios/survive/recreate/flawed.yaml").read_bytes() == before
     answer = Path(".capstan/runs/survive")
