@@ -98,10 +98,8 @@ def test_a_build_fetches_the_compiler_only_if_it_compiles(cores, wanted, tmp_pat
     project = tomllib.loads((compiled.ROOT / "pyproject.toml").read_text())
     assert [name for name in project["build-system"]["requires"] if "mypy" in name] == []
     assert compiled.COMPILER[0] in project["project"]["optional-dependencies"]["dev"]
-    (tmp_path / "cluster/_base/compiled").mkdir(parents=True)
-    for name in ("setup.py", "cluster/_base/compiled/__init__.py"):
-        shutil.copy(compiled.ROOT / name, tmp_path / name)
-    ask = "from setuptools import build_meta; print(build_meta.get_requires_for_build_wheel())"
+    (tmp_path / "pyproject.toml").write_text('[project]\nname = "empty"\nversion = "1"\n')
+    ask = f"import {project['build-system']['build-backend']} as b; print(b.get_requires_for_build_wheel())"
     assert python("-c", ask, cwd=tmp_path, cores=cores).splitlines()[-1] == str(list(wanted))
 
 
