@@ -151,7 +151,8 @@ class FaultRegistry:
             self.rules.install(rule)
             self._event_log.add("fault", {"rule": to_data(rule)})
             if rule.expires:
-                asyncio.get_running_loop().call_later(max(0.0, rule.expires - self._time()), self._expire)
+                left = max(0.0, rule.expires - self._time())
+                asyncio.get_running_loop().call_later(left, self._expire, rule.expires)
         return {"ids": [rule.id for rule in built], "silent": await self._broadcaster.send(self._message())}
 
     async def unite(self, id: str, parts: Collection[str]) -> None:
@@ -201,8 +202,9 @@ class FaultRegistry:
     def data(self) -> list[Message]:
         return [to_data(rule) for rule in self.rules.rules]
 
-    def _expire(self) -> None:
-        removed = self.rules.expire(self._time())
+    def _expire(self, due: float) -> None:
+        # A timer can fire up to a millisecond early by the world's clock, and no later one would remove the rule.
+        removed = self.rules.expire(max(due, self._time()))
         for rule in removed:
             self._event_log.add("expire", {"rule": rule.id})
         if removed:
