@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from cluster._base.errors import UsageError
+from cluster._base.program import install_command
 from cluster._experiments.campaign.job import Job, Task, TaskResult, TaskRunner
 from cluster._experiments.campaign.pool import Event, LostTask
 from cluster._experiments.execution.source import source as source  # workers are asked for it by this name
@@ -83,7 +84,7 @@ def connect(where: str, version: str) -> Any:
     try:
         distributed: Any = importlib.import_module("distributed")
     except ImportError:
-        raise UsageError("Dask is not installed here", place="--dask", remedy="pip install 'capstan[dask]'") from None
+        raise UsageError("Dask is not installed here", place="--dask", remedy=install_command(["dask"])) from None
     try:
         client = distributed.Client(address, timeout=CONNECT, set_as_default=False)
     except OSError as error:
