@@ -83,7 +83,7 @@ def format_duration(seconds: float) -> str:
             continue
         count = round(seconds / SECONDS[unit])
         if count and count * SECONDS[unit] == seconds and parse_duration(f"{count}{unit}", signed=True) == seconds:
-            return f"{count}{unit}"
+            return min(f"{count}{unit}", f"{format_number(seconds)}s", key=len) if unit == "us" else f"{count}{unit}"
     return format_number(seconds) + ("s" if seconds else "")
 
 

@@ -92,6 +92,12 @@ def test_one_kubeconfig_reaches_the_hub_and_each_member_in_its_own_subnet(shell)
         assert shell.control("hosts")[f"{name}.kubelet-0"]["ip"] == f"127.{subnets[name]}.1.1"
 
 
+def test_a_container_on_the_hub_is_refused_with_the_members_that_could_run_it(shell):
+    assert "the hub runs no pods; --cluster with one of its members: east, west" in shell.run(
+        "container", "run", "-d", "nginx", status=2
+    )
+
+
 def test_commands_act_on_a_member_under_its_own_names(shell, east):
     assert east.run("exec", "deploy/web", "--", "hostname").startswith("web-")
     assert east.run("kill", "scheduler-0") == "scheduler-0 killed\n"

@@ -76,6 +76,9 @@ async def run_command(session: Session, **flags: Any) -> int:
     if flags["dry_run"]:
         print("---\n".join(map(out.to_yaml, (pod, *services))), end="")
         return 0
+    if session.spec.federation is not None:
+        members = ", ".join(session.spec.federation.members)
+        raise UsageError("the hub runs no pods", remedy=f"--cluster with one of its members: {members}")
     client = await session.client()
     pod, keep = await client.create(pod), False
     try:

@@ -18,7 +18,7 @@ _BY_KIND = {
     "PersistentVolumeClaim": ("one-writer-per-volume",),
     "Job": ("job-pods-counted-once",),
     "CronJob": ("cronjob-runs-once",),
-    "Deployment": ("replicas-reached", "ready-again"),
+    "Deployment": ("replicas-reached",),
 }
 """The checks that fit an application with objects of these kinds."""
 _SUBJECTS = {"application": "your application", "cluster": "the cluster", "store": "Capstan's store"}

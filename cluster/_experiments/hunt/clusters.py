@@ -440,7 +440,7 @@ def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
     return checks
 
 
-def _runs_without_probes(workload: Entry) -> bool:
+def _runs_without_probes(workload: Mapping[str, Any]) -> bool:
     return not any("readinessProbe" in each or "startupProbe" in each for each in edits.containers(workload))
 
 

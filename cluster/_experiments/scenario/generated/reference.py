@@ -263,11 +263,12 @@ def application_checks(known: ListedChecks) -> str:
     )
 
 
-def checks(known: ListedChecks, section: str) -> str:
+def checks(known: ListedChecks, section: str = "") -> str:
+    """Returns the table of the checks of one section, or of all checks."""
     rows = [
         [_code(name), check.doc, _cell(_options(check, "cluster", "workload")) if section == "data" else _names(check)]
         for name, check in known.items()
-        if _section_of(name, check) == section
+        if section in ("", _section_of(name, check))
     ]
     return _table(["check", "what must hold", "options"], rows)
 
@@ -280,10 +281,10 @@ def _names(check: ListedCheck) -> str:
 def tables(known: ListedChecks) -> dict[str, Callable[[], str]]:
     """Returns the function that writes each table, by the name in its mark."""
     sections = {f"{name}-checks": partial(checks, known, name) for name in ("data", "store", "cluster", "federation")}
-    return {**_TABLES, "application-checks": partial(application_checks, known), **sections}
+    return {**TABLES, "application-checks": partial(application_checks, known), **sections}
 
 
-_TABLES: Mapping[str, Callable[[], str]] = {
+TABLES: Mapping[str, Callable[[], str]] = {
     "top": lambda: _fields(TOP),
     "cluster": lambda: _fields(CLUSTER),
     "member": lambda: _fields(MEMBER),

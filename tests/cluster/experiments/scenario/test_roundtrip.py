@@ -50,6 +50,10 @@ def test_writing_twice_writes_the_same(scenario: Scenario) -> None:
     assert writer.dump(read(text, "f.yaml")) == text
 
 
+def test_a_duration_is_written_as_people_write_it() -> None:
+    assert [units.format_duration(seconds) for seconds in (5.6, 0.25, 0.0005)] == ["5.6s", "250ms", "500us"]
+
+
 @given(SECONDS, SHARES, st.one_of(st.integers(1, 10**12).map(float), st.floats(1e-3, 1e9, allow_nan=False)))
 def test_values_are_read_as_they_were_written(seconds: float, share: float, size: float) -> None:
     assert units.parse_duration(units.format_duration(seconds)) == seconds
