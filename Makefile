@@ -49,7 +49,7 @@ soak: SEEDS = 10
 soak: MORE = --seeds $(SEEDS)
 soak: core-types plain pure proc mutants differential
 
-# Every mechanical change of every lab's reference (docs/course/teachers.md).
+# Every mechanical change of every lab's reference (docs/course/writing-a-lab.md).
 mutants: bytecode
 	$(BIN)/python launch.py lab verify --mutants-only
 
@@ -110,7 +110,7 @@ bytecode: $(VENV)/.product
 	@$(BIN)/python -m compileall -q launch.py bench capstan cluster nodes store
 
 # raftos names exact versions of 2016 that would overwrite msgpack, so it comes without them; its setup script needs
-# a setuptools that still has pkg_resources (docs/course/raftos.md).
+# a setuptools that still has pkg_resources (docs/course/cap.md).
 $(VENV)/.product: pyproject.toml
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null || { \
 		echo "error: Capstan needs Python 3.11 or later, and $(PYTHON) is $$($(PYTHON) --version 2>/dev/null || echo missing)." >&2; \

@@ -1,4 +1,4 @@
-"""Capstan's Python API: a Kubernetes cluster that a script, a notebook or a test can break (docs/reference/python.md).
+"""Capstan's Python API: a cluster that a script, a notebook or a test can break (docs/reference/python.md).
 
     with capstan.Cluster.up(masters=3, workers=2) as cluster:
         cluster.apply("web.yaml")

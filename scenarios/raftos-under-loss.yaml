@@ -27,5 +27,5 @@ timeline:
 checks:
 - linearizable: {model: register}
   expect: violated
-  because: acknowledged is not committed, and a late message cuts the log (docs/course/raftos.md)
+  because: acknowledged is not committed, and a late message cuts the log (docs/course/cap.md)
 - faults-hit

@@ -1,16 +1,22 @@
 """The manual: pages that are made from the program are in step with it, and links and file names lead somewhere."""
 
+import json
 import re
+import shutil
+import subprocess  # noqa: TID251
+import sys
 from pathlib import Path
 
+import click
 import pytest
 
-from cluster._entrances.cli.main import main
+from cluster._entrances.admin.option_names import shown_names
+from cluster._entrances.cli.main import cli, main
 from cluster._entrances.cli.reference import page
-from tests.differential import known
 
 ROOT = Path(__file__).resolve().parents[1]
-PAGES = sorted([ROOT / "README.md", *(ROOT / "docs").rglob("*.md")])
+DOCS = ROOT / "docs"
+PAGES = sorted([ROOT / "README.md", *DOCS.rglob("*.md")])
 README = (ROOT / "README.md").read_text()
 LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)]*))?\)")
 FILE = re.compile(r"`((?:cluster|nodes|store|tests|scenarios|docs|bench)/[\w./-]*\w)`")
@@ -22,15 +28,6 @@ def test_the_command_reference_is_in_step(rewrite):
     if rewrite:
         file.write_text(page())
     assert file.read_text() == page(), "pytest --rewrite tests/test_docs.py"
-
-
-def test_the_table_of_differences_is_in_step(rewrite):
-    file = ROOT / "docs/reference/kubernetes.md"
-    between = r"(?<=<!-- differences -->\n\n).*(?=\n\n<!-- end of differences -->)"
-    text, count = re.subn(between, lambda _: known.table(), file.read_text(), flags=re.DOTALL)
-    if rewrite:
-        file.write_text(text)
-    assert (count, file.read_text()) == (1, text), "edit known.yaml, then pytest --rewrite tests/test_docs.py"
 
 
 def anchors(file):
@@ -61,26 +58,71 @@ def test_a_missing_page_or_heading_is_found(tmp_path):
     assert broken_links(file) == ["#code", "b.md#"]
 
 
-def test_the_readme_links_to_every_page():
-    linked = {ROOT / path for path, _ in LINK.findall(README)}
-    assert [file.name for file in PAGES if file not in linked] == ["README.md"]
+def test_the_indexes_link_to_every_page():
+    linked = {index.parent / path for index in DOCS.rglob("README.md") for path, _ in LINK.findall(index.read_text())}
+    assert [file for file in PAGES if file not in linked] == [ROOT / "README.md", DOCS / "README.md"]
 
 
-def test_the_picture_is_small():
-    assert (ROOT / "docs/start/live-page.png").stat().st_size < 200_000
+def test_the_manual_has_five_folders_and_its_first_two_fit_into_an_evening():
+    """Two hours of reading, at 150 words a minute."""
+    assert {file.parent.name for file in PAGES[2:]} == {"start", "guides", "course", "reference", "contributing"}
+    assert sum(len(file.read_text().split()) for file in PAGES if file.parent.name in ("start", "guides")) < 18_000
 
 
-def test_the_scenario_of_the_readme_prints_what_the_readme_shows(tmp_path, monkeypatch, capsys):
-    """In the README, `...` stands for any text."""
-    scenario, console = (README.partition(f"```{kind}\n")[2].partition("```")[0] for kind in ("yaml", "console"))
-    command, _, shown = console.partition("\n")
-    words = command.split()[2:]
+def test_pictures_are_small_and_shown():
+    shown = {(file.parent / path).resolve() for file in PAGES for path, _ in LINK.findall(file.read_text())}
+    assert [file for file in DOCS.rglob("*.png") if file not in shown or file.stat().st_size > 200_000] == []
+
+
+def test_the_site_builds_with_every_page_link_and_a_search(tmp_path):
+    pytest.importorskip("mkdocs")
+    command = [sys.executable, "-m", "mkdocs", "build", "--strict", "--site-dir", tmp_path]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    found = json.loads((tmp_path / "search/search_index.json").read_text())["docs"]
+    assert len({entry["location"].partition("#")[0] for entry in found}) == len(PAGES) - 1
+    assert not re.search(r"<(script|link)[^>]+//", (tmp_path / "index.html").read_text()), "it loads from elsewhere"
+
+
+def command_lines(text):
+    """Yields the words after `capstan` of each command in a page, up to where the shell or another program goes on."""
+    for found in re.finditer(r"(?:^ *(?:\$ )?|`)capstan ((?:'[^'\n]*'|\"[^\"\n]*\"|[^`\n])*)", text, re.MULTILINE):
+        line = re.sub(r"'[^']*'|\"[^\"]*\"", "TEXT", found[1])
+        yield re.split(r"  | # | -- | \\?\| |;| && | > ", line)[0].split()
+
+
+def unknown_words(words):
+    """Returns the command or the options that today's help does not show."""
+    command, words = cli, words[2:] if words[:1] == ["-C"] else list(words)
+    while isinstance(command, click.Group) and words and re.fullmatch(r"[a-z][a-z-]*", words[0]):
+        command = command.get_command(click.Context(command), name := words.pop(0))
+        if command is None:
+            return [name]
+    if command.name == "gym":  # without a command, it means `start`
+        command = command.get_command(click.Context(command), "start")
+    known = {name for each in command.params if isinstance(each, click.Option) for name in shown_names(each)}
+    options = (re.match(r"\[?(--[a-z][a-z0-9-]*|-[a-zA-Z](?!\w))", word) for word in words)
+    return [found[1] for found in options if found and found[1] not in (*known, "--help", "-h")]
+
+
+@pytest.mark.parametrize("file", PAGES, ids=lambda file: file.relative_to(ROOT).as_posix())
+def test_commands_and_options_are_those_of_the_help(file):
+    assert [words for words in command_lines(file.read_text()) if unknown_words(words)] == []
+
+
+def test_a_wrong_command_or_a_hidden_option_is_found():
+    page = "$ capstan up --name a --workers 2\nRun `capstan store stats` or `capstan exec p -- ls --all`, then --no."
+    assert [unknown_words(words) for words in command_lines(page)] == [["--name"], ["stats"], []]
+
+
+def test_survive_prints_what_the_readme_shows(tmp_path, monkeypatch, capsys):
+    """In the README, `...` stands for any text, and the terminal decides where lines break."""
+    command, _, shown = README.partition("```console\n")[2].partition("```")[0].partition("\n")
+    shutil.copytree(ROOT / "scenarios/shop", tmp_path / "scenarios/shop")
     monkeypatch.chdir(tmp_path)
-    Path(words[1]).write_text(scenario)
-    assert len(scenario.splitlines()) == 10
-    assert main(words) == 0
-    printed = capsys.readouterr().out
-    assert re.fullmatch(".*".join(map(re.escape, shown.split("..."))), printed, re.DOTALL), printed
+    assert main(command.split()[2:]) == 1
+    printed, parts = " ".join(capsys.readouterr().out.split()), " ".join(shown.split()).split("...")
+    assert re.fullmatch(".*".join(re.escape(part.strip()) for part in parts), printed), printed
 
 
 def test_pages_and_headings_that_messages_and_comments_name_exist():

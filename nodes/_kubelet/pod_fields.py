@@ -1,7 +1,7 @@
 """Every field of a pod, and what the runtimes do about it, so that none is accepted and ignored in silence.
 
 A field is in `DONE`, in `REFUSED` or in a row of `GAPS`. A test holds these tables against the API's schema, against
-the remarks of `explain`, and against the table in docs/reference/kubernetes.md.
+the remarks of `explain`, and against the table in docs/reference/pod-fields.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Storage engines. An engine consists of the component that each store member runs, and a client for it.
 
-The cluster's spec names the engine. docs/reference/engines.md compares what they guarantee.
+The cluster's spec names the engine. docs/course/cap.md compares what they guarantee.
 """
 
 from __future__ import annotations
@@ -239,14 +239,14 @@ class EtcdEngine:
 @dataclass(frozen=True, slots=True)
 class RaftosEngine(SelfMaintained):
     """The PyPI package raftos with its algorithm unchanged, as an object of study. It guarantees very little
-    (docs/course/raftos.md)."""
+    (docs/course/cap.md)."""
 
     name: str = "raftos"
     target: str = "store.engines.raftos.member:run"
     promises: frozenset[str] = frozenset({"shared"})
     warning: str = (
         "engine raftos is for experiments only: it answers only one of several concurrent writes, may accept none "
-        "after a failover, and loses acknowledged writes (docs/reference/engines.md)"
+        "after a failover, and loses acknowledged writes (docs/course/cap.md)"
     )
     profile: str = "kubernetes"
 

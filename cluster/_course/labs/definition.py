@@ -55,7 +55,7 @@ class WrongSolution:
 
 @dataclass(frozen=True)
 class Lab:
-    """docs/course/teachers.md explains the fields."""
+    """docs/reference/labs.md explains the fields."""
 
     folder: Path
     title: str

@@ -58,7 +58,7 @@ def timeline_of(settings: Settings) -> tuple[Step, ...]:
 def require_true_clocks(steps: tuple[Step, ...]) -> None:
     for step in walk_steps(steps):
         if ACTIONS[step.action].group == "clock":
-            remedy = "clock faults need nodes that take turns (docs/course/any-language.md)"
+            remedy = "clock faults need nodes that take turns (docs/reference/maelstrom.md#turns)"
             raise UsageError("these nodes read the machine's clock", place=step.place, remedy=remedy)
 
 

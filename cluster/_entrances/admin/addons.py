@@ -50,5 +50,5 @@ def upstream_of(spec: ClusterSpec) -> str:
 async def install_dns(client: Client, spec: ClusterSpec) -> None:
     await install_or_warn(client, kube_dns.NAME, kube_dns.objects(spec, upstream_of(spec)))
     if why := seccomp.unavailable():
-        remedy = "use $NAME_SERVICE_HOST, or see docs/reference/dns.md"
+        remedy = "use $NAME_SERVICE_HOST, or see docs/reference/containers.md#without-namespaces-the-runtime-process"
         notice(f"warning: in pods only nslookup finds the cluster's names: {why}; {remedy}")

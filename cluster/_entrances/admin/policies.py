@@ -8,7 +8,7 @@ from cluster._world.proc.layout import Layout
 from cluster._world.proc.network import client as data_path
 
 NOT_ENFORCED = "NetworkPolicies are not enforced on connections that pods open"
-REMEDY = 'docs/reference/faults.md says under "What is reached" what a machine needs for that'
+REMEDY = "docs/reference/faults.md#what-is-reached says what a machine needs for that"
 
 
 async def why_not_enforced(where: Path) -> list[str]:

@@ -56,7 +56,7 @@ from store.engines import engine
 OURS = ("raft", "eventual", "raftos")
 """Engines whose members can be started for a comparison."""
 SECONDS = 10.0
-"""Duration of the partition: long enough for most elections of raftos (docs/course/raftos.md)."""
+"""Duration of the partition: long enough for most elections of raftos (docs/course/cap.md)."""
 MARKS = 50
 """Operations of one client during the partition: so many marks can be distinguished on a line of the report."""
 

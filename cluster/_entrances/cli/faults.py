@@ -51,7 +51,7 @@ from cluster._world.proc.world import by_fault, faults_in
 from cluster._world.ruleset import Count, is_traffic
 
 TARGETS = """
-A TARGET is one of these, as in scenario files (docs/reference/scenarios.md has all roles):
+A TARGET is one of these, as in scenario files (docs/reference/targets.md has all roles):
 
 \b
 store-1, worker-2              a host, which is one process; a machine with all its hosts

@@ -77,7 +77,7 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
     scenario (docs/reference/campaigns.md).
 
     With --client, or if the scenario has a client or a fault model, it breaks your own system on real containers
-    (docs/reference/hunting.md).
+    (docs/reference/campaigns.md#hunts-on-real-containers).
 
     Exit status: 0 nothing was found, 1 something was or a Service was down, 2 unknown, 130 Ctrl-C."""
     if flags["resume"]:

@@ -135,7 +135,7 @@ def _no_effect(context: click.Context, option: click.Parameter, value: Any) -> N
 @click.option(
     "--turns/--no-turns",
     default=True,
-    help="Offer the nodes to run on virtual time (docs/course/any-language.md).  [default: on]",
+    help="Offer the nodes to run on virtual time (docs/reference/maelstrom.md#turns).  [default: on]",
 )
 @click.option(
     "--twice/--once", default=True, help="On virtual time, run each seed twice and compare the runs.  [default: twice]"

@@ -64,7 +64,11 @@ def run_on_command(machine: str, argv: tuple[str, ...], cluster: str, cluster_dn
         remedy = f"one of {', '.join(seen_from(viewer, each) for each in addresses)}"
         raise UsageError(f"no machine {given!r} is on", place="MACHINE", remedy=remedy)
     if why := seccomp.unavailable():
-        raise UsageError(f"faults cannot reach a command here: {why}", remedy="see docs/reference/faults.md", status=1)
+        raise UsageError(
+            f"faults cannot reach a command here: {why}",
+            remedy="see docs/reference/faults.md#what-is-reached",
+            status=1,
+        )
     adopt_orphans()
     env, ip = {**os.environ, **resolver, "KUBECONFIG": str(layout.root / "kubeconfig")}, addresses[machine]
     env[command_client.VARIABLE] = command_client.OFF  # a command server would not be on that machine

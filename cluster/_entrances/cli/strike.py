@@ -65,7 +65,7 @@ async def strike_command(text: str, lasting: str, seed: int | None, cluster: str
 
     As soon as a fault is in force, a line says so, with the ID for `heal`.
 
-    With an ENTRY, --help shows the fields of its action; docs/reference/scenarios.md lists all actions. An `await`
+    With an ENTRY, --help shows the fields of its action; docs/reference/actions.md lists all actions. An `await`
     waits until a condition holds; the exit status is 0 if it did, 1 if it did not, 2 if that is unknown."""
     async with opened(cluster) as running:
         scenario = await running.read(text, lasting, "--for")

@@ -145,7 +145,7 @@ def _next_steps() -> str:
     ways = [
         ["Break a cluster", f"{program()} {breaking}", "docs/start/getting-started.md"],
         ["Test your application", f"{program()} survive YOUR-MANIFESTS", "docs/start/tutorial.md"],
-        ["Teach or learn", f"{program()} cap", "docs/course/cap.md"],
+        ["Teach or learn", f"{program()} cap", "docs/course/README.md"],
     ]
     return "\n".join(
         [

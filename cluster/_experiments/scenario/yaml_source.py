@@ -155,7 +155,7 @@ def compose(text: str, file: str) -> YamlPart:
     parts = compose_all(text, file)
     if not parts:
         raise UsageError(
-            "an empty file", place=file, remedy=f"see docs/reference/scenarios.md, or `{program()} scenario show`"
+            "an empty file", place=file, remedy=f"see docs/guides/scenarios.md, or `{program()} scenario show`"
         )
     if len(parts) > 1:
         raise UsageError("a second document", place=parts[1].place, remedy="a scenario is one document: remove the ---")

@@ -27,5 +27,5 @@ def check_programs(names: Iterable[str]) -> None:
     for name in dict.fromkeys(names):
         find_program(name)
         if why := seccomp.unavailable():
-            remedy = "see what intercepting traffic needs in docs/reference/faults.md"
+            remedy = "see what intercepting traffic needs in docs/reference/faults.md#what-is-reached"
             raise UsageError(f"{name} cannot be a host, as faults would miss it: {why}", remedy=remedy, status=1)

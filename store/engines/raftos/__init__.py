@@ -1,6 +1,6 @@
 """Engine `raftos`: the PyPI package raftos 0.2.6 with its algorithm unchanged, on the cluster's bus and disks.
 
-It is an object of study. docs/course/raftos.md lists its errors, with a scenario for each.
+It is an object of study. docs/course/cap.md lists its errors.
 
     loader                      imports a separate copy of the package for each boot of a member, and adapts it
     files                       replaces `open` in its storage

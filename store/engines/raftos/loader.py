@@ -3,7 +3,7 @@
 The package keeps leader, configuration and event loop in module and class attributes, which members in one process
 would share. Its algorithm is unchanged: no method of its states or its log is replaced.
 
-Replaced parts, with the reasons (docs/course/raftos.md):
+Replaced parts, with the reasons:
 
     cryptors.default_cryptor   no encryption: Fernet uses the system's clock and random numbers, and the bus encrypts
     serializers                msgpack 1.0 has removed `unpackb(encoding=...)`, and rejects the line feed after each

@@ -140,7 +140,7 @@ class Tale:
     async def _story(self, world: SimWorld) -> None:
         start(world, self.count, self._listen, writeback=1.0)
         members = names(self.count)
-        # A wire that is full drops: without one a storm of messages (docs/course/raftos.md) would take all our time.
+        # A wire that is full drops: without one a storm of messages (docs/course/cap.md) would take all our time.
         await world.fault(Bandwidth(src=members, dst=members, bytes_per_second=10_000.0, queue_seconds=0.2, id="wire"))
         judge = await seat(world, "judge", self.count, timeout=5.0)
         await leader(judge)

@@ -1,5 +1,5 @@
 """The engine `raftos` in the simulator: what it does keep, and which promises of a store the published raftos 0.2.6
-breaks. Those tests are named for the promise and assert that it is broken (docs/course/raftos.md has the list)."""
+breaks. Those tests are named for the promise and assert that it is broken (docs/course/cap.md has the list)."""
 
 from __future__ import annotations
 

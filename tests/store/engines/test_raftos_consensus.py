@@ -1,7 +1,7 @@
 """Promises of Raft that the published raftos 0.2.6 breaks, each shown message by message on its untouched algorithm.
 
 Each test is named for the promise and asserts that it is broken: should a release of raftos keep it, the test fails
-and docs/course/raftos.md must change.
+and docs/course/cap.md must change.
 """
 
 from __future__ import annotations

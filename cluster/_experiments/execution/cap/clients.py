@@ -22,7 +22,7 @@ TIMEOUT = 0.6
 """Timeout of a client's request, in seconds: longer than an election, shorter than the partition."""
 TIMING = PROFILES["fast"]
 LEADER_TIMEOUT = 60.0
-"""Seconds until the store must have a leader: raftos takes up to 29 s (docs/course/raftos.md)."""
+"""Seconds until the store must have a leader: raftos takes up to 29 s (docs/course/cap.md)."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -32,7 +32,7 @@ SECONDS = 3.0
 """How long clients read and write."""
 ENGINE_SECONDS = {"raftos": 1.5}
 """Shorter for raftos: after two seconds with a delay of 10 ms, its members truncate their logs and send them again with
-every heartbeat, and that would be measured instead (docs/course/raftos.md)."""
+every heartbeat, and that would be measured instead (docs/course/cap.md)."""
 
 
 class LatencyRun(NamedTuple):

@@ -104,4 +104,4 @@ def _check_own_client(workload: Workload, scenario: Scenario, world: str) -> Non
 
     if workload.client.pod is None and (why := seccomp.unavailable()):
         text = f"names and faults cannot reach a client on a machine here: {why}"
-        raise UsageError(text, place=workload.place, remedy="see docs/reference/faults.md")
+        raise UsageError(text, place=workload.place, remedy="see docs/reference/faults.md#what-is-reached")

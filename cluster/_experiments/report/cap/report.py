@@ -14,7 +14,7 @@ AVAILABLE_ENGINES = ("eventual",)
 EXTERNAL_ENGINES = ("etcd",)
 """Engines that run as external processes: faults cannot cut the links between their members."""
 UNJUDGED_ENGINES = ("raftos",)
-"""Engines that promise nothing: the report shows what they do, without a verdict (docs/reference/engines.md)."""
+"""Engines that promise nothing: the report shows what they do, without a verdict (docs/course/cap.md)."""
 SIDES = ("minority", "majority")
 KINDS = ("write", "linearizable read", "serializable read")
 

@@ -97,7 +97,7 @@ def test_raftos_is_measured_without_being_judged(seed: int) -> None:
 
 
 def test_raftos_leaves_the_majority_without_a_leader_for_seconds() -> None:
-    """Where raft needs 0.3 s: docs/course/raftos.md measures 7.9 s in the median."""
+    """Where raft needs 0.3 s: docs/course/cap.md measures 7.9 s in the median."""
     took = [simulated("raftos", seed, 10.0).new_leader_seconds for seed in SEEDS]
     assert all(seconds is None or seconds > 1.0 for seconds in took), took
     assert any(took)

@@ -1,0 +1,106 @@
+# The manual as a site with search: `make site`.
+site_name: Capstan
+site_dir: build/site
+use_directory_urls: false  # so that the pages also open as files
+theme:
+  name: readthedocs
+  highlightjs: false  # it would be loaded from another site
+  navigation_depth: 3
+extra_css: [site.css]
+markdown_extensions:
+  - toc: {permalink: true}
+validation:
+  omitted_files: warn
+  absolute_links: warn
+  unrecognized_links: warn
+  anchors: warn
+nav:
+  - README.md
+  - Start:
+      - Install: start/install.md
+      - Getting started: start/getting-started.md
+      - Tutorial: start/tutorial.md
+      - Concepts: start/concepts.md
+      - Comparison: start/comparison.md
+  - Guides:
+      - Does my application survive?: guides/survive.md
+      - Run your application: guides/run-your-application.md
+      - Break a running cluster: guides/faults.md
+      - Use the live page: guides/live-page.md
+      - Write a scenario: guides/scenarios.md
+      - Hunt for failures: guides/hunt.md
+      - Check your manifests in CI: guides/ci.md
+      - Test a database: guides/test-a-database.md
+      - Test an operator: guides/test-an-operator.md
+      - Use Python: guides/python.md
+      - Break a federation: guides/federation.md
+      - Find and repair a cluster: guides/troubleshooting.md
+  - Course:
+      - Overview: course/README.md
+      - For students: course/students.md
+      - For teachers: course/teachers.md
+      - A term of 14 weeks: course/term.md
+      - Solutions in a real cluster: course/lab-cluster.md
+      - Nodes in any language: course/any-language.md
+      - CAP and store engines: course/cap.md
+      - Failure modes: course/failure-modes.md
+      - Lessons on Kubernetes: course/kubernetes-lessons.md
+      - Lessons on networks and volumes: course/networking-lessons.md
+      - The gym: course/gym.md
+      - A lab of your own: course/writing-a-lab.md
+  - Reference:
+      - Commands and interfaces:
+          - reference/cli.md
+          - reference/survive.md
+          - reference/python.md
+          - reference/ui.md
+      - Scenarios:
+          - reference/scenarios.md
+          - reference/workloads.md
+          - reference/actions.md
+          - reference/targets.md
+          - reference/conditions.md
+          - reference/shipped-scenarios.md
+          - reference/chaos-tools.md
+      - Faults and verdicts:
+          - reference/faults.md
+          - reference/runs.md
+          - reference/checkers.md
+          - reference/data-checks.md
+          - reference/campaigns.md
+      - Applications:
+          - reference/containers.md
+          - reference/images.md
+          - reference/volumes.md
+          - reference/networking.md
+          - reference/pod-network.md
+          - reference/monitoring.md
+      - Databases and operators:
+          - reference/your-client.md
+          - reference/real-software.md
+          - reference/operators.md
+          - reference/apiserver-calls.md
+      - Kubernetes:
+          - reference/kubernetes.md
+          - reference/differences.md
+          - reference/pod-fields.md
+          - reference/apiserver.md
+          - reference/scheduler.md
+          - reference/conformance.md
+      - Clusters:
+          - reference/operations.md
+          - reference/scale.md
+          - reference/engines.md
+          - reference/upstream.md
+          - reference/own-component.md
+          - reference/federation.md
+          - reference/placement.md
+          - reference/benchmarks.md
+      - Course:
+          - reference/labs.md
+          - reference/maelstrom.md
+  - Contributing:
+      - contributing/architecture.md
+      - contributing/decisions.md
+      - contributing/testing.md
+      - contributing/component-checks.md
