@@ -80,7 +80,7 @@ differential/test_sample.py every_difference_is_listed create
 differential/test_sample.py versions_and_forms without_a_webhook
 scenarios/test_controlplane.py any_process_crashes_every_second
 
-# The long walks through pages of the manual. Run them when you change such a page. The README's and the tour stay.
+# The long walks through pages of the manual. Run them when you change such a page. Getting started and the tour stay.
 proc/test_tutorial.py the_shop_fails_for_the_reason_on_the_page
 proc/test_python_page.py example 0 6 7
 proc/test_ui.py survive_ends_with_a_table

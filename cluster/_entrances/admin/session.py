@@ -25,11 +25,13 @@ from cluster._base.state_search import find_cluster, visible_clusters
 from cluster._entrances.admin.whereabouts import elsewhere
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import apiservers, etcd_of, members
+from cluster._world.faults import Link
 from cluster._world.proc.launch import is_running
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.platform import require_linux
 from cluster._world.proc.world import ProcWorld
 from cluster._world.rpc import Rpc
+from cluster._world.ruleset import RuleSet
 
 if TYPE_CHECKING:
     from store.engines import Store
@@ -228,16 +230,23 @@ class Session:
             raise UsageError("no apiserver runs", place=self.name, remedy=remedy, status=1)
         if len(running) == 1 or not status["rules"]:
             return running
-        led = await asyncio.gather(*(self._sees_leader(hosts, hosts[a]["machine"]) for a in running))
+        rules = RuleSet(list(await self.world.rules_in_force()))
+        led = await asyncio.gather(*(self._sees_leader(hosts, hosts[a]["machine"], rules) for a in running))
         return [a for a, sees in zip(running, led, strict=True) if sees] + [
             a for a, sees in zip(running, led, strict=True) if not sees
         ]
 
-    async def _sees_leader(self, hosts: Mapping[str, Any], machine: str) -> bool:
-        """Whether the store's member on that machine knows a leader: cut off from a majority, it does not."""
+    async def _sees_leader(self, hosts: Mapping[str, Any], machine: str, rules: RuleSet) -> bool:
+        """Returns whether the store's member on that machine knows a leader, and is not cut off from a majority."""
         names = members(self.spec)
         here = next((m for m in names if m in hosts and hosts[m]["machine"] == machine), None)
         if here is None or hosts[here]["state"] != "running":
+            return False
+        # A member that was cut off a moment ago still names a leader, and a write sent that way would be in doubt.
+        ends = [(name, hosts[name]["machine"]) for name in names if name in hosts and name != here]
+        links = [(Link(here, machine, *end), Link(*end, here, machine)) for end in ends]
+        cut_off = sum(any(rules.blocking_partition(link, "raft.append", 0) for link in both) for both in links)
+        if 2 * cut_off >= len(names):
             return False
         try:
             return bool((await (await self.store()).status(here, timeout=STORE_TIMEOUT)).leader)

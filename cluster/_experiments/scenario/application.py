@@ -14,7 +14,7 @@ from cluster._base.errors import UsageError
 from cluster._experiments.scenario import yaml_source
 from cluster._experiments.scenario.condition import parse as condition
 from cluster._experiments.scenario.model import CheckSpec, Scenario, Workload
-from cluster._experiments.scenario.parse_context import expand_lists, gateway_kind
+from cluster._experiments.scenario.parse_context import expand_lists, gateway_kind, manifests_in
 from cluster._kubernetes.api.meta import dict_or_empty, list_or_empty, name_of, namespace_of
 
 Object = Mapping[str, Any]
@@ -48,7 +48,7 @@ def files_with_objects(paths: Sequence[str]) -> list[Path]:
 
 
 def _files(path: Path) -> list[Path]:
-    return sorted(f for f in path.glob("*") if f.suffix in (".yaml", ".yml", ".json")) if path.is_dir() else [path]
+    return manifests_in(path) if path.is_dir() else [path]
 
 
 def _objects_in(file: Path) -> list[Object]:

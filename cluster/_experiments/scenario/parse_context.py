@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -95,7 +96,8 @@ class ParseContext:
             if part.is_mapping:
                 objects: tuple[Mapping[str, Any], ...] = (_object(part),)
             else:
-                objects = expand_lists(yaml_source.compose_manifest(*self.manifest(part)))
+                texts = self._folder_of_manifests(part) or [self.manifest(part)]
+                objects = tuple(obj for each in texts for obj in expand_lists(yaml_source.compose_manifest(*each)))
             if any(map(gateway_kind, objects)):
                 self.gateway_objects.append(part)
             kinds = dict.fromkeys(obj["kind"] for obj in objects if _federation_kind(obj))
@@ -107,6 +109,14 @@ class ParseContext:
             else:
                 self.problems.add_error(part, error)
             return ()
+
+    def _folder_of_manifests(self, part: YamlPart) -> list[tuple[str, str]]:
+        """Returns text and name of each manifest in the folder that a path means, or nothing if it means no folder."""
+        if self.folder is None or not part.text or not os.path.isdir(folder := self.folder / part.text):
+            return []
+        if not (files := manifests_in(folder)):
+            raise UsageError(f"the folder {part.text!r} has no manifest", remedy="one with .yaml, .yml or .json files")
+        return [(read_text(file), str(Path(part.text, file.name))) for file in files]
 
     def manifest(self, part: YamlPart) -> tuple[str, str]:
         """Text and name of the file that a path means: from the scenario's folder, its `manifests`, or the shipped."""
@@ -123,6 +133,11 @@ class ParseContext:
                 raise UsageError(f"{path!r} cannot be read: {error}") from None
         there = [f.name for base in bases if base.is_dir() for f in sorted(base.glob("*.yaml"))]
         raise UsageError(f"there is no manifest {path!r}", remedy=yaml_source.suggest(path, there))
+
+
+def manifests_in(folder: Path) -> list[Path]:
+    """Returns the files that `kubectl apply -f FOLDER` would read."""
+    return sorted(file for file in folder.glob("*") if file.suffix in (".yaml", ".yml", ".json"))
 
 
 def expand_lists(parts: Sequence[YamlPart]) -> tuple[Mapping[str, Any], ...]:

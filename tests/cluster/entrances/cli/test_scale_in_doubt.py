@@ -1,4 +1,4 @@
-"""`scale` right after the store's leader was cut off, as in the README."""
+"""`scale` right after the store's leader was cut off, as in "Getting started"."""
 
 import asyncio
 from contextlib import nullcontext

@@ -7,6 +7,7 @@ import pytest
 from cluster._base.errors import UsageError
 from cluster._base.program import program
 from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.scenario import files
 from cluster._experiments.scenario.reader import FileError, read
 
 HEAD = "capstan: 1\nchecks: [one-leader-per-term]\n"
@@ -245,3 +246,13 @@ def test_members_and_workers_that_come_in_the_scenario_may_be_named() -> None:
     entries = "- grow: 2\n- kill: store-4\n- join: 1\n- kill: kubelet-3\n"
     assert problems(HEAD + "timeline:\n" + entries) == []
     assert len(problems(HEAD + "timeline:\n" + entries.replace("store-4", "store-5"))) == 1
+
+
+def test_a_folder_stands_for_its_manifests_and_an_empty_one_is_refused(tmp_path):
+    (folder := tmp_path / "k8s").mkdir()
+    (file := tmp_path / "s.yaml").write_text("capstan: 1\ncluster: {objects: [k8s]}\n")
+    with pytest.raises(UsageError, match="the folder 'k8s' has no manifest"):
+        files.load(file, CHECKS)
+    for name in ("b.yml", "a.yaml", "notes.txt"):
+        (folder / name).write_text(f"{{apiVersion: v1, kind: ConfigMap, metadata: {{name: {name}}}}}")
+    assert [each["metadata"]["name"] for each in files.load(file, CHECKS).shape.objects] == ["a.yaml", "b.yml"]

@@ -1,0 +1,71 @@
+"""The cut of docs/start/getting-started.md, given to bash without a pause: each line does what the page says."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from cluster._world.proc.launch import down
+from tests.proc.harness import PATIENCE, running
+
+pytestmark = pytest.mark.proc
+ROOT = Path(__file__).resolve().parents[2]
+PAGE = (ROOT / "docs/start/getting-started.md").read_text()
+LINES = re.findall(r"^\$ (.*)", PAGE.partition("## Lose a machine")[0], re.MULTILINE)
+TYPED = {
+    "capstan isolate": "{} | tee cut",
+    "capstan rollout": "{}; capstan get deployment nginx",
+    "kubectl --context": "! {} 2>&1",
+}
+"""How a line that begins so is run, to see what the line itself does not print."""
+
+
+def test_the_commands_do_what_the_page_says(tmp_path):
+    if not (kubectl := shutil.which("kubectl")):
+        pytest.skip("needs kubectl")
+    (tmp_path / "scenarios").symlink_to(ROOT / "scenarios")
+    script = f"set -e -o pipefail\n. {sys.prefix}/bin/activate\n"
+    for line in [*LINES, "capstan down --wipe"]:
+        typed = next((form for start, form in TYPED.items() if line.startswith(start)), "{}").format(line)
+        script += "echo @@@\n" + typed.replace("dev-master-0", "dev-$(grep -o 'master-.' cut | sed -n 1p)") + "\n"
+    environment = os.environ | {"KUBECONFIG": "", "PATH": f"{os.defpath}:{Path(kubectl).parent}", "HOME": str(tmp_path)}
+    folder = tmp_path / ".capstan" / "dev"
+    try:
+        # On standard input, as when it is pasted: a command that reads from there would swallow the next lines.
+        done = subprocess.run(
+            ["bash"], input=script, cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=3 * PATIENCE
+        )
+        is_left = folder.exists()
+    finally:
+        if folder.exists():
+            down(folder, wipe=True)
+    assert done.returncode == 0, done.stdout + done.stderr
+    up, _, _, _, isolate, _, rollout, status, refused, heal, _ = done.stdout.split("@@@\n")[1:]
+
+    assert "3 masters, 3 workers" in up
+    fault, cut_off = re.match(r"(\w+): .*?master-(\d) \|", isolate).groups()
+    assert re.search(r"^nginx +3/3 ", rollout, re.MULTILINE), rollout
+    members = {row[0]: row for row in (re.split(r"  +", line) for line in status.splitlines())}
+    role, applied = (members["MEMBER"].index(column) for column in ("ROLE", "APPLIED"))
+    old = members.pop(f"store-{cut_off}")
+    leaders = [row for row in members.values() if row[role] == "leader"]
+    assert leaders, status
+    assert int(old[applied]) < int(leaders[0][applied]), status
+    assert refused.startswith("error: failed to create configmap: "), refused
+    assert heal == f"healed: {fault}\n"
+    assert not is_left
+
+
+def test_a_write_right_after_a_cut_goes_to_the_majority(tmp_path):
+    """The member that is cut off still names a leader, whether that is another member or itself."""
+    with running(tmp_path, "--masters", "3", "--runtime", "simulated") as shell:
+        shell.run("create", "deployment", "web", "--image", "nginx")
+        for replicas, leader in enumerate(("store-1", "store-0"), 2):
+            shell.attempt("store", "move-leader", leader)  # it may lead already
+            shell.run("isolate", "master-0")
+            shell.run("scale", "deployment/web", "--replicas", str(replicas))
+            shell.run("heal")
