@@ -95,7 +95,8 @@ def load(registry: Registry, source: Path | IO[bytes], tags: Sequence[str] = ())
     place = str(source) if isinstance(source, Path) else "standard input"
     names = tuple(map(new_name, tags))
     if isinstance(source, Path) and not source.exists():
-        raise UsageError("no such file", place=place, remedy="write one with `docker save -o FILE IMAGE`")
+        remedy = "write one with `docker save -o FILE IMAGE`, or get an image from its registry with `image pull`"
+        raise UsageError("no such file", place=place, remedy=remedy)
     try:
         with staging(registry) as stage, _opened(source, stage.folder / "archive") as files:
             images = _named(_images(files), names)

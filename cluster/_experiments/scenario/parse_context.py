@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -112,7 +111,7 @@ class ParseContext:
 
     def _folder_of_manifests(self, part: YamlPart) -> list[tuple[str, str]]:
         """Returns text and name of each manifest in the folder that a path means, or nothing if it means no folder."""
-        if self.folder is None or not part.text or not os.path.isdir(folder := self.folder / part.text):
+        if self.folder is None or not part.text or not (folder := self.folder / part.text).is_dir():
             return []
         if not (files := manifests_in(folder)):
             raise UsageError(f"the folder {part.text!r} has no manifest", remedy="one with .yaml, .yml or .json files")

@@ -309,7 +309,7 @@ def or_pod(remedy: str, word: str, near: list[str]) -> str:
         return other
     if difflib.get_close_matches(word, near, cutoff=0.75):
         return remedy
-    return f"{remedy} (for a pod write pod:{word}, for several pods:LABEL=VALUE, such as pods:app={word})"
+    return f"{remedy} (name pods by a label, as in pods:app={word}, or one pod by its whole name as pod:NAME)"
 
 
 def _other_meaning(word: str) -> str:

@@ -107,7 +107,7 @@ OPTIONS = _each(
         "up --config, up -f": "a cluster is described by options, such as `{up --masters 1 --workers 2}`",
         "up --driver, up --image, up --kubernetes-version": "nodes are plain processes and need no driver or image",
         "up -d, up --detach": "leave it out: the cluster goes on in the background",
-        "down --all": "`{ls}` lists your clusters; stop each with `{down --cluster NAME}`",
+        "down --all": "`{ls}` lists your clusters, each with the command that stops it",
         "down -v, down --volumes, down --purge": "`{down --wipe}` deletes the cluster's data too",
         "run --image, run -i, run -d, run -p, run --rm": "`run` is for scenarios; `{container run IMAGE}` runs an "
         "image as a pod",
@@ -123,6 +123,8 @@ OTHER_NAMES = _each(
         "--context, --kubeconfig, --profile, -p": "--cluster NAME",
         "--duration, --time, --timeout, --during": "--for DURATION",
         "--json, --format": "--output json",
+        "--sim, --simulate, --simulator": "--world sim",
+        "--proc, --real": "--world proc",
         "--file": "--filename FILE",
         "--output-dir, --dir": "--out PATH",
     }
@@ -136,6 +138,7 @@ ARGUMENTS = _each(
         "loss": "targets follow --from or --to: `{loss 30% --from worker-0}`",
         "strike": "the entry is one word of YAML: `{strike 'kill: leader:store' --for 5s}`",
         "logs": "name one pod as `{logs POD}` or `{logs deployment/NAME}`, and its container with -c NAME",
+        "up": "its size is given by options, as in `{up --masters 1 --workers 3}`",
         "run": "`{run SCENARIO}` takes one scenario; manifests follow -f",
     }
 )

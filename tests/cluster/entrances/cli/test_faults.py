@@ -148,7 +148,7 @@ def test_a_random_choice_is_named_and_is_one_that_can_be_hit(world: RecordingWor
     [
         (["kill", "store-1", "store-9"], 2, "there is no machine or host 'store-9'; did you mean 'store-2'?"),
         (["kill", "leder:store"], 2, "unknown role 'leder' in 'leder:store'; did you mean leader:WHAT?"),
-        (["kill", "db"], 2, "(for a pod write pod:db, for several pods:LABEL=VALUE, such as pods:app=db)"),
+        (["kill", "db"], 2, "(name pods by a label, as in pods:app=db, or one pod by its whole name as pod:NAME)"),
         (["kill", "pod/db"], 2, "; write pod:db"),
         (["kill", "pod/default/db"], 2, "; write pod:default/db"),
         (["kill", "deployment/web"], 2, "; name pods by their labels, as pods:LABEL=VALUE (such as pods:app=web)"),

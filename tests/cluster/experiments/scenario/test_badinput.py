@@ -25,8 +25,8 @@ def problems(text: str) -> list[str]:
 
 ZONES = "such as [a, b, c]: one for each zone, and worker i is in zone i modulo their number"
 NOT_YAML = [
-    ("", f"f.yaml: an empty file; see docs/reference/scenarios.md, or `{program()} scenario show`"),
-    ("# nothing\n", f"f.yaml: an empty file; see docs/reference/scenarios.md, or `{program()} scenario show`"),
+    ("", f"f.yaml: an empty file; see docs/guides/scenarios.md, or `{program()} scenario show`"),
+    ("# nothing\n", f"f.yaml: an empty file; see docs/guides/scenarios.md, or `{program()} scenario show`"),
     ("a: [1", "f.yaml:1: not YAML: expected ',' or ']', but got '<stream end>'"),
     ("a: 1\na: 2\n", "f.yaml:2: not YAML: 'a' stands here twice"),
     ("? [a]\n: 1\n", "f.yaml:1: not YAML: a key is a word"),
@@ -250,7 +250,7 @@ def test_members_and_workers_that_come_in_the_scenario_may_be_named() -> None:
 
 def test_a_folder_stands_for_its_manifests_and_an_empty_one_is_refused(tmp_path):
     (folder := tmp_path / "k8s").mkdir()
-    (file := tmp_path / "s.yaml").write_text("capstan: 1\ncluster: {objects: [k8s]}\n")
+    (file := tmp_path / "s.yaml").write_text(HEAD + "cluster: {objects: [k8s]}\n")
     with pytest.raises(UsageError, match="the folder 'k8s' has no manifest"):
         files.load(file, CHECKS)
     for name in ("b.yml", "a.yaml", "notes.txt"):
