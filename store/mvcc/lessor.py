@@ -27,7 +27,7 @@ class Lessor:
         self._ttl: dict[int, int] = {}
         self._expiry: dict[int, float] = {}
         self._revoking: dict[int, float] = {}
-        """When `expired` returned it last."""
+        """When `expired` is to return it again."""
         self._queue: list[tuple[float, int]] = []
         """(not over before, id). A keep-alive leaves the old row in place, which is corrected when its time comes."""
 
@@ -97,8 +97,10 @@ class Lessor:
             if expiry > now:
                 heappush(queue, (expiry, id))
                 continue
-            if now - self._revoking.get(id, -inf) >= RETRY:
-                self._revoking[id] = now
+            # This compares the very number that is in the queue. `now + RETRY - now` can round to less than RETRY,
+            # and the lease would then lose its only row, and never be revoked.
+            if now >= self._revoking.get(id, -inf):
+                self._revoking[id] = now + RETRY
                 found.append(id)
                 heappush(queue, (now + RETRY, id))
         return found

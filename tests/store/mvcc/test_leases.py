@@ -205,3 +205,15 @@ def test_no_lease_is_named_early_and_each_is_named_in_time(seed: int) -> None:
             clock.update([(id, ttls[id])], now)
             due[id] = now + ttls[id]
         assert clock.deadline() <= min(due.values(), default=inf)
+
+
+def test_a_revocation_that_was_lost_is_repeated_at_the_very_deadline_however_the_times_round() -> None:
+    rounded_down = 0
+    for granted in (n / 7 for n in range(100)):
+        lessor = Lessor()
+        lessor.promote([(1, 1)], granted)
+        first = lessor.deadline()
+        assert lessor.expired(first) == [1]
+        rounded_down += lessor.deadline() - first < RETRY
+        assert lessor.expired(lessor.deadline()) == [1], granted
+    assert rounded_down
