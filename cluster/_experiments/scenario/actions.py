@@ -367,7 +367,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
     ),
     "idle": ActionSpec(
         "Restart containers with a program that does nothing, as if their image had been replaced. Without probes they "
-        "are Ready and serve nothing. One with a `command` cannot start.",
+        "are Ready and serve nothing. A container with a `command` of its own cannot start.",
         "container",
         {
             "targets": _targets_field("pods"),

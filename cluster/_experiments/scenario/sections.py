@@ -170,7 +170,12 @@ STEP: Mapping[str, FieldSpec] = {
     ),
     "for": FieldSpec("duration", "duration, after which the action is undone; default: until the run ends", 0.0),
     "when": FieldSpec("condition", "condition that must hold before the action begins"),
-    "within": FieldSpec("duration", "time limit of `when` and `await`; without `when`, of `drain` and `evict`", 60.0),
+    "within": FieldSpec(
+        "duration",
+        "time limit of `when` and `await`; without `when`, of `drain`, `evict` and `crashPoint`, "
+        "which have defaults of their own",
+        60.0,
+    ),
     "every": FieldSpec("duration", "interval at which the action is repeated", 0.0),
     "repeat": FieldSpec("integer", "number of times in all (with `every`)", 0, most=100_000),
     "until": FieldSpec("condition", "condition that ends the repetition (with `every`)"),
