@@ -104,6 +104,7 @@ bench: bytecode cores
 site: $(VENV)/.product
 	$(PIP) --no-build-isolation --editable ".[docs]"
 	$(BIN)/mkdocs build --strict
+	@echo "The search needs a web server: $(BIN)/mkdocs serve shows the site at http://127.0.0.1:8000"
 
 # Byte code once, also where PYTHONDONTWRITEBYTECODE is set: 125 modules compiled anew cost each start 0.4 s.
 bytecode: $(VENV)/.product
@@ -115,7 +116,7 @@ $(VENV)/.product: pyproject.toml
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null || { \
 		echo "error: Capstan needs Python 3.11 or later, and $(PYTHON) is $$($(PYTHON) --version 2>/dev/null || echo missing)." >&2; \
 		echo "Name another one, as in: make $(or $(MAKECMDGOALS),tour) PYTHON=python3.13" >&2; exit 1; }
-	@echo "Installing Capstan and its libraries into $(VENV), about 120 MB. This happens once."
+	@echo "Installing Capstan and its libraries into $(VENV), about 120 MB. This happens once, and takes up to a minute."
 	@$(PYTHON) -m venv $(VENV)
 	@$(PIP) "setuptools>=70.1,<81" wheel
 	@$(PIP) --no-build-isolation --editable .

@@ -3,10 +3,8 @@ site_name: Capstan
 site_dir: build/site
 use_directory_urls: false  # so that the pages also open as files
 theme:
-  name: readthedocs
+  name: mkdocs
   highlightjs: false  # it would be loaded from another site
-  navigation_depth: 3
-extra_css: [site.css]
 markdown_extensions:
   - toc: {permalink: true}
 validation:

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from cluster._entrances.admin.handle import AsyncCluster
+from cluster._entrances.cli import tour
 from cluster._entrances.cli.main import main
 from cluster._entrances.cli.tour_parts import steps
 from tests.proc.test_without_linux import SITE
@@ -57,3 +58,14 @@ def test_a_machine_that_keeps_its_power_fails_the_simulated_tour(monkeypatch, ca
 def test_a_simulated_cluster_cannot_be_kept(capsys):
     assert main(["tour", "--world", "sim", "--keep"]) == 2
     assert "leave out --keep or --world sim" in capsys.readouterr().err
+
+
+def test_the_next_step_begins_with_the_environment_if_capstan_is_not_on_the_path(tmp_path, monkeypatch):
+    (tmp_path / ".venv/bin").mkdir(parents=True)
+    (tmp_path / ".venv/bin/activate").touch()
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(sys, "prefix", str(tmp_path / ".venv"))
+    monkeypatch.setattr(tour, "program", lambda: str(tmp_path / ".venv/bin/capstan"))
+    assert tour._next_steps().index(". .venv/bin/activate\n") < tour._next_steps().index(" capstan survive ")
+    monkeypatch.setattr(tour, "program", lambda: "capstan")
+    assert "activate" not in tour._next_steps()

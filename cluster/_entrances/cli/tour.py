@@ -65,6 +65,7 @@ def tour_command(output: str, as_json: bool, world: str | None, keep: bool) -> i
         world = "sim"
     tour = TourReport(quiet=as_json or output == "json", data={"world": world or "proc"})
     where = Path.cwd() / STATE / NAME
+    tour.write_line("This tour starts a cluster, deploys to it, cuts its store in two, and powers a worker off.\n")
     if world == "sim":
         _in_simulator(tour)
     else:
@@ -140,19 +141,23 @@ def _sum_up(tour: TourReport) -> None:
 
 
 def _next_steps() -> str:
-    shop = _SHOP.relative_to(Path.cwd()) if _SHOP.is_relative_to(Path.cwd()) else _SHOP
-    breaking = "up --ui" if _can_run_processes() else "run minority-with-leader --world sim"
-    ways = [
-        ["Break a cluster", f"{program()} {breaking}", "docs/start/getting-started.md"],
-        ["Test your application", f"{program()} survive YOUR-MANIFESTS", "docs/start/tutorial.md"],
-        ["Teach or learn", f"{program()} cap", "docs/course/README.md"],
-    ]
+    name, activate = program(), Path(sys.prefix, "bin/activate")
+    first = []
+    if name == shlex.quote(str(activate.with_name("capstan").resolve())) and activate.exists():
+        name, first = "capstan", ["   Put `capstan` on your PATH:\n", f"       . {_shown(activate)}\n"]
     return "\n".join(
         [
             "\n── Next ──",
+            *first,
             "   Find out what takes a small shop down, and what mends it:\n",
-            f"       {program()} survive {shlex.quote(str(shop))}\n",
+            f"       {name} survive {_shown(_SHOP)}\n",
             "   Then choose one of three ways in:\n",
-            *(f"   {way} ({page}):\n       {command}" for way, command, page in ways),
+            "       Break a cluster:         docs/start/getting-started.md",
+            "       Test your application:   docs/start/tutorial.md",
+            "       Teach or learn:          docs/course/README.md",
         ]
     )
+
+
+def _shown(path: Path) -> str:
+    return shlex.quote(str(path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path))

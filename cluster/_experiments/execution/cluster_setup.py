@@ -292,7 +292,14 @@ async def apply_objects(context: RunContext) -> None:
     scenario = context.scenario
     if scenario.shape.objects:
         client = await context.client()
-        for write in await write_all(client, scenario.shape.objects, scenario.place, scenario.steady.within):
+        try:
+            writes = await write_all(client, scenario.shape.objects, scenario.place, scenario.steady.within)
+        except StatusError as error:
+            if error.reason != "NotFound" or error.details.get("kind") != "namespaces":
+                raise
+            remedy = "put that Namespace first among the objects"
+            raise StatusError(error.reason, f"{error.message}; {remedy}", error.details) from None
+        for write in writes:
             context.wrote(write.kind.key, write.after)
 
 

@@ -183,7 +183,7 @@ def _upgrade(course: Course) -> list[Entry]:
         "evict": course.pods(course.workloads),
         "within": course.seconds(pause + course.start_time(course.workloads)),
     }
-    cordon = {"cordon": "workers", "for": course.seconds(pause)}
+    cordon = {"cordon": "workers", "for": course.seconds(pause), "mayMiss": True}  # it is not meant to touch a pod
     evicting = {"parallel": [evict | {"blocking": True, "mayMiss": True}, course.wait(pause)]}
     return [course.lag(), cordon, evicting, *course.replaced(), "heal"]
 

@@ -161,12 +161,24 @@ def _table(survival: Survival, width: int) -> Iterator[str]:
         yield ""
 
 
+def _legend(survival: Survival) -> str:
+    cells = [cell for row in survival.table.values() for cell in row.values()]
+    has_dash = any(cell.harm is None and cell.outcome != "unknown" for cell in cells)
+    return " ".join(
+        [
+            f"These runs were {'simulated' if survival.world == 'sim' else 'made with real containers'}.",
+            *["A percentage counts the requests that failed."] * any(cell.harm for cell in cells),
+            *["A dash means that the fault did not concern that Service."] * has_dash,
+        ]
+    )
+
+
 def text(survival: Survival, path: Naming, command: Naming, width: int = 120) -> str:
     def wrapped(words: str, first: str = "", indent: int = 0) -> str:
         wrapper = textwrap.TextWrapper(width, first, " " * indent, break_long_words=False, break_on_hyphens=False)
         return wrapper.fill(printable(words))
 
-    lines = list(_table(survival, width))
+    lines = [*_table(survival, width), *(wrapped(_legend(survival)), "") * bool(survival.table)]
     for number, finding in enumerate(survival.findings, 1):
         if not finding.is_flaw and number == len(survival.flaws) + 1:
             lines += ["Harm that is no flaw of the manifests:", ""]

@@ -24,6 +24,12 @@ def engines(line: TypedLine, begun: str) -> Iterable[str]:
     return ENGINES
 
 
+def survival_faults(line: TypedLine, begun: str) -> Iterable[str]:
+    from cluster._experiments.survival.faults import FAULTS
+
+    return (begun[: begun.rfind(",") + 1] + name for name in FAULTS)
+
+
 def formats(line: TypedLine, begun: str) -> Iterable[str]:
     of_objects = {"get": ("wide", "yaml", "name"), "apply": ("yaml", "name"), "create": ("yaml", "name")}
     return ("json", *of_objects.get(line.name, ()))

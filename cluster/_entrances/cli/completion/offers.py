@@ -53,6 +53,7 @@ SOURCES = _by_name(
         "--output": names.formats,
         "--world": _fixed("sim", "proc"),
         "--store": names.engines,
+        "--faults": names.survival_faults,
         "--profile": _fixed("fast", "kubernetes"),
         "--runtime": _fixed("container", "process", "simulated"),
         "--pod-network": _fixed("loopback", "private"),

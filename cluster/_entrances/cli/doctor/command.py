@@ -62,6 +62,8 @@ async def doctor_command(fix: bool, output: str, cluster: str) -> int:
             )
         head = f"there is no cluster {cluster!r} here" if state == "absent" else f"cluster {cluster!r} is {state}"
         print(f"{head}; {len(found) or 'no'} {'problem' if len(found) == 1 else 'problems'} found")
+        if state == "absent" and not found:
+            print(f"this machine allows real containers; `{command_line('up')}` starts a cluster")
         sys.stdout.flush()  # the notes come last, also in a log that has both streams
         if is_above(layout.root):
             notice(f"that cluster belongs to {layout.root.parent.parent}")

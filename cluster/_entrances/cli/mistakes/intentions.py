@@ -106,6 +106,7 @@ OPTIONS = _each(
         "up --nodes, up --agents, up --servers, up -n": "--workers N and --masters N say how many nodes there are",
         "up --config, up -f": "a cluster is described by options, such as `{up --masters 1 --workers 2}`",
         "up --driver, up --image, up --kubernetes-version": "nodes are plain processes and need no driver or image",
+        "up --no-open, up --port, up --read-only": "run `{up}` first, and then `{ui}` with that option",
         "up -d, up --detach": "leave it out: the cluster goes on in the background",
         "down --all": "`{ls}` lists your clusters, each with the command that stops it",
         "down -v, down --volumes, down --purge": "`{down --wipe}` deletes the cluster's data too",

@@ -40,6 +40,7 @@ def complete(tmp_path, monkeypatch, capsys):
         ("exec web -- --c", "words"),
         ("delete --cascade f", "words foreground"),
         ("run --world=", "words --world=sim --world=proc"),
+        ("survive --faults kill,ha", "words kill,hang"),
         ("-C shop/docs get --cluster ", "words east"),
         ("-C shop get --name e", "words east"),
         ("-C ", "folders"),

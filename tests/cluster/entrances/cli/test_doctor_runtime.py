@@ -81,3 +81,12 @@ def test_nothing_is_said_where_containers_work(allowed, tmp_path, capsys):
 @pytest.mark.parametrize("spec", [ClusterSpec(runtime="simulated"), ClusterSpec(runtime="process", workers=0)])
 def test_nothing_is_said_of_a_cluster_that_runs_no_pods(forbidden, tmp_path, spec):
     assert list(check_runtime(tmp_path, spec)) == []
+
+
+@pytest.mark.parametrize(("machine", "is_said"), [("allowed", True), ("forbidden", False)])
+def test_without_a_cluster_it_says_whether_containers_work(machine, is_said, request, monkeypatch, tmp_path, capsys):
+    request.getfixturevalue(machine)
+    for check in ("check_limits", "check_interception"):
+        monkeypatch.setattr(f"cluster._entrances.admin.doctor.examine.{check}", lambda *_: [])
+    main(["-C", str(tmp_path), "doctor"])
+    assert ("this machine allows real containers" in capsys.readouterr().out) == is_said

@@ -60,6 +60,7 @@ def answer(tmp_path, monkeypatch, capsys):
         ("get clusters", "`capstan ls`"),
         ("down --all", "each with the command that stops it"),
         ("up 3", "`capstan up --masters 1 --workers 3`"),
+        ("up --ui --no-open", "then `capstan ui` with that option"),
         ("run mine.yaml --sim", "use --world sim"),
         ("image load nginx:1.27", "`image pull`"),
         ("load docker-image web", "| capstan image load -"),
@@ -221,3 +222,10 @@ def test_a_name_that_is_no_host(name, way_on):
 def test_a_name_in_the_place_of_a_kind():
     with pytest.raises(UsageError, match="put its kind before it, as in deployment/nginx"):
         targets(["nginx"])
+
+
+def test_a_scenario_whose_objects_lack_their_namespace_says_what_to_add(tmp_path, capsys):
+    config_map = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: prod}}"
+    (file := tmp_path / "s.yaml").write_text(f"capstan: 1\ncluster: {{objects: [{config_map}]}}\nchecks: [bound-once]")
+    assert main(["-C", str(tmp_path), "run", str(file), "--world", "sim", "--no-report"]) == 2
+    assert 'namespaces "prod" not found; put that Namespace first among the objects' in capsys.readouterr().out
