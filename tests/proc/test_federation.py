@@ -98,6 +98,10 @@ def test_a_container_on_the_hub_is_refused_with_the_members_that_could_run_it(sh
     )
 
 
+def test_a_rollout_on_the_hub_is_undone_by_the_earlier_manifest(shell):
+    assert "apply the earlier manifest to the hub" in shell.run("rollout", "undo", "deployment/web", status=1)
+
+
 def test_commands_act_on_a_member_under_its_own_names(shell, east):
     assert east.run("exec", "deploy/web", "--", "hostname").startswith("web-")
     assert east.run("kill", "scheduler-0") == "scheduler-0 killed\n"

@@ -61,7 +61,7 @@ def test_roles_of_the_api_are_known_at_once(shell: Shell) -> None:
 
 def test_rules_of_a_strike_end_with_it(shell: Shell) -> None:
     # The cut has to hit a message. If the leader stalls, the follower's own call for votes is one within 2 s.
-    shell.run("strike", '{"partition": "machine of follower:store | rest", "for": "3s"}')
+    assert "confirmed: " in shell.run("strike", '{"partition": "machine of follower:store | rest", "for": "3s"}')
     assert shell.run("faults") == "No faults in force.\n"
 
 
@@ -79,7 +79,7 @@ def test_an_awaited_condition_is_the_exit_status(shell: Shell) -> None:
         (("kil: store-0",), "error: entry: kil: unknown action 'kil'; did you mean 'kill'?\n"),
         (
             ("kill: store-0",),
-            "error: entry:1: how long does kill last?; for: 5s in the entry, or --for 5s; it is undone then\n",
+            "error: entry:1: kill needs a length; for: 5s in the entry, or --for 5s; it is undone then\n",
         ),
         (("resume: store-0", "--for", "1s"), "error: --for: resume is over at once; leave it out\n"),
         (("[",), "error: entry:1: not YAML: "),

@@ -81,7 +81,7 @@ def with_duration(scenario: Scenario, lasting: float | str, option: str) -> Scen
     for inner in semantics.walk_steps((step,)):
         if ACTIONS[inner.action].reversible and not inner.lasting and not damages_once(inner):
             remedy = f"for: 5s in the entry, or {option} 5s; it is undone then"
-            raise UsageError(f"how long does {inner.action} last?", place=inner.place, remedy=remedy)
+            raise UsageError(f"{inner.action} needs a length", place=inner.place, remedy=remedy)
     return replace(scenario, timeline=(step,))
 
 

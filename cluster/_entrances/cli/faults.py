@@ -563,7 +563,7 @@ async def heal_command(ids: tuple[str, ...], everything: bool, cluster: str) -> 
     """End the faults with these IDs, which `faults` lists, or all faults with --all.
 
     Without either, it ends the faults whose IDs begin with f, such as those of networks, disks and pods. It leaves
-    those of hosts, machines and their clocks, and names them."""
+    crash loops and the faults of hosts, machines and their clocks, and names them."""
     if ids and everything:
         raise UsageError("it ends every fault", place="--all", remedy="give either IDs or --all")
     async with Session(cluster, observer=True) as session:

@@ -182,7 +182,8 @@ def convert_command(path: str, form: str, target: str, launcher: str, cluster: s
     _write(target, chaostoolkit_writer.dump(scenario, launcher, cluster, without if partly else None))
     for reason in without:
         print(f"left out: {reason}", file=sys.stderr)
-    carried = ["the workload"] if scenario.workloads else []
+    carried = ["the objects"] if scenario.shape.objects else []
+    carried += ["the workload"] if scenario.workloads else []
     carried += ["the checks"] if scenario.checks else []
     if carried:
         print(f"{' and '.join(carried)}: written into the file, but ignored by `chaos run`", file=sys.stderr)

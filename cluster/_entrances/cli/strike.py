@@ -115,6 +115,8 @@ def _print_result(log: RunLog) -> int:
                 print(fault.effect)
             elif losses := describe_losses(fault.losses or ()):
                 print(losses)
+            elif fault.effect:
+                print(f"{fault.proof}: {fault.effect}", file=sys.stderr)
     if log.problem:
         status = max(status, 1)
         print(f"error: {log.problem}", file=sys.stderr)

@@ -50,7 +50,7 @@ def read_click(entry: Mapping[str, Any], shape: ClusterShape) -> Step:
         raise UsageError("not an action of the page", place="entry", remedy=f"one of {', '.join(OFFERED)}")
     step = injector.read(entry, shape).timeline[0]
     if ACTIONS[step.action].reversible and not 0 < step.lasting <= MAX_SECONDS:
-        raise UsageError(f"how long does {step.action} last?", place="for", remedy="up to 1h")
+        raise UsageError(f"{step.action} needs a length", place="for", remedy="up to 1h")
     return step
 
 

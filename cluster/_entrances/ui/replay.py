@@ -89,7 +89,8 @@ class _Replay:
                 if strike.until is not None:
                     found.append((strike.until, partial(self._toggle, strike.until, strike)))
         for number, operation in enumerate(run.operations):
-            if operation.kind in ("read", "write", "cas"):
+            is_on_store = not operation.asks_service and operation.workload not in run.meta.own_clients
+            if is_on_store and operation.kind in ("read", "write", "cas"):
                 found.append((operation.start, partial(self._begin, number, operation)))
                 end = operation.start + UNANSWERED if operation.outcome == "unknown" else operation.end
                 found.append((end, partial(self._end, number, operation)))

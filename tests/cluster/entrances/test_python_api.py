@@ -114,7 +114,7 @@ def test_a_failed_wait_says_what_it_saw(cluster):
         (lambda c: c.fault("cloud", "refuse"), "has no cloud"),
         (lambda c: c.delay("1s", form="worker-0"), "no field 'form'"),
         (lambda c: c.partition(), "groups or a shape"),
-        (lambda c: c.strike("kill: store-0"), "how long does kill last"),
+        (lambda c: c.strike("kill: store-0"), "kill needs a length"),
         (lambda c: c.strike({"reset": "100%"}, 1), "cannot be done in sim"),
         (lambda c: c.wait("nodes = 2", within="soon"), "not a duration"),
         (lambda c: c.add_worker("worker-01"), "not a worker's name"),

@@ -114,6 +114,9 @@ async def rollout_command(action: str, words: tuple[str, ...], namespace: str, c
         ("Deployment",) if action in ("pause", "resume") else ROLLED,
     )
     async with Session(cluster) as session:
+        if action == "undo" and session.spec.federation is not None:
+            remedy = "apply the earlier manifest to the hub"
+            raise UsageError("a hub keeps no earlier revisions", place="rollout undo", remedy=remedy, status=1)
         client = await session.client()
         status, wanted = 0, await _named(client, words, rolled)
         for target in wanted:

@@ -232,3 +232,13 @@ def test_the_runs_of_the_folder_are_listed_whatever_their_state(first, tmp_path,
     after = listed()
     assert (set(after), after["done"]) == ({"done", "going"}, before["done"])
     assert (after["going"]["id"], after["going"]["outcome"]) == (before["going"]["id"], "holds")
+
+
+def test_requests_to_a_service_are_not_shown_as_reads_of_the_store(first):
+    def counted(run):
+        sides = json.loads(history_of(run).at(run.strikes[0].until - 0.1)["sides"])
+        return sum(sum(counts) for side in sides for counts in side["ledger"].values())
+
+    run = first[1]
+    as_http = [replace(each, key="http/web", service="default/web") for each in run.operations if each.kind == "read"]
+    assert counted(replace(run, operations=as_http)) == 0 < counted(run)
