@@ -277,10 +277,11 @@ _FORMS: Mapping[str, tuple[tuple[type, ...], str]] = {
 
 def from_keywords(keywords: Mapping[str, Any]) -> dict[str, Any]:
     """Reads options as Python gives them: `zones=["a", "b"]` is `--zones a,b`. Raises UsageError."""
-    known = {option.opts[0][2:].replace("-", "_"): option for option in _declared.params}
+    options = {name[2:].replace("-", "_"): option for option in _declared.params for name in option.opts}
+    known = [option.opts[0][2:].replace("-", "_") for option in _declared.params]
     words = []
     for name, value in keywords.items():
-        if (option := known.get(name)) is None:
+        if (option := options.get(name)) is None:
             near = difflib.get_close_matches({"engine": "store"}.get(name, name), known, n=1)
             remedy = f"did you mean {near[0]!r}?" if near else f"one of {', '.join(known)}"
             raise UsageError(f"there is no option {name!r}", place="up", remedy=remedy)

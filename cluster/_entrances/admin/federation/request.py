@@ -47,10 +47,11 @@ class Request:
 def read(members: Members | None, given: Mapping[str, Any]) -> Request:
     """Raises UsageError for an option that does not exist, or a value that no federation can have."""
     rest = dict(given)
-    pull, failover = read_names(rest.pop("pull", ()), "pull"), rest.pop("failover", None)
+    pull = [name for key in ("pull_members", "pull") for name in read_names(rest.pop(key, ()), key)]
+    failover = rest.pop("failover", None)
     every = member_fields({name: rest.pop(name) for name in ("masters", "workers") if name in rest}, "federation up")
     for name in rest.keys() - {*SHARED, *_OF_HUB}:
-        known = ", ".join(("pull", "failover", "masters", "workers", *_OF_HUB, *SHARED))
+        known = ", ".join(("pull_members", "failover", "masters", "workers", *_OF_HUB, *SHARED))
         raise UsageError(f"there is no option {name!r}", place="federation up", remedy=f"one of {known}")
     if not isinstance(failover, bool | None):
         raise UsageError(f"failover={failover!r} is not possible", place="federation up", remedy="True or False")

@@ -3,7 +3,9 @@
 import click
 import pytest
 
+from cluster._entrances.admin.federation import request
 from cluster._entrances.admin.option_names import Renamed, shown_names
+from cluster._entrances.admin.options import from_keywords
 from cluster._entrances.cli.main import cli, main
 
 
@@ -50,6 +52,12 @@ def parse(line):
 )
 def test_an_earlier_name_means_the_same(earlier, today):
     assert parse(earlier) == parse(today)
+
+
+def test_python_takes_both_names_as_keywords():
+    assert from_keywords({"pull": True}) == from_keywords({"pull_images": True}) == {"pull": True}
+    earlier, today = (request.read(["east", "west"], {name: ["west"]}) for name in ("pull", "pull_members"))
+    assert earlier == today != request.read(["east", "west"], {})
 
 
 def test_the_help_shows_no_earlier_name():
