@@ -92,7 +92,9 @@ def save_examples(shell):
 
 def test_a_restart_loses_writes_and_is_judged_the_same_again(tmp_path):
     shell = Shell(tmp_path)
-    printed = shell.run("run", APPLICATIONS / "redis-restart.yaml", "--out", "run", status=1)
+    printed = shell.run(
+        "run", APPLICATIONS.with_name("own_client_example") / "redis-restart.yaml", "--out", "run", status=1
+    )
     summary = re.search(r"lost-writes: [1-9]\d* of \d+ acknowledged writes were lost.*", printed)[0]
     assert "not real: a small built-in program, and not the real database, ran for the image redis:7" in printed
     assert "The fault `restart pod/default/db-" in printed

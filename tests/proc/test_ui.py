@@ -4,6 +4,7 @@ import asyncio
 import http.client
 import http.server
 import json
+import re
 import signal
 import threading
 from contextlib import closing, contextmanager
@@ -102,7 +103,8 @@ def serving(shell, *options):
         yield Served(shell, process)
         process.send_signal(signal.SIGTERM)
         done = process.wait()
-    assert (done.status, done.error) == (0, "")
+    assert done.status == 0, done.error
+    assert re.fullmatch(r"the live page has ended\n'[\w-]+' in .* still runs; `.* down.*` stops it\n", done.error)
 
 
 @pytest.fixture(scope="module")
