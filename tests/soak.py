@@ -82,6 +82,9 @@ scenarios/test_controlplane.py any_process_crashes_every_second
 
 # The long walks through pages of the manual. Run them when you change such a page. Getting started and the tour stay.
 proc/test_tutorial.py the_shop_fails_for_the_reason_on_the_page
+proc/test_tutorial.py survive_finds_the_flaws_of_its_guide
+proc/test_hunt_guide.py the_first_seed_finds
+proc/volumes/test_guide.py nothing_is_lost
 proc/test_python_page.py example 0 6 7
 proc/test_ui.py survive_ends_with_a_table
 proc/test_python_page.py a_cluster_of_processes_is_asked
