@@ -120,6 +120,7 @@ def test_survive_prints_what_the_readme_shows(tmp_path, monkeypatch, capsys):
     command, _, shown = README.partition("```console\n")[2].partition("```")[0].partition("\n")
     shutil.copytree(ROOT / "scenarios/shop", tmp_path / "scenarios/shop")
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COLUMNS", "120")
     assert main(command.split()[2:]) == 1
     printed, parts = " ".join(capsys.readouterr().out.split()), " ".join(shown.split()).split("...")
     assert re.fullmatch(".*".join(re.escape(part.strip()) for part in parts), printed), printed

@@ -26,6 +26,7 @@ from cluster._entrances.admin.runtime_choice import default_runtime
 from cluster._entrances.admin.session import folder, own_folder, suggest
 from cluster._entrances.admin.subnets import free_subnet
 from cluster._entrances.cli import output as out
+from cluster._entrances.cli.typed_line import StartsByDefault
 from cluster._entrances.gym import moves, shop, state
 from cluster._entrances.gym.catalogue import AREAS, GRADES, PARTS, catalogue, choose
 from cluster._entrances.gym.health import SYMPTOMS, examine
@@ -45,12 +46,6 @@ MOVES = {
     "hint": "",
     "give-up": "",
 }
-
-
-class StartsByDefault(click.Group):
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        bare = not args or (args[0].startswith("-") and args[0] not in ctx.help_option_names)
-        return super().parse_args(ctx, ["start", *args] if bare else args)
 
 
 @click.group("gym", cls=StartsByDefault)

@@ -11,6 +11,14 @@ from dataclasses import dataclass, field
 import click
 
 
+class StartsByDefault(click.Group):
+    """A group that means its command `start` unless it is given another."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        bare = not args or (args[0].startswith("-") and args[0] not in ctx.help_option_names)
+        return super().parse_args(ctx, ["start", *args] if bare else args)
+
+
 @dataclass(slots=True)
 class TypedLine:
     """What the words after the program's name say."""
@@ -63,6 +71,8 @@ def read_line(root: click.Command, words: Sequence[str]) -> TypedLine:
         elif word == "--":
             line.has_ended_options = True
         else:
+            if isinstance(line.command, StartsByDefault) and word not in line.context.help_option_names:
+                _add_word(line, "start")
             _add_option(line, word)
     return line
 

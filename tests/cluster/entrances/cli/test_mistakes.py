@@ -59,6 +59,7 @@ def answer(tmp_path, monkeypatch, capsys):
         ("create cluster", "`capstan up`"),
         ("get clusters", "`capstan ls`"),
         ("down --all", "each with the command that stops it"),
+        ("gym --calm 0 --sed 7", "did you mean --seed?"),
         ("up 3", "`capstan up --masters 1 --workers 3`"),
         ("up --ui --no-open", "then `capstan ui` with that option"),
         ("run mine.yaml --sim", "use --world sim"),
