@@ -275,16 +275,22 @@ _FORMS: Mapping[str, tuple[tuple[type, ...], str]] = {
 """The types that these keywords take, and the remedy for any other."""
 
 
+def _option_for(keyword: str) -> click.Parameter:
+    """Returns the option that has this keyword as its name, or as an earlier one. Raises UsageError."""
+    options = {name[2:].replace("-", "_"): option for option in _declared.params for name in option.opts}
+    if keyword in options:
+        return options[keyword]
+    known = [option.opts[0][2:].replace("-", "_") for option in _declared.params]
+    near = difflib.get_close_matches({"engine": "store"}.get(keyword, keyword), known, n=1)
+    remedy = f"did you mean {near[0]!r}?" if near else f"one of {', '.join(known)}"
+    raise UsageError(f"there is no option {keyword!r}", place="up", remedy=remedy)
+
+
 def from_keywords(keywords: Mapping[str, Any]) -> dict[str, Any]:
     """Reads options as Python gives them: `zones=["a", "b"]` is `--zones a,b`. Raises UsageError."""
-    options = {name[2:].replace("-", "_"): option for option in _declared.params for name in option.opts}
-    known = [option.opts[0][2:].replace("-", "_") for option in _declared.params]
     words = []
     for name, value in keywords.items():
-        if (option := options.get(name)) is None:
-            near = difflib.get_close_matches({"engine": "store"}.get(name, name), known, n=1)
-            remedy = f"did you mean {near[0]!r}?" if near else f"one of {', '.join(known)}"
-            raise UsageError(f"there is no option {name!r}", place="up", remedy=remedy)
+        option = _option_for(name)
         if name in _FORMS and not isinstance(value, _FORMS[name][0]):
             raise UsageError(f"{name}={value!r} is not possible", place="up", remedy=_FORMS[name][1])
         if isinstance(value, bool) != bool(option.secondary_opts) or value is None:

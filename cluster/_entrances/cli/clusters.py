@@ -1,4 +1,4 @@
-"""`ls`: lists the clusters of this account, in whatever folder they are."""
+"""The command `ls`, which lists the clusters of this account, in whatever folder they are."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`compile`: compiles the cores of the installation that it runs in."""
+"""The command `compile`, which compiles the cores of the installation that it runs in."""
 
 from __future__ import annotations
 
