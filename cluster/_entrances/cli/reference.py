@@ -57,7 +57,7 @@ COMMON = {
     "Namespace of the objects.": "[-n NAMESPACE]",
     "`json` for data.": "[-o json]",
 }
-"""By their help: options of many commands, which the usage line shows; the head of the page explains --cluster."""
+"""The usage line shows these common options, which are known by their help. The page's head explains --cluster."""
 
 
 def page() -> str:
