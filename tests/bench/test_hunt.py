@@ -49,7 +49,7 @@ def searched(monkeypatch, with_bug, without_bug):
         return scenario.seed in state.violated
 
     def method(scenario, first):
-        return (SimpleNamespace(seed=seed, text=f"seed: {seed}") for seed in count(first))
+        return (SimpleNamespace(seed=seed, text=f"seed: {first}") for seed in count(first))
 
     monkeypatch.setattr(timed_search, "_is_violated", is_violated)
     monkeypatch.setattr(timed_search, "time", SimpleNamespace(process_time=lambda: state.now))
@@ -58,7 +58,7 @@ def searched(monkeypatch, with_bug, without_bug):
 
 def test_a_search_ends_at_a_violation_that_needs_the_bug_or_at_its_cap(monkeypatch, capsys):
     assert searched(monkeypatch, {1, 4}, {1}) == Search(5, 5, 4, false_alarms=1)
-    assert capsys.readouterr().err.endswith("without any planted bug:\nseed: 1\n")
+    assert capsys.readouterr().err == "With --seed 1, this scenario is violated without any planted bug:\nseed: 0\n"
     assert searched(monkeypatch, {9}, set()) == Search(9, 9, None)
 
 

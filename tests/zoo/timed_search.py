@@ -83,7 +83,9 @@ def search(method: Method, scenario: Scenario, bug: Any, first: int, cap: float)
             return Search(seconds, runs, fixed.seed, false_alarms)
         if is_violated:
             false_alarms += 1
-            print(f"This scenario is violated without any planted bug:\n{fixed.text}", file=sys.stderr)
+            # The text has the seed of its plan, which a fixed plan keeps for all its runs.
+            alarm = f"With --seed {fixed.seed}, this scenario is violated without any planted bug:"
+            print(alarm, fixed.text, sep="\n", file=sys.stderr)
     return Search(seconds, runs, None, false_alarms)
 
 
