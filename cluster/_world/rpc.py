@@ -15,10 +15,10 @@ A reply belongs to its request: it is matched by id and by the boot that sent th
 call ends with StatusError Timeout, which is indefinite. A request is executed once for each message that arrives; the
 bus may repeat messages, a server does not remember them, and callers see the first reply.
 
-Streams: every item has a sequence number from 1. A gap that is not filled within a quarter of a keep-alive, or silence
-for three keep-alives, breaks the stream (StatusError StreamBroken), and the reader opens a new one from its last
-revision. The reader pings; a server without a ping for three keep-alives closes its side, and answers a ping for a
-stream that it does not know with an end, so that a reader notices a server's restart within one ping.
+Streams: every item has a sequence number. A gap that is not filled within a quarter of a keep-alive, or silence for
+three keep-alives, breaks the stream (StatusError StreamBroken), and the reader opens a new one from its last revision.
+The reader pings; a server without a ping for three keep-alives closes its side, and answers a ping for a stream that it
+does not know with an end, so that a reader notices a server's restart within one ping.
 
 Wire kinds: a request has its own kind, several in one message have kind + ".many"; the answer is kind + ".reply";
 items of a stream are kind + ".item", one item for several streams of a host kind + ".items"; a reader sends
@@ -117,6 +117,7 @@ class Rpc:
         self._streams = StreamMultiplexer(host, keepalive)
         self._tasks: set[asyncio.Task[Any]] = set()
         self._serial = host.boot << 32
+        self._servings = 0
         # After this turn: messages that came early must find the handlers that are about to be registered.
         asyncio.get_running_loop().call_soon(host.bus.listen, self._receive)
 
@@ -155,18 +156,21 @@ class Rpc:
         has left. A StatusError ends the stream with that error."""
 
         def start(request: Request, answer: Responder) -> None:
-            sender = Sender(self.host, request.src, request.kind, request.id)
             key = (request.src, request.boot, request.id)
             if isinstance(answer, BatchedResponder):
                 raise StatusError("BadRequest", f"{request.kind} is a stream, and cannot be part of a batch")
             if key in self._openers:  # the bus repeated the request
                 return
-            self._openers[key] = sender
+            sender = self._openers[key] = self._new_sender(request.src, request.kind, request.id)
             task = self._spawn(self._push(opener, request, sender))
             sender.on_close = task.cancel
             self._spawn(self._keep_alive(key, sender, task))
 
         self.serve_fast(pattern, start)
+
+    def _new_sender(self, to: Address, kind: str, stream_id: int) -> Sender:
+        self._servings += 1
+        return Sender(self.host, to, kind, stream_id, self._servings)
 
     async def _run(self, handler: Handler, request: Request, answer: Responder) -> None:
         try:
@@ -324,7 +328,7 @@ class Rpc:
             sender = self._openers.get((envelope.src, envelope.boot, stream_id))
             if sender is None:
                 error = StatusError("StreamBroken", f"{self.host.name} does not know this stream (any more)")
-                Sender(self.host, envelope.src, "stream", stream_id).end(error)
+                self._new_sender(envelope.src, "stream", stream_id).end(error)
             else:
                 sender.last_ping = now
 

@@ -1,6 +1,9 @@
 """Streams over an unreliable bus: numbered items one way, pings the other; a gap or silence breaks them.
 
 `cluster._world.rpc` opens and dispatches them.
+
+A server that has ended a stream, dropped it or restarted serves a late copy of its request again, under the same id.
+Such a second *serving* may divide its output into other items, so a reader takes the items of one serving only.
 """
 
 from __future__ import annotations
@@ -26,12 +29,14 @@ KEEPALIVE_SLACK = 1.1
 """A keep-alive is sent so many keep-alives after the last item: a bookmark of the same period makes it unnecessary."""
 MAX_EARLY_ITEMS = 4096
 """Items that may wait until the one before them arrives."""
+SERVING_SPAN = 1 << 32
+"""The sequence numbers of a serving begin after its own number times this, so that no two of one boot share any."""
 
 
 class Sender:
     """The server's side of one stream. Items are numbered and not kept: a lost one breaks the stream."""
 
-    def __init__(self, host: Host, to: Address, kind: str, stream_id: int) -> None:
+    def __init__(self, host: Host, to: Address, kind: str, stream_id: int, serving: int = 0) -> None:
         self.to = to
         self.last_ping = 0.0
         self.last_sent = -inf
@@ -39,7 +44,7 @@ class Sender:
         self.host = host
         self.kind = kind + ITEM
         self.id = stream_id
-        self.seq = 0
+        self.seq = serving * SERVING_SPAN
 
     def send(self, body: Any) -> None:
         self.seq += 1
@@ -149,7 +154,8 @@ class Stream:
         self.id = 0
         self.opened = 0.0
         self._seq = 0
-        self._boot = 0
+        self._boot = -1
+        self._serving = -1
         self._items: deque[Any] = deque()
         self._early: dict[int, Any] = {}
         self._gap: asyncio.TimerHandle | None = None
@@ -191,24 +197,23 @@ class Stream:
         return not self._over
 
     def deliver(self, body: Any, boot: int) -> None:
-        """`boot`: the sender's. A server that has restarted may get a second copy of the request and serve a new stream
-        with the same id, from a later point on: its items do not continue this one."""
-        if self._over or type(body) is not list or not body or type(body[0]) is not int or boot < self._boot:
+        """`boot` is the sender's. The first message that arrives decides which serving this reader follows."""
+        if self._over or type(body) is not list or not body or type(body[0]) is not int:
             return
-        if self._boot < boot:
-            if self._boot:
-                self._finish(StatusError("StreamBroken", f"{self.dst} restarted"))
-                return
-            self._boot = boot
-        self._last = asyncio.get_running_loop().time()
         seq = body[0]
+        serving = seq // SERVING_SPAN
+        if self._boot < 0:
+            self._boot, self._serving, self._seq = boot, serving, serving * SERVING_SPAN
+        elif boot != self._boot or serving != self._serving:
+            if (boot, serving) > (self._boot, self._serving):
+                self._superseded(body, boot)
+            return
+        self._last = asyncio.get_running_loop().time()
         if len(body) == 1:  # a keep-alive
             if seq > self._seq:
                 self._miss()
-        elif seq <= self._seq:  # repeated by the bus
-            if len(body) == 3 and body[2]:  # a server that restarted does not know the stream, and counts from 1
-                error = StatusError.from_body(body[2])
-                self._finish(StatusError("StreamBroken", f"{self.dst} has restarted the stream: {error.message}"))
+        elif seq <= self._seq:
+            return  # repeated by the bus
         elif seq == self._seq + 1:
             self._accept(body)
             while not self._over and self._seq + 1 in self._early:
@@ -217,6 +222,16 @@ class Stream:
             if len(self._early) < MAX_EARLY_ITEMS:
                 self._early[seq] = body
             self._miss()
+
+    def _superseded(self, body: Any, boot: int) -> None:
+        """A message of a later serving shows that the one which this reader follows is over."""
+        if boot > self._boot:
+            self._finish(StatusError("StreamBroken", f"{self.dst} restarted"))
+        elif len(body) == 3 and body[2]:
+            error = StatusError.from_body(body[2])
+            self._finish(StatusError("StreamBroken", f"{self.dst} has restarted the stream: {error.message}"))
+        else:
+            self._miss()  # it may have ended in good order, with its last items still on their way
 
     def _accept(self, body: Any) -> None:
         self._seq = body[0]
@@ -235,7 +250,7 @@ class Stream:
     def _give_up(self, missing: int) -> None:
         self._gap = None
         if not self._over and self._seq < missing:
-            self._finish(StatusError("StreamBroken", f"item {missing} of {self.kind} was lost"))
+            self._finish(StatusError("StreamBroken", f"item {missing % SERVING_SPAN} of {self.kind} was lost"))
         elif self._early:  # that item came, and another one is missing
             self._miss()
 
