@@ -85,7 +85,7 @@ class Worker:
         worker = cls(process, words[0])
         try:
             await worker._answer()
-        except LoadError:
+        except (LoadError, asyncio.CancelledError):
             await worker.kill()
             raise
         return worker

@@ -113,6 +113,8 @@ def _sigterm_as_interrupt() -> Iterator[None]:
 
 def _on_sigterm(number: int, frame: object) -> None:
     """An exception in the middle of an event loop's own work can lose a task, for which the clean-up waits for ever."""
+    # `timeout` signals its command and then the whole group. Like a second Ctrl-C, that would stop the clean-up.
+    signal.signal(signal.SIGTERM, lambda *_: None)  # child processes would inherit SIG_IGN
     if callable(signal.getsignal(signal.SIGINT)):
         signal.raise_signal(signal.SIGINT)  # asyncio's handler cancels the main task
         return

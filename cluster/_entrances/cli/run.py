@@ -260,18 +260,18 @@ async def _proc(
 
 
 async def _guarded(runner: Runner) -> None:
-    """Carries out the run. When it is interrupted (SIGINT, SIGTERM), its faults are undone and it is incomplete."""
+    """Carries out the run. When it is interrupted, its faults are undone and it is incomplete.
+
+    `main` turns SIGTERM into SIGINT."""
     task = asyncio.ensure_future(runner.run())
     loop = asyncio.get_running_loop()
-    before = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM)}
-    for number in before:
-        loop.add_signal_handler(number, task.cancel)
+    before = signal.getsignal(signal.SIGINT)
+    loop.add_signal_handler(signal.SIGINT, task.cancel)
     try:
         await asyncio.wait((task,))
     finally:
-        for number, handler in before.items():
-            loop.remove_signal_handler(number)
-            signal.signal(number, handler)  # while it is stopped, signals are handled as before
+        loop.remove_signal_handler(signal.SIGINT)
+        signal.signal(signal.SIGINT, before)  # while it is stopped, signals are handled as before
     if not task.cancelled() and (error := task.exception()) is not None:
         raise error
 
