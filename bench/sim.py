@@ -18,6 +18,7 @@ from bench.sim_cores import play_on_both
 from bench.sim_memory import peak_of
 from cluster._base import compiled
 from cluster._base.config import PROFILES, ClusterSpec
+from cluster._base.errors import UsageError
 from cluster._experiments.campaign import scenario_job
 from cluster._experiments.campaign.job import Task, TaskResult
 from cluster._experiments.campaign.pool import WorkerPool
@@ -27,6 +28,8 @@ from cluster._experiments.execution.register import Plan, run_register
 from cluster._kubernetes.topology import workers
 from cluster._world.sim import SimWorld
 
+_PARTS = ("cluster", "runs", "compiled", "large", "replays", "memory", "longest")
+"""The last is measured only if `--only` names it."""
 VIRTUAL = 300.0
 """Seconds that the whole cluster runs after its nodes are Ready."""
 WORKERS, LARGE_SECONDS = 300, 4.0
@@ -137,24 +140,26 @@ def _all(pool: WorkerPool, tasks: list[Task]) -> list[TaskResult]:
 
 
 def run(options: Options) -> list[Row]:
-    rounds = options.times(5)
+    parts, rounds = options.only or _PARTS[:-1], options.times(5)
+    if unknown := set(parts) - set(_PARTS):
+        raise UsageError(f"no part {min(unknown)!r}", place="--only", remedy=f"some of {', '.join(_PARTS)}")
     rows: list[Row] = []
     cores = os.cpu_count() or 1
-    if not options.only or "cluster" in options.only:
+    if "cluster" in parts:
         rows += _cluster_rows(rounds)
-    if not options.only or "runs" in options.only:
+    if "runs" in parts:
         rows += _store_rows(rounds, cores)
-    if not options.only or "compiled" in options.only:
+    if "compiled" in parts:
         rows += compiled_rows(rounds)
-    if not options.only or "large" in options.only:
+    if "large" in parts:
         rows += large_rows(rounds)
-    if not options.only or "replays" in options.only:
+    if "replays" in parts:
         found, same = replays(FAILING, REPLAYS, cores)
         what = f"failing seeds of {FAILING} whose {REPLAYS} replays have one digest"
         rows.append(row("sim", what, [float(same)], "seeds", f"{found} failing seeds found, engine eventual"))
-    if not options.only or "memory" in options.only:
+    if "memory" in parts:
         rows.append(_memory_row(LONG, rounds))
-    if "longest" in options.only:
+    if "longest" in parts:
         rows.append(_memory_row(LONGEST, 1))
     return rows
 

@@ -1,5 +1,7 @@
 """`bench NAME` runs through for every name, made small, and its rows have figures. Nothing here says how fast."""
 
+import importlib
+import inspect
 import json
 
 import pytest
@@ -116,6 +118,23 @@ def test_a_benchmark_gives_rows_with_figures(name, tmp_path, monkeypatch, capsys
 def test_a_benchmark_without_parts_refuses_to_choose_one(capsys):
     assert main(["bench", "links", "--only", "healed"]) == 2
     assert "--only: the benchmark links has no parts" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_a_benchmark_warns_of_exactly_the_options_that_it_does_not_read(name, monkeypatch, capsys):
+    module = importlib.import_module(f"bench.{name}")
+    monkeypatch.setattr(module, "run", lambda options: [])
+    assert main(["bench", name, "--rounds", "1", "--clients", "1", "--seconds", "1", "--minutes", "1"]) == 0
+    warned, source = capsys.readouterr().err, inspect.getsource(module).replace("options.times", "options.rounds")
+    for option in ("rounds", "clients", "seconds", "minutes"):
+        assert (f"warning: --{option} has no effect" in warned) == (f"options.{option}" not in source), option
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_a_benchmark_refuses_a_part_that_it_does_not_have(name, tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    assert main(["bench", name, "--only", "misspelt"]) == 2
+    assert "--only" in capsys.readouterr().err
 
 
 @pytest.mark.plain

@@ -40,6 +40,12 @@ NAMES = (
 LONG = ("scale", "survive", "hunt", "soak", "idle", "day")
 """Not among `all`: they take many minutes."""
 _WITHOUT_PARTS = ("boot", "commands", "failover", "links", "traffic", "dns", "memory", "soak", "idle", "day")
+_USED_BY = {
+    "rounds": tuple(name for name in NAMES if name not in ("memory", "soak", "idle", "day")),
+    "clients": ("store",),
+    "seconds": ("traffic", "volumes", "store", "api", "dns", "ui", "hunt"),
+    "minutes": ("soak", "idle", "day"),
+}
 
 
 def _words(_: click.Context, __: click.Parameter, value: str) -> tuple[str, ...]:
@@ -64,7 +70,7 @@ def _numbers(_: click.Context, parameter: click.Parameter, value: str) -> tuple[
     "--seconds",
     type=click.FloatRange(min=0.05),
     default=None,
-    help="store, api, volumes: length of one measurement. hunt: CPU for one bug.",
+    help="traffic, volumes, store, api, dns, ui: length of one measurement. hunt: CPU for one bug.",
 )
 @click.option(
     "--minutes",
@@ -92,8 +98,12 @@ def bench_command(name: str, output: str, **chosen: Any) -> int:
             remedy="run `.venv/bin/capstan bench` in a checkout of the sources",
         ) from None
     options = Options(**{option: value for option, value in chosen.items() if value is not None})
+    names = [each for each in NAMES if each not in LONG] if name == "all" else [name]
+    for option, users in _USED_BY.items():
+        if chosen[option] and not set(names) & set(users):
+            click.echo(f"warning: --{option} has no effect on `bench {name}`", err=True)
     rows: list[Row] = []
-    for each in [n for n in NAMES if n not in LONG] if name == "all" else (name,):
+    for each in names:
         rows += importlib.import_module(f"bench.{each}").run(options)
     if output == "json":
         print(out.to_json([r.data() for r in rows]))
