@@ -197,7 +197,7 @@ class Stream:
         return not self._over
 
     def deliver(self, body: Any, boot: int) -> None:
-        """`boot` is the sender's. The first message that arrives decides which serving this reader follows."""
+        """Takes a message from this `boot` of the server. The first one decides which serving the reader follows."""
         if self._over or type(body) is not list or not body or type(body[0]) is not int:
             return
         seq = body[0]
