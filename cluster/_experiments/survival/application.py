@@ -157,6 +157,18 @@ class Application:
                     return index, port
         return 0, next(iter(ports), 0)
 
+    def settings_of(self, workload: Workload) -> str:
+        """Returns its containers' arguments and variables as one text, with the values that ConfigMaps give them."""
+        words: list[str] = []
+        for container in workload.lasting_containers:
+            words += [*(container.get("command") or ()), *(container.get("args") or ())]
+            words += [f"{entry['name']}={entry.get('value', '')}" for entry in container.get("env") or ()]
+            for source in container.get("envFrom") or ():
+                name = (source.get("configMapRef") or {}).get("name", "")
+                if found := self.manifests.get(Ref("ConfigMap", workload.ref.namespace, name)):
+                    words += [f"{key}={value}" for key, value in dict_or_empty(found.object.get("data")).items()]
+        return " ".join(words)
+
     def patched(self, patches: Iterable[Object]) -> Application:
         """Returns the application with these strategic merge patches. One that names no object is a new object."""
         manifests = dict(self.manifests)

@@ -10,6 +10,7 @@ from typing import Any
 from cluster._base.config import Timing
 from cluster._experiments.survival.application import BUDGET, CLAIM, Ref, Workload, pre_stop_sleep
 from cluster._experiments.survival.diagnosis import Cause
+from cluster._experiments.survival.nature import nature_of
 from cluster._experiments.survival.setup import LAG, Setup
 from cluster._experiments.survival.staging import (
     HOSTNAME,
@@ -50,6 +51,7 @@ class _Subject:
         self.name, self.called = self.application.name_of(self.ref), self.application.name_of(self.other)
         self.index, self.port = self.application.serving_container(self.workload)
         self.container = self.workload.containers[self.index]
+        self.nature = nature_of(self.application, self.workload)
 
     def path(self, field: str, index: int | None = None) -> str:
         """Returns the path of a field of a container, by default of the one that serves."""
@@ -75,8 +77,7 @@ class _Subject:
         return {"topologySpreadConstraints": rules} if rules else {}
 
     def second_replica(self) -> tuple[Object, ...]:
-        """Two pods must not write to one claim, so a workload with one gets no patch."""
-        if self.workload.claim_names:
+        if self.nature or self.workload.claim_names:
             return ()
         if (autoscaler := self.workload.autoscaler) is None:
             return (self.pod_patch(self.spread(), replicas=2) if self.spread() else self.patch({"replicas": 2}),)
@@ -85,23 +86,22 @@ class _Subject:
         return (scaled, self.pod_patch(self.spread())) if self.spread() else (scaled,)
 
     def probe(self) -> Object:
-        """Returns a readiness probe that asks what the liveness probe asks, or else what the clients asked."""
+        """Returns a readiness probe that asks what the liveness probe asks, or what a real container has answered.
+        It is empty if there is neither, because a probe that was guessed may never pass."""
         action = {k: v for k, v in self.container.get("livenessProbe", {}).items() if k in ("httpGet", "exec", "grpc")}
         questions = (self.setup.questions.get(each.ref) for each in self.application.services_of(self.ref))
         pages = [
             each.options for each in questions if each and each.protocol == "http" and "status" not in each.options
         ]
-        if not action and pages:
+        if not action and pages and self.setup.is_real:
             action = {"httpGet": {"path": pages[0]["path"], "port": self.port}}
-        return {**(action or {"tcpSocket": {"port": self.port}}), "periodSeconds": 2}
+        return {**action, "periodSeconds": 2} if action else {}
 
 
 def _one_replica(it: _Subject) -> Account:
     advice = "Run two replicas, in different zones."
-    if it.workload.claim_names:
-        advice = "Run a second replica with a volume of its own, as a StatefulSet does, and replicate the data to it."
-    elif it.workload.has_claims or it.ref.kind == "StatefulSet":
-        advice += " If it takes writes, the program itself has to replicate them; the runs do not check that."
+    if it.nature:
+        advice = f"There is no patch, because {it.nature.sign}. {it.nature.advice}"
     if autoscaler := it.workload.autoscaler:
         sentence = f"The autoscaler of {it.title} lets it shrink to one replica."
         return Account(sentence, advice, autoscaler, "spec.minReplicas", it.second_replica())
@@ -186,14 +186,14 @@ def _pinned_volume(it: _Subject) -> Account:
 
 def _no_readiness_probe(it: _Subject) -> Account:
     sentence = f"{it.title} has no readiness probe, so its pods get requests while they cannot answer."
-    patch = it.container_patch({"readinessProbe": it.probe()})
-    return Account(sentence, "Add a readiness probe.", it.ref, it.path("readinessProbe"), (patch,))
+    patches = (it.container_patch({"readinessProbe": it.probe()}),) if it.probe() else ()
+    return Account(sentence, "Add a readiness probe.", it.ref, it.path("readinessProbe"), patches)
 
 
 def _shallow_probe(it: _Subject) -> Account:
     sentence = f"The readiness probe of {it.title} only connects, and the kernel accepts that for a program that hangs."
     probe = it.probe()
-    patches = () if "tcpSocket" in probe else (it.container_patch({"readinessProbe": {"tcpSocket": None, **probe}}),)
+    patches = () if not probe else (it.container_patch({"readinessProbe": {"tcpSocket": None, **probe}}),)
     return Account(sentence, "Let the probe ask for an answer.", it.ref, it.path("readinessProbe"), patches)
 
 
@@ -223,6 +223,10 @@ def _all_at_once(it: _Subject) -> Account:
     recreates = it.workload.spec["strategy"]["type"] == "Recreate"
     what, path = ("strategy Recreate", "type") if recreates else ("maxUnavailable", "rollingUpdate.maxUnavailable")
     strategy = {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 0, "maxSurge": 1}}
+    if it.nature:
+        sentence = f"The {what} of {it.title} stops all old pods before a new one is ready."
+        advice = f"There is no patch, because {it.nature.sign}. {it.nature.advice}"
+        return Account(sentence, advice, it.ref, f"spec.strategy.{path}")
     advice = "Use a rolling update that starts each new pod first. Two versions then run side by side for a while"
     advice += ", on the same volume." if it.workload.claim_names else "."
     sentence = f"The {what} of {it.title} stops all old pods before a new one is ready."
