@@ -28,7 +28,8 @@ class Request(NamedTuple):
 @dataclass(slots=True)
 class PodLife:
     """One pod, as the run's observer saw it. `ended` is when a container ended after its deletion began.
-    `killed` has the times at which its kubelet stopped a container of it."""
+    `killed` has the times at which its kubelet stopped a container of it. It had `finished` when it had succeeded,
+    had failed or was gone."""
 
     name: str
     owner: Ref
@@ -38,6 +39,7 @@ class PodLife:
     bound: float = math.inf
     deleted: float = math.inf
     ended: float = math.inf
+    finished: float = math.inf
     readiness: list[tuple[float, bool]] = field(default_factory=list)
     restarts: list[float] = field(default_factory=list)
     killed: list[float] = field(default_factory=list)
@@ -169,6 +171,8 @@ def _follow(pods: dict[str, PodLife], event: ObjectEvent) -> None:
     if not pod.readiness or pod.readiness[-1][1] != views.pod_ready(obj):
         pod.readiness.append((time, views.pod_ready(obj)))
     pod.restarts += [time] * (views.pod_restarts(obj) - len(pod.restarts))
+    if event.type == "DELETED" or views.pod_terminal(obj):
+        pod.finished = min(pod.finished, time)
     if event.type == "DELETED" or meta.deleting(obj):
         pod.deleted = min(pod.deleted, time)
         statuses: Iterable[Mapping[str, Any]] = (obj.get("status") or {}).get("containerStatuses") or ()

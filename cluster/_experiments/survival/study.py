@@ -8,7 +8,7 @@ from typing import Any, Protocol
 
 from cluster._base.errors import UsageError
 from cluster._base.units import format_duration
-from cluster._experiments.survival import first_run, trials
+from cluster._experiments.survival import first_run, neighbours, trials
 from cluster._experiments.survival.application import Application, Ref, Workload
 from cluster._experiments.survival.diagnosis import Cause, Diagnosis
 from cluster._experiments.survival.faults import FAULTS
@@ -129,11 +129,8 @@ class _Study:
                 return "the cluster has no zones (`up --zones a,b`)"
             if setup.stage.workers < 2:
                 return "the cluster has one worker"
-            bare = (
-                pod.name for pod in self._first.pods if pod.owner.kind == "Pod" and pod.is_serving(self._first.since)
-            )
-            if fault != "upgrade" and (pod := next(bare, "")):
-                return f"it could remove the pod {pod} for good, which has no controller"
+            if fault != "upgrade" and (why := neighbours.irreplaceable_pod(self._first)):
+                return why
         return "" if self._fitting(fault) else kind.unfit
 
     # ── running ──────────────────────────────────────────────────────────────────────────────────────────────
@@ -169,6 +166,8 @@ class _Study:
         if seen.problem:
             aimed = set(trial.workloads)
             return _Outcome(trial, aimed, dict.fromkeys(_concerned(setup, trial, aimed), Harm()), problem=seen.problem)
+        if trial.is_running and (others := neighbours.struck_neighbours(seen, setup.application.workloads)):
+            self._notes[f"When {trial.moment}, that also struck {', '.join(sorted(others))}."] = None
         diagnosis = Diagnosis(setup, trial, seen)
         concerned = set() if seen.missed else set(_concerned(setup, trial, diagnosis.struck))
         harms = {}
