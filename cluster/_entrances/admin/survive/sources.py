@@ -14,7 +14,8 @@ from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.objects import manifests
 from cluster._entrances.admin.objects.kinds import BUILT_IN, may_be_custom
-from cluster._entrances.admin.objects.manifests import SUFFIXES, Document
+from cluster._entrances.admin.objects.manifests import Document
+from cluster._entrances.admin.survive.folders import contents_of, may_hold_manifests
 from cluster._experiments.scenario.parse_context import gateway_kind
 from cluster._experiments.survival.application import Manifest
 from cluster._experiments.survival.trials import listed
@@ -22,7 +23,6 @@ from cluster._kubernetes.api.meta import annotations_of
 
 _KUSTOMIZATIONS = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 _HAS_OBJECTS = re.compile(r"""^[\s{-]*["']?apiVersion["']?\s*:|[{,]\s*"apiVersion"\s*:""", re.MULTILINE)
-_NOT_ENTERED = ("node_modules", "vendor", "venv", "__pycache__")
 _RENDERING = 120.0
 """Seconds that helm or kubectl may take."""
 RELEASE = "release"
@@ -65,22 +65,26 @@ class Sources:
             yield from map(self._manifest, manifests.documents([given]))
 
     def _of_folder(self, folder: Path) -> Iterator[Manifest]:
-        others, rendered = [], []
-        for above, folders, names in os.walk(folder):
-            inner = [Path(above, name) for name in sorted(folders) if name[0] != "." and name not in _NOT_ENTERED]
-            rendered += (own := [each for each in inner if _is_chart(each) or _is_kustomization(each)])
-            folders[:] = [each.name for each in inner if each not in own and not (each / "survive.json").exists()]
-            for file in (Path(above, name) for name in sorted(names) if name.endswith(SUFFIXES) and name[0] != "."):
-                text = read_text(file)
-                if _HAS_OBJECTS.search(text) and not re.search(r"^capstan\s*:", text, re.MULTILINE):
-                    yield from map(self._manifest, manifests.parse(text, str(file)))
-                else:
-                    others.append(str(file))
+        contents = contents_of(folder)
+        kustomized = [file.parent for file in contents.files if file.name in _KUSTOMIZATIONS]
+        rendered = [*contents.charts, *kustomized]
+        others = []
+        for file in contents.files:
+            if any(file.is_relative_to(above) for above in kustomized):
+                continue
+            text = read_text(file)
+            if _HAS_OBJECTS.search(text) and not re.search(r"^capstan\s*:", text, re.MULTILINE):
+                yield from map(self._manifest, manifests.parse(text, str(file)))
+            else:
+                others.append(str(file))
         if others:
             self.notes.append(f"Left out, because they are no manifests: {listed(others)}.")
         if rendered:
             names = list(map(str, rendered))
             self.notes.append(f"A chart or a kustomize folder is read only if you name it: {listed(names)}.")
+        missed = [*filter(may_hold_manifests, contents.not_entered), *contents.unreadable]
+        if missed:
+            self.notes.append(f"Not read, although manifests may be there: {listed(list(map(str, missed)))}.")
 
     def _of_chart(self, chart: Path) -> Iterator[Manifest]:
         options = [f"--values={each}" for each in self.values] + [f"--set={each}" for each in self.settings]
