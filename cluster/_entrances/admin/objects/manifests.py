@@ -72,7 +72,7 @@ def load(paths: Sequence[str]) -> list[Object]:
 
 def _texts(path: str) -> Iterator[tuple[str, str]]:
     if path == "-":
-        yield "standard input", _standard_input()
+        yield "standard input", standard_input()
         return
     place = Path(path)
     if place.is_dir():
@@ -85,7 +85,7 @@ def _texts(path: str) -> Iterator[tuple[str, str]]:
         yield path, reader.read_text(place)
 
 
-def _standard_input() -> str:
+def standard_input() -> str:
     if sys.stdin is None:
         raise UsageError("standard input is closed", place="-f -", remedy="pipe the manifests into it, or name a file")
     stream = getattr(sys.stdin, "buffer", None)  # a program may have put a StringIO there
@@ -99,12 +99,22 @@ def parse_text(text: str, name: str) -> list[Object]:
 
 def parse(text: str, name: str) -> list[Document]:
     parsed = reader.parse_manifest(text, name)
-    for warning in parsed.warnings[:MAX_WARNINGS]:
+    warn(parsed.warnings, name)
+    return [_checked(document) for document in unchecked(parsed, name)]
+
+
+def warn(warnings: Sequence[UsageError], name: str) -> None:
+    """Prints the first warnings about one file."""
+    for warning in warnings[:MAX_WARNINGS]:
         notice(f"Warning: {warning}")
-    if len(parsed.warnings) > MAX_WARNINGS:
-        notice(f"Warning: {name}: {len(parsed.warnings) - MAX_WARNINGS} more warnings")
-    whole = (Document(reader.value_of(node, name), name, node) for node in parsed.documents)
-    return [_checked(item) for document in whole for item in _items(document)]
+    if len(warnings) > MAX_WARNINGS:
+        notice(f"Warning: {name}: {len(warnings) - MAX_WARNINGS} more warnings")
+
+
+def unchecked(parsed: reader.Parsed, name: str) -> Iterator[Document]:
+    """Yields a file's documents and the items of its lists, whether they are objects or not."""
+    for node in parsed.documents:
+        yield from _items(Document(reader.value_of(node, name), name, node))
 
 
 def _items(document: Document) -> Iterator[Document]:
@@ -121,6 +131,13 @@ def _items(document: Document) -> Iterator[Document]:
 
 
 def _checked(document: Document) -> Document:
+    check_kind(document)
+    check_metadata(document)
+    return document
+
+
+def check_kind(document: Document) -> None:
+    """Raises UsageError unless the document is an object of a built-in kind, or may be a custom resource."""
     obj = document.object
     if not isinstance(obj, dict):
         raise UsageError(f"an object is a mapping, this is a {type(obj).__name__}", place=document.place)
@@ -130,7 +147,11 @@ def _checked(document: Document) -> Document:
     except UsageError as error:
         field = error.place or "kind"
         raise UsageError(str(error), place=document.place_of(field)) from None
-    metadata = obj.get("metadata")
+
+
+def check_metadata(document: Document) -> None:
+    """Raises UsageError unless the object has a name, and its names are texts."""
+    metadata = document.object.get("metadata")
     if not isinstance(metadata, dict):
         raise UsageError("metadata.name: Required value", place=document.place_of("metadata"))
     for field in ("name", "generateName", "namespace"):
@@ -139,4 +160,3 @@ def _checked(document: Document) -> Document:
             raise UsageError(text, place=document.place_of(f"metadata.{field}"), remedy="put it in quotes")
     if not (metadata.get("name") or metadata.get("generateName")):
         raise UsageError("metadata.name: Required value", place=document.place_of("metadata"))
-    return document

@@ -1,12 +1,21 @@
 """Carries out `cluster._experiments.survival` for the command line, the Python API and the live page.
 
-sources    reads manifests, a kustomize folder or a Helm chart
-folders    lists the files in a folder, and what is not entered
-standing   reads the application of a running cluster
-world      chooses between real containers and the simulator, and the pod network
-workers    the processes that run the trials side by side
-worker     one of these processes
-request    the whole job, from the user's arguments to the files of the answer
-answer     what that job returns, with its HTML for a notebook
-background that job for a running cluster, called from an event loop
+sources        reads the application from the paths that the user names
+folders        lists the files in a folder, and what is not entered
+installations  finds the charts, kustomize folders and plain manifests among these files
+choice         takes a set of these installations that fit together
+likeness       decides whether two installations are variants of one application
+manifest_files reads one file, and tells manifests from templates, patches and other tools' YAML
+charts         renders a Helm chart as `helm install` does
+kustomizations finds what a kustomize folder includes, and renders it
+rendering      runs helm or kubectl for those two
+exported       turns objects that a cluster has returned into manifests
+left_out       the account of what was read and what was not, and its notes
+standing       reads the application of a running cluster
+world          chooses between real containers and the simulator, and the pod network
+workers        the processes that run the trials side by side
+worker         one of these processes
+request        the whole job, from the user's arguments to the files of the answer
+answer         what that job returns, with its HTML for a notebook
+background     that job for a running cluster, called from an event loop
 """

@@ -12,6 +12,7 @@ from pathlib import Path
 from cluster._entrances.admin.objects.manifests import SUFFIXES
 
 _API_VERSION = re.compile(rb"""^[\s{-]*["']?apiVersion["']?\s*:""", re.MULTILINE)
+_PACKAGED = re.compile(r"-v?\d+\.\d+\.\d+.*\.tgz$")
 _MOST_SEARCHED = 2000
 """The folders that are searched for a manifest below one that is not entered. More would spare a needless note about a
 large node_modules, and would take longer."""
@@ -24,6 +25,8 @@ class Contents:
     files: list[Path] = field(default_factory=list)
     charts: list[Path] = field(default_factory=list)
     """They are not entered, because their templates and subcharts are helm's to read."""
+    packaged: list[Path] = field(default_factory=list)
+    """Archives that are named as `helm package` names them."""
     not_entered: list[Path] = field(default_factory=list)
     """Hidden files and folders, installed packages, and links to a folder above the one that is listed."""
     answers: list[Path] = field(default_factory=list)
@@ -71,7 +74,7 @@ def _visit(path: Path, top: Path, contents: Contents) -> list[Path]:
     elif path.name.startswith("."):
         contents.not_entered.append(path)
     elif os.path.isfile(path):
-        contents.files.append(path)
+        (contents.files if _is_document(path.name) else contents.packaged).append(path)
     elif not os.path.isdir(path):
         contents.unreadable.append(path)  # a link that leads nowhere, or a pipe, which would never end
     elif _has_packages(path) or top.resolve().is_relative_to(path.resolve()):
@@ -94,7 +97,7 @@ def _entries(folder: Path, contents: Contents) -> list[Path]:
     for entry in entries:
         if os.path.isdir(entry):
             folders.append(entry)
-        elif _is_document(entry.name) or not os.path.exists(entry):
+        elif _is_document(entry.name) or _PACKAGED.search(entry.name) or not os.path.exists(entry):
             files.append(entry)
     return files + folders
 

@@ -1,138 +1,190 @@
-"""Reads an application from manifests, kustomize folders and Helm charts. The last two go through the user's tools."""
+"""Reads an application from the paths that the user names: manifests, kustomize folders, Helm charts, repositories."""
 
 from __future__ import annotations
 
 import os
 import re
-import shutil
-import subprocess
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.objects import manifests
-from cluster._entrances.admin.objects.kinds import BUILT_IN, may_be_custom
-from cluster._entrances.admin.objects.manifests import Document
-from cluster._entrances.admin.survive.folders import contents_of, may_hold_manifests
-from cluster._experiments.scenario.parse_context import gateway_kind
+from cluster._entrances.admin.objects.kinds import DEFINITION
+from cluster._entrances.admin.survive import charts, exported, kustomizations
+from cluster._entrances.admin.survive.charts import Helm
+from cluster._entrances.admin.survive.choice import choose
+from cluster._entrances.admin.survive.installations import Form, is_for_production
+from cluster._entrances.admin.survive.left_out import Account, all_at_once
+from cluster._entrances.admin.survive.left_out import InputFile as InputFile
+from cluster._entrances.admin.survive.likeness import Identity, identity_of
+from cluster._entrances.admin.survive.manifest_files import Reading, read_named
 from cluster._experiments.survival.application import Manifest
 from cluster._experiments.survival.trials import listed
-from cluster._kubernetes.api.meta import annotations_of
+from cluster._kubernetes.api import formats
+from cluster._kubernetes.api.meta import Object, dict_or_empty
 
-_KUSTOMIZATIONS = ("kustomization.yaml", "kustomization.yml", "Kustomization")
-_HAS_OBJECTS = re.compile(r"""^[\s{-]*["']?apiVersion["']?\s*:|[{,]\s*"apiVersion"\s*:""", re.MULTILINE)
-_RENDERING = 120.0
-"""Seconds that helm or kubectl may take."""
-RELEASE = "release"
+_URL = re.compile(r"[a-z][a-z0-9+.-]*://|git@|github\.com/", re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True)
 class Sources:
-    """`values` and `settings` are passed to helm as --values and --set. Objects without a namespace get `namespace`."""
+    """The input of `survive`. Objects without a namespace get `namespace`. `values` and `settings` are passed to helm
+    as --values and --set, and `release` as the name of the release. `read` fills the other fields."""
 
     paths: Sequence[str]
     namespace: str = "default"
     values: Sequence[str] = ()
     settings: Sequence[str] = ()
+    release: str = ""
     notes: list[str] = field(default_factory=list)
-    """Sentences about what `read` has left out."""
+    """Sentences about what was chosen and what was left out."""
+    files: list[InputFile] = field(default_factory=list)
+    """Each YAML or JSON file outside of charts, each chart and kustomize folder, and each folder not entered."""
+    deleted_hooks: list[Manifest] = field(default_factory=list)
+    """The objects that helm makes for an installation and deletes again, unless the application has their like."""
 
     def read(self) -> list[Manifest]:
-        if (self.values or self.settings) and not any(_is_chart(Path(each)) for each in self.paths):
-            raise UsageError("is for a Helm chart, and no path is one", place="--values" if self.values else "--set")
-        found = [manifest for path in self.paths for manifest in self._of_path(path)]
+        """Returns the application's objects, of any kind. Raises one UsageError that lists all that is refused."""
+        self._check_options()
+        reader = _Reader(self)
+        for path in self.paths:
+            reader.add(path)
+        reader.check_use_of_helm()
+        account = reader.account
+        if account.refusals:
+            raise all_at_once(account.refusals)
+        found = _scoped([manifest for reading in reader.readings for manifest in reading.manifests])
+        found, remarks = exported.as_written(found)
+        found = _without_copies(found)
+        self.notes.extend([*account.notes(), *remarks])
+        self.files[:] = account.files()
         if not found:
             remedy = " ".join(self.notes).rstrip(".") or "name manifests, a kustomize folder or a Helm chart"
             raise UsageError("there is no manifest", place=", ".join(self.paths), remedy=remedy)
+        present = {identity_of(manifest.object) for manifest in found}
+        hooks = _without_copies(hook for reading in reader.readings for hook in reading.deleted_hooks)
+        self.deleted_hooks[:] = [hook for hook in hooks if identity_of(hook.object) not in present]
         return found
 
-    def _of_path(self, given: str) -> Iterator[Manifest]:
-        path = Path(given)
-        if given != "-" and not path.exists():
-            raise UsageError("there is no such file or folder", place=given, remedy="name the application's manifests")
-        if path.name in (*_KUSTOMIZATIONS, "Chart.yaml"):
-            path = path.parent
-        if _is_chart(path):
-            yield from self._of_chart(path)
-        elif _is_kustomization(path):
-            text = _render(path, "kubectl", "kustomize", os.path.abspath(path))
-            yield from (self._manifest(each, str(path)) for each in manifests.parse(text, f"{path} as rendered"))
+    def _check_options(self) -> None:
+        if wrong := formats.dns_label(self.namespace):  # else every file would seem broken
+            raise UsageError(f"{self.namespace!r} cannot be a namespace", place="--namespace", remedy=wrong)
+        if self.release:
+            charts.check_release(self.release)
+        # helm splits the argument at commas, and would download each part that is a URL.
+        for file in ",".join(self.values).split(","):
+            if _URL.match(file.strip('" ')):
+                raise UsageError(f"{file} is not fetched", place="--values", remedy="download it, and name the file")
+
+
+class _Reader:
+    """Reads one path after the other, and collects what is refused."""
+
+    def __init__(self, sources: Sources) -> None:
+        self.account = Account()
+        self.readings: list[Reading] = []
+        self._sources = sources
+        release = sources.release or charts.DEFAULT_RELEASE
+        self._helm = Helm(release, sources.namespace, sources.values, sources.settings)
+        self._has_named_chart = any(charts.is_chart(_meant_by(given)) for given in sources.paths)
+        self._found_charts: list[Path] = []
+        self._failures_of_charts: list[UsageError] = []
+
+    def add(self, given: str) -> None:
+        try:
+            self._add(given)
+        except UsageError as error:
+            self.account.refusals.append(error)
+
+    def check_use_of_helm(self) -> None:
+        """Refuses options for a chart if it is not clear which chart they are for."""
+        sources, refusals = self._sources, self.account.refusals
+        given = {"--values": sources.values, "--set": sources.settings, "--release": sources.release}
+        option = next((name for name, value in given.items() if value), "")
+        if not option or self._has_named_chart or refusals:
+            return
+        if not self._found_charts:
+            refusals += self._failures_of_charts
+            text = "is for a Helm chart, and none was read"
+            refusals.append(UsageError(text, place=option, remedy="name the chart, or leave the option out"))
+        elif len(self._found_charts) > 1 and option != "--release":
+            text = f"is for one Helm chart, and there are {listed(list(map(str, self._found_charts)))}"
+            refusals.append(UsageError(text, place=option, remedy="name the chart"))
+
+    def _add(self, given: str) -> None:
+        namespace = self._sources.namespace
+        path = _meant_by(given)
+        if given == "-":
+            self._take(path, read_named(manifests.standard_input(), "standard input", namespace))
+        elif not os.path.exists(given):
+            raise _missing(given)
+        elif charts.is_chart(path):
+            self._take(path, self._helm.read(path))
+            self._offer_values(path)
+        elif kustomizations.file_in(path):
+            self._take(path, kustomizations.Kustomizations().at(path).read(namespace, is_named=True))
         elif path.is_dir():
-            yield from self._of_folder(path)
+            self._add_folder(path)
         else:
-            yield from map(self._manifest, manifests.documents([given]))
+            self._take(path, read_named(read_text(path), given, namespace))
 
-    def _of_folder(self, folder: Path) -> Iterator[Manifest]:
-        contents = contents_of(folder)
-        kustomized = [file.parent for file in contents.files if file.name in _KUSTOMIZATIONS]
-        rendered = [*contents.charts, *kustomized]
-        others = []
-        for file in contents.files:
-            if any(file.is_relative_to(above) for above in kustomized):
-                continue
-            text = read_text(file)
-            if _HAS_OBJECTS.search(text) and not re.search(r"^capstan\s*:", text, re.MULTILINE):
-                yield from map(self._manifest, manifests.parse(text, str(file)))
-            else:
-                others.append(str(file))
-        if others:
-            self.notes.append(f"Left out, because they are no manifests: {listed(others)}.")
-        if rendered:
-            names = list(map(str, rendered))
-            self.notes.append(f"A chart or a kustomize folder is read only if you name it: {listed(names)}.")
-        missed = [*filter(may_hold_manifests, contents.not_entered), *contents.unreadable]
-        if missed:
-            self.notes.append(f"Not read, although manifests may be there: {listed(list(map(str, missed)))}.")
+    def _add_folder(self, folder: Path) -> None:
+        helm = replace(self._helm, values=(), settings=()) if self._has_named_chart else self._helm
+        chosen = choose(folder, helm, self.account)
+        self._failures_of_charts += chosen.failures
+        for piece in chosen.pieces:
+            self._take(piece.path, piece.reading)
+            if piece.installation.form is Form.CHART:
+                self._found_charts.append(piece.path)
+                self._offer_values(piece.path)
 
-    def _of_chart(self, chart: Path) -> Iterator[Manifest]:
-        options = [f"--values={each}" for each in self.values] + [f"--set={each}" for each in self.settings]
-        text = _render(chart, "helm", "template", RELEASE, os.path.abspath(chart), "-n", self.namespace, *options)
-        lines = text.splitlines()
-        for document in manifests.parse(text, f"{chart} as rendered"):
-            hooks = str(annotations_of(document.object).get("helm.sh/hook", "pre-install"))
-            if "-install" in hooks:  # tests, and the hooks of upgrades and deletions, are no part of an installation
-                above = (lines[at] for at in range(document.node.start_mark.line, -1, -1))
-                source = next((line for line in above if line.startswith("# Source: ")), "")
-                yield self._manifest(document, str(chart / source.partition("/")[2]))
+    def _take(self, path: Path, reading: Reading) -> None:
+        manifests.warn(reading.warnings, str(path))
+        self.account.was_read(path)
+        self.account.refusals += reading.errors
+        self.readings.append(reading)
 
-    def _manifest(self, document: Document, origin: str = "") -> Manifest:
-        """`origin` stands for the place of every field, if the document was rendered from other files."""
-        obj = document.object
-        if may_be_custom(obj) and not gateway_kind(obj):
-            remedy = "leave it out, or install the application in a cluster (`up`) and name that with --cluster"
-            text = f"the kind {obj['kind']} of {obj['apiVersion']} is not installed"
-            raise UsageError(text, place=origin or document.place_of("kind"), remedy=remedy)
-        metadata = {"name": f"{obj['metadata'].get('generateName')}once", **obj["metadata"]}
-        if gateway_kind(obj) or BUILT_IN.kind_of_object(obj).namespaced:
-            metadata["namespace"] = metadata.get("namespace") or self.namespace
-        else:
-            metadata.pop("namespace", None)
-        return Manifest({**obj, "metadata": metadata}, (lambda _: origin) if origin else document.place_of)
+    def _offer_values(self, chart: Path) -> None:
+        files = sorted(filter(is_for_production, chart.glob("*values*.y*ml")))
+        if files and not self._sources.values:
+            self.account.remarks.append(f"A chart was rendered without {files[0]}; --values adds that file.")
 
 
-def _is_chart(path: Path) -> bool:
-    return (path / "Chart.yaml").is_file() if path.is_dir() else path.name.endswith((".tgz", "Chart.yaml"))
+def _meant_by(given: str) -> Path:
+    path = Path(given)
+    return path.parent if path.name in (*kustomizations.FILE_NAMES, "Chart.yaml") else path
 
 
-def _is_kustomization(path: Path) -> bool:
-    return any((path / name).is_file() for name in _KUSTOMIZATIONS)
+def _missing(given: str) -> UsageError:
+    if _URL.match(given):
+        remedy = "download it with curl, `git clone` or `helm pull`, and name the file or folder"
+        return UsageError("a URL is not fetched", place=given, remedy=remedy)
+    return UsageError("there is no such file or folder", place=given, remedy="name the application's manifests")
 
 
-def _render(path: Path, program: str, *words: str) -> str:
-    if (found := shutil.which(program)) is None:
-        remedy = f"install {program}, or name manifests that you have rendered"
-        raise UsageError(f"rendering it needs {program}, which is not on the PATH", place=str(path), remedy=remedy)
-    # Rendering needs no cluster, and must not reach the one of the user's kubeconfig.
-    environment = {**os.environ, "KUBECONFIG": os.devnull}
-    try:
-        done = subprocess.run(
-            [found, *words], stdin=subprocess.DEVNULL, capture_output=True, env=environment, timeout=_RENDERING
-        )
-    except subprocess.TimeoutExpired:
-        raise UsageError(f"`{program} {words[0]}` did not end within {_RENDERING:g} s", place=str(path)) from None
-    if done.returncode:
-        said = done.stderr.decode(errors="replace").strip()[-2000:]
-        raise UsageError(f"it does not render; `{program} {words[0]}` says:\n{said}", place=str(path))
-    return done.stdout.decode(errors="replace")
+def _scoped(found: list[Manifest]) -> list[Manifest]:
+    """Takes the namespace from the custom resources that have none by their definition."""
+    without_namespace = set()
+    for manifest in found:
+        spec = dict_or_empty(manifest.object.get("spec"))
+        if manifest.object["kind"] == DEFINITION and spec.get("scope") == "Cluster":
+            without_namespace.add((str(spec.get("group")), str(dict_or_empty(spec.get("names")).get("kind"))))
+    for manifest in found:
+        identity = identity_of(manifest.object)
+        if (identity.group, identity.kind) in without_namespace:
+            manifest.object["metadata"].pop("namespace", None)
+    return found
+
+
+def _without_copies(found: Iterable[Manifest]) -> list[Manifest]:
+    """Drops identical copies. Objects that share a name and differ both stay, for the application to refuse them."""
+    seen: dict[Identity, list[Object]] = {}
+    kept = []
+    for manifest in found:
+        earlier = seen.setdefault(identity_of(manifest.object), [])
+        if manifest.object not in earlier:
+            earlier.append(manifest.object)
+            kept.append(manifest)
+    return kept
