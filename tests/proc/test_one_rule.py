@@ -160,6 +160,34 @@ def test_the_cordon_of_a_strike_that_was_killed_can_be_healed(shell, api):
     assert not is_cordoned(api)
 
 
+def kill_a_cordon(shell):
+    """Returns the ID of a cordon whose program has been killed."""
+    with shell.start("strike", "cordon: worker-0", "--for", "2h") as strike:
+        strike.stdout.readline()
+        strike.send_signal(signal.SIGKILL)
+    [fault] = until(lambda: [each for each in shell.control("status")["held"] if not each["attended"]])
+    return fault["id"]
+
+
+def test_a_node_stays_cordoned_until_the_last_of_two_programs_has_ended_its_cordon(shell, api):
+    first = api.fault("cordon", "worker-0")
+    second = kill_a_cordon(shell)
+    first.heal()
+    assert (is_cordoned(api), [each["id"] for each in shell.data("faults")]) == (True, [second])
+    shell.run("heal", second)
+    assert (is_cordoned(api), shell.data("faults")) == (False, [])
+
+
+def test_healing_a_killed_strike_leaves_the_users_cordon(shell, api):
+    node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "worker-0"}}
+    api.apply(node | {"spec": {"unschedulable": True}})
+    try:
+        shell.run("heal", kill_a_cordon(shell))
+        assert (is_cordoned(api), shell.data("faults")) == (True, [])
+    finally:
+        api.apply(node | {"spec": {"unschedulable": False}})
+
+
 @pytest.mark.parametrize("entry", ["cordon: worker-0", "alarm: {}"])
 def test_the_fault_of_a_killed_strike_is_listed_until_it_is_undone_by_hand(shell, api, entry):
     with shell.start("strike", entry, "--for", "2h") as strike:

@@ -21,8 +21,10 @@ from cluster._entrances.admin.context import LiveContext
 from cluster._entrances.admin.fault_list import UNDONE_LIKE
 from cluster._entrances.admin.session import Session, hides_faults
 from cluster._experiments.execution.context import RunContext
+from cluster._experiments.execution.cordons import lift
 from cluster._experiments.execution.injector import Injector, undo
 from cluster._experiments.execution.nemesis.action import ActionResult
+from cluster._experiments.execution.nemesis.machine import uncordon
 from cluster._experiments.scenario.model import Step
 from cluster._world.interface import World
 from cluster._world.proc.world import ProcWorld, as_fault, by_fault, faults_in
@@ -124,6 +126,7 @@ def _details(step: Step, result: ActionResult) -> dict[str, Any]:
         "parts": result.rules if step.action == "crashLoop" else result.container_rules,
         "wipes": step.action == "kill" and step.args.get("disk") == "wipe",
         "lasting": step.lasting,
+        "holder": result.holder,
     }
 
 
@@ -197,12 +200,23 @@ def not_in_force(id: str, ids: Sequence[str]) -> UsageError:
 async def heal_row(session: Session, row: Row) -> None:
     """Ends a listed fault, also one that needs a client and whose own client has been killed."""
     world, action = session.world, "" if row.get("attended", True) else UNDONE_LIKE.get(row["type"], "")
-    if action:
-        injector, machines = Injector(LiveContext(session)), (await world.status())["machines"]
-        for cluster, name in (split(each) for each in row["src"] if action == "alarm" or each in machines):
-            entry = {action: {} if action == "alarm" else name, **({"cluster": cluster} if cluster else {})}
-            await undo(await injector.inject(entry))
+    if action == "alarm":
+        for cluster, _ in map(split, row["src"]):
+            entry: dict[str, Any] = {"alarm": {}, "cluster": cluster} if cluster else {"alarm": {}}
+            await undo(await Injector(LiveContext(session)).inject(entry))
+    elif action == "cordon":
+        await _end_cordon(session, row)
     await world.call("heal", id=row["id"], undone=bool(action))
+
+
+async def _end_cordon(session: Session, row: Row) -> None:
+    hub, machines = LiveContext(session), (await session.world.status())["machines"]
+    for cluster, name in (split(each) for each in row["src"] if each in machines):
+        context = hub.in_cluster(cluster)
+        if "holder" in row:
+            await uncordon(context, [name], row["holder"])
+        else:  # an earlier release has begun the fault or started the cluster, and has not noted whose cordon it is
+            await lift(await context.client(), name)
 
 
 async def heal_everything(session: Session) -> Sequence[str]:

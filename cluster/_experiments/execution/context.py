@@ -17,6 +17,7 @@ from cluster._base.address_plan import LOOPBACK
 from cluster._base.cluster_names import HUB, in_world, seen_from
 from cluster._base.config import PROFILES, ClusterSpec, Etcd, default_pack
 from cluster._base.errors import UsageError
+from cluster._experiments.execution.cordons import OwnCordons, SharedCordons
 from cluster._experiments.execution.holds import Holds
 from cluster._experiments.execution.run_log import MemberLog, RunLog
 from cluster._experiments.scenario.model import ClusterShape, MemberShape, Scenario
@@ -162,6 +163,16 @@ class RunContext:
     member_contexts: dict[str, RunContext] = field(default_factory=dict)
     inspector: Inspector | None = None
     """It observes the store's members from inside, if the scenario needs that."""
+    _own_cordons: OwnCordons = field(default_factory=OwnCordons)
+
+    @property
+    def is_shared(self) -> bool:
+        """Whether the cluster was up before this context, so that others may change it too."""
+        return self.environment.spec is not None
+
+    @property
+    def cordons(self) -> OwnCordons | SharedCordons:
+        return SharedCordons() if self.hub.is_shared else self._own_cordons
 
     @property
     def cluster(self) -> str:
@@ -214,6 +225,8 @@ class RunContext:
 
     def wrote(self, kind: str, answer: Mapping[str, Any]) -> None:
         self.written[kind] = max(self.written.get(kind, 0), revision_of(answer))
+        if kind == "Node":
+            self._own_cordons.note_write(dict(answer))
 
     def rng(self, name: str) -> Random:
         """The random numbers of one part of the run: the same for the same seed and name."""

@@ -19,6 +19,10 @@ class StandingContext(RunContext):
         log = RunLog(lambda: world.time() - began)
         super().__init__(world, Scenario("", "", ""), spec, environment, seed, log, deadline=math.inf)
 
+    @property
+    def is_shared(self) -> bool:
+        return True
+
     def may_get_requests(self) -> bool:
         """Any scenario may be run on it later."""
         return True

@@ -49,6 +49,8 @@ class ActionResult:
     """What the volumes lost, if it ends the real containers of machines. An action may fill it until it is undone."""
     container_rules: tuple[str, ...] = ()
     """The rules by which a fault of machines reaches their containers."""
+    holder: str = ""
+    """The word under which it keeps nodes cordoned, so that another program can end it."""
     installed: dict[str, Rule] = field(default_factory=dict, init=False, repr=False, compare=False)
     id: str = field(default="", init=False, compare=False)
     """The ID under which a running cluster lists a fault that is more than its rules."""

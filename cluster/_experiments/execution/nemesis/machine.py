@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Sequence
+from functools import partial
 
 from cluster._base.errors import StatusError
 from cluster._experiments.execution import membership
-from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, Undo, change, join_names
+from cluster._experiments.execution.context import RunContext
+from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, change, join_names
 from cluster._experiments.execution.nemesis.evictions import Evictor
 from cluster._experiments.history.run import Eviction
 from cluster._kubernetes.api.meta import controller_of, uid_of
@@ -42,7 +45,7 @@ async def cordon(act: ActionContext) -> ActionResult:
     machines, client = await act.targets("machines"), await act.context.client()
     specs = {machine: (await client.get("Node", machine)).get("spec") or {} for machine in machines}
     hits = [change(m, not specs[m].get("unschedulable"), "cordoned", "was cordoned already") for m in machines]
-    await _cordon(act, machines)
+    holder = await _cordon(act, machines)
     return ActionResult(
         f"cordon {join_names(machines)}",
         machines,
@@ -50,34 +53,41 @@ async def cordon(act: ActionContext) -> ActionResult:
         act.plain_args(),
         hits=hits,
         evidence="done",
-        undo=_uncordon(act, machines),
+        undo=partial(uncordon, act.context, machines, holder),
+        holder=holder,
     )
 
 
-async def _cordon(act: ActionContext, machines: tuple[str, ...]) -> None:
-    client = await act.context.client()
+async def _cordon(act: ActionContext, machines: tuple[str, ...]) -> str:
+    """Cordons the nodes, and returns the holder that `uncordon` needs."""
+    context, client = act.context, await act.context.client()
+    # The time tells apart two programs with one seed, and the number two entries that begin at once.
+    holder = f"{context.world.time():.6f}-{act.rng.getrandbits(32):08x}"
     for count, machine in enumerate(machines, 1):
-        act.if_it_fails(_uncordon(act, machines[:count]))  # a write without an answer may have gone through
-        act.context.wrote("Node", await client.patch("Node", machine, {"spec": {"unschedulable": True}}))
+        # A write without an answer may have gone through.
+        act.if_it_fails(partial(uncordon, context, machines[:count], holder))
+        seen = act.observer.object("Node", machine, "")
+        if node := await context.cordons.cordon(client, machine, holder, seen):
+            context.wrote("Node", node)
+    return holder
 
 
-def _uncordon(act: ActionContext, machines: tuple[str, ...]) -> Undo:
-    async def undo() -> None:
-        client = await act.context.client()
-        for machine in machines:
-            try:
-                act.context.wrote("Node", await client.patch("Node", machine, {"spec": {"unschedulable": None}}))
-            except StatusError as error:
-                if error.reason != "NotFound":
-                    raise
-
-    return undo
+async def uncordon(context: RunContext, machines: Sequence[str], holder: str) -> None:
+    """Ends one fault's cordon. A node stays cordoned if the user had cordoned it before, or another fault holds it."""
+    client = await context.client()
+    for machine in machines:
+        try:
+            if node := await context.cordons.uncordon(client, machine, holder):
+                context.wrote("Node", node)
+        except StatusError as error:
+            if error.reason != "NotFound":
+                raise
 
 
 async def drain(act: ActionContext) -> ActionResult:
     """Cordon the machine and evict its pods, except those of DaemonSets, which would be created there again."""
     machines, client = await act.targets("machines"), await act.context.client()
-    await _cordon(act, machines)
+    holder = await _cordon(act, machines)
     hits, evictions = [], list[Eviction]()
     for machine in machines:
         evictor = Evictor(client)
@@ -86,9 +96,16 @@ async def drain(act: ActionContext) -> ActionResult:
         kept = f"kept its pods ({evictor.refusal})" if evictor.refusal else "kept its pods"
         hits.append((machine, "lost a pod" if gone else kept if left else "had no pod to evict", gone, len(left)))
         evictions += await evictor.outcomes()
-    name, undo = f"drain {join_names(machines)}", _uncordon(act, machines)
     return ActionResult(
-        name, machines, (), act.plain_args(), hits=hits, evidence="done", undo=undo, evictions=tuple(evictions)
+        f"drain {join_names(machines)}",
+        machines,
+        (),
+        act.plain_args(),
+        hits=hits,
+        evidence="done",
+        undo=partial(uncordon, act.context, machines, holder),
+        evictions=tuple(evictions),
+        holder=holder,
     )
 
 

@@ -47,6 +47,8 @@ class _Fault:
     parts: tuple[str, ...] = ()
     """The rules by which it reaches containers. They begin and end with it."""
     wipes: bool = False
+    holder: str = ""
+    """The word under which it keeps nodes cordoned. Any client can end the cordon with it."""
     expires: float = 0.0
     client: object | None = None
     """The connection that waits to undo it."""
@@ -146,6 +148,7 @@ class HeldFaults:
             return ""
         fault = self._fault_of(request, "", "")
         fault.targets, fault.parts, fault.wipes = tuple(request["targets"]), tuple(request["parts"]), request["wipes"]
+        fault.holder = request.get("holder", "")
         if seconds := float(request["lasting"]):
             fault.expires = self._supervisor.time() + seconds
             asyncio.get_running_loop().call_later(seconds, lambda: self._spawn(self._heal_unasked(fault)))
@@ -326,4 +329,5 @@ class HeldFaults:
             **{"src": src or [*held, *{**fault.skews, **fault.drifts}], "dst": [], "kinds": [], "both": False},
             **{"hosts": hosts, "parts": list(fault.parts), "attended": fault.client is not None},
             **({"offset": offset, "rate": rate} if fault.type in ("clockJump", "clockDrift") else {}),
+            **({"holder": fault.holder} if fault.holder else {}),
         }
