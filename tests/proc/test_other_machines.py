@@ -5,6 +5,7 @@ import os
 import re
 import shlex
 import shutil
+import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -17,7 +18,8 @@ from cluster._world.proc.sandbox.support import APPARMOR
 pytestmark = pytest.mark.proc
 
 ROOT = Path(__file__).resolve().parents[2]
-(WORKFLOW,) = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/guides/ci.md").read_text(), re.DOTALL)
+GUIDE = (ROOT / "docs/guides/ci.md").read_text()
+(WORKFLOW,) = re.findall(r"```yaml\n(.*?)```", GUIDE, re.DOTALL)
 CAPSTAN = shlex.join([sys.executable, str(ROOT / "launch.py")])
 RECORD = 'echo "${0##*/} $*" >> calls'
 
@@ -43,10 +45,10 @@ def test_actionlint_accepts_the_workflow(text, status, tmp_path):
     assert done.returncode == status, done.stdout + done.stderr
 
 
-def test_the_workflow_fails_for_an_outage_and_still_shows_the_summary(tmp_path):
+def run_workflow(manifest, tmp_path):
+    """Runs the workflow's commands for one manifest. Returns its steps, their results and their environment."""
     (tmp_path / "k8s").mkdir()
-    manifest = (ROOT / "scenarios/manifests/deployment-nginx.yaml").read_text()
-    (tmp_path / "k8s/web.yaml").write_text(manifest.replace("replicas: 2", "replicas: 1").replace("nginx:", "own:"))
+    (tmp_path / "k8s/web.yaml").write_text(manifest)
     one_fault = f'exec {CAPSTAN} "$@" --faults power --jobs 1'
     environment = stand_ins(tmp_path, sudo=RECORD, pipx=RECORD, capstan=one_fault) | {
         "CAPSTAN_SOURCE": "./a folder",
@@ -55,13 +57,39 @@ def test_the_workflow_fails_for_an_outage_and_still_shows_the_summary(tmp_path):
     }
     (tmp_path / "runner temp").mkdir()
     steps = [step for step in yaml.safe_load(WORKFLOW)["jobs"]["survive"]["steps"] if "run" in step]
-    done = [shell(step["run"], tmp_path, environment) for step in steps]
-    assert [each.returncode for each in done] == [0, 0, 1, 0], [each.stderr for each in done]
+    return steps, [shell(step["run"], tmp_path, environment) for step in steps], environment
+
+
+def test_the_workflow_fails_for_an_outage_and_still_shows_the_summary(tmp_path):
+    manifest = (ROOT / "scenarios/manifests/deployment-nginx.yaml").read_text()
+    manifest = manifest.replace("replicas: 2", "replicas: 1").replace("nginx:", "own:")
+    steps, done, environment = run_workflow(manifest, tmp_path)
+    assert [each.returncode for each in done] == [0, 1, 0], [each.stderr for each in done]
     assert steps[-1]["if"] == "${{ !cancelled() }}"
-    assert (tmp_path / "calls").read_text().splitlines() == [f"sudo sysctl {APPARMOR}=0", "pipx install ./a folder"]
+    assert (tmp_path / "calls").read_text().splitlines() == ["pipx install ./a folder"]
     assert "Deployment nginx has one replica" in (tmp_path / "page.md").read_text()
-    unset = shell(steps[1]["run"], tmp_path, environment | {"CAPSTAN_SOURCE": ""})
+    unset = shell(steps[0]["run"], tmp_path, environment | {"CAPSTAN_SOURCE": ""})
     assert (unset.returncode != 0, "CAPSTAN_SOURCE: set this variable" in unset.stderr) == (True, True)
+
+
+def test_the_workflow_runs_no_command_of_a_manifest_whose_images_are_built_in(tmp_path):
+    deployment, *others = yaml.safe_load_all((ROOT / "scenarios/manifests/deployment-nginx.yaml").read_text())
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        call = f"curl -sm1 http://host.capstan.internal:{server.getsockname()[1]}/; true"
+        first = {"name": "prepare", "image": "busybox", "command": ["sh", "-c", call]}
+        deployment["spec"]["template"]["spec"]["initContainers"] = [first]
+        _, done, _ = run_workflow(yaml.safe_dump_all([deployment, *others]), tmp_path)
+        server.setblocking(False)
+        with pytest.raises(BlockingIOError):  # nothing has connected
+            server.accept()[0].close()
+    answer = tmp_path / "runner temp/answer/survive.json"
+    assert answer.exists(), [each.stderr for each in done]
+    assert json.loads(answer.read_text())["world"] == "sim"
+
+
+def test_the_guide_allows_containers_only_after_its_warning():
+    before, _, after = GUIDE.partition("only for code that you trust")
+    assert ("sysctl" in before, f"sudo sysctl {APPARMOR}=0" in after) == (False, True)
 
 
 def test_the_dev_container_installs_the_clone_and_allows_containers(tmp_path):
