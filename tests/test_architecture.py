@@ -497,7 +497,8 @@ SHELLS_BY_FOLDER = {
     "cluster/_kubernetes/controllers/federation": "manager probe runner watches",
     "cluster/_kubernetes/controllers/cloud": "manager",
     "cluster/_experiments/execution": "container_logs federation injector membership pod_answers cluster_setup "
-    "cluster_hosts conditions context cordons final_state followed_object observer register runner timeline",
+    "cluster_hosts conditions context cordons final_state followed_object known_secrets observer register runner "
+    "timeline",
     "cluster/_experiments/execution/cap": "clients experiment pacelc",
     "cluster/_experiments/execution/nemesis": "store clock containers disk evictions machine objects power process",
     "cluster/_experiments/execution/nemesis/ambush": "action elections logs members reads scene",

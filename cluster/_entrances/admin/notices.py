@@ -3,7 +3,13 @@
 from __future__ import annotations
 
 import sys
+from pathlib import Path
 
 
 def notice(line: str) -> None:
     print(line, file=sys.stderr, flush=True)
+
+
+def warn_of_secrets(folder: Path) -> None:
+    private = f"the scenarios and raw records in {folder} may hold the values of Secrets, so only you can read them"
+    notice(f"warning: {private}; publish only the reports, which mask the values")

@@ -20,7 +20,7 @@ from cluster._base.cluster_names import HUB
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._base.state_search import find_images
-from cluster._entrances.admin.notices import notice
+from cluster._entrances.admin.notices import notice, warn_of_secrets
 from cluster._entrances.admin.pod_network_choice import best_pod_network
 from cluster._entrances.admin.requirements import check_requirements, with_own_images
 from cluster._entrances.admin.results import Result
@@ -28,7 +28,7 @@ from cluster._entrances.admin.runtime_choice import default_runtime
 from cluster._entrances.admin.session import load_spec
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.registry import CHECKS, evaluate
-from cluster._experiments.execution import run_directory
+from cluster._experiments.execution import known_secrets, run_directory
 from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.execution.context import RunContext, RunEnvironment, cluster_spec
 from cluster._experiments.execution.run_log import ProgressCallback, ignore_progress
@@ -107,6 +107,7 @@ def _meta(scenario: Scenario, environment: RunEnvironment, seed: int) -> Meta:
         complete=False,
         problem=problem,
         pod_network=shape.pod_network or LOOPBACK,
+        has_secrets=bool(known_secrets.of_scenario(scenario)),
     )
 
 
@@ -117,7 +118,15 @@ def judge(run: Run, scenario: Scenario, place: Path | None, *, report: bool = Tr
         run_directory.write(run, verdict, place)
         if report:
             run_directory.write_reports(run, verdict, place)
+        if run.meta.has_secrets:
+            warn_of_secrets(place)
     return verdict
+
+
+def warn_if_secret(scenario: Scenario, folder: Path) -> None:
+    """Warns once for all the runs of a scenario that a campaign or a hunt records in a folder."""
+    if known_secrets.of_scenario(scenario):
+        warn_of_secrets(folder)
 
 
 async def carry_out(runner: Runner, drive: Drive = Runner.run) -> Run:

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import json
 import os
+from pathlib import Path
 from typing import Any
 
 from cluster._base.errors import UsageError
+from cluster._entrances.admin.runs import warn_if_secret
 from cluster._entrances.cli.campaign_progress import ProgressPrinter
 from cluster._entrances.cli.campaign_shrinking import minimal_data, minimal_lines, size
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
@@ -77,6 +79,10 @@ def run(scenario: Scenario, options: CampaignOptions) -> int:
         driver.run()
     finally:
         printer.clear()
+    if driver.kept:
+        warn_if_secret(scenario, Path(options.keep))
+    elif driver.minimal is not None:
+        warn_if_secret(scenario, driver.minimal.place)
     tally = driver.statistics
     if options.as_json:
         print(json.dumps({**tally.data(), "kept": driver.kept, "shrunk": minimal_data(driver.minimal)}, indent=1))

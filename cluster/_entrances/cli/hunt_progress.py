@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Any
 
 from cluster._base.errors import UsageError
+from cluster._entrances.admin.runs import warn_if_secret
 from cluster._entrances.cli.campaign_progress import ProgressPrinter, coverage_lines, determinism, elapsed_text
 from cluster._entrances.cli.campaign_shrinking import minimal_data, minimal_lines, size
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
@@ -58,6 +59,8 @@ def run(
     interrupted = hunt.statistics.interrupted
     if order.shrink and not interrupted and len(hunt.findings) > MOST_SHRUNK:
         printer.say("\nThe other findings are not shrunk. Add --shrink to the command that replays one.")
+    if driver.minimals:
+        warn_if_secret(scenario, next(iter(driver.minimals.values())).place.parent)
     if order.as_json:
         print(json.dumps(_data(hunt, order, driver.minimals, survival), indent=1))
     return INTERRUPTED if interrupted else OF_OUTCOME[_outcome(hunt, survival)]

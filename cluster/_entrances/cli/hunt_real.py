@@ -22,6 +22,7 @@ from cluster._entrances.admin.real_hunt.folder import HuntFolder
 from cluster._entrances.admin.real_hunt.hunt import FOUND, Case, RealHunt, RealOptions
 from cluster._entrances.admin.real_hunt.repetition import repeat
 from cluster._entrances.admin.run_folders import new_folder
+from cluster._entrances.admin.runs import warn_if_secret
 from cluster._entrances.admin.session import STATE
 from cluster._entrances.cli.campaign import processes
 from cluster._entrances.cli.campaign_progress import ProgressPrinter, elapsed_text, outcomes_line
@@ -113,6 +114,7 @@ def run_seeds(scenario: Scenario, flags: dict[str, Any], *, as_json: bool) -> in
         )
     seeds = parse_seeds(flags["seeds"] or "1", scenario.seed if flags["seed"] is None else flags["seed"])
     jobs, folder = _jobs(flags), _checked_folder(scenario, seeds, flags, flags["keep"] or flags["directory"], "seeds")
+    warn_if_secret(scenario, folder.path)
 
     def show(result: Result) -> None:
         report = folder.record(real.name_of(result.seed)) / REPORT
@@ -151,6 +153,7 @@ def _jobs(flags: dict[str, Any]) -> int:
 
 
 def _carry_out(hunt: RealHunt, *, as_json: bool) -> int:
+    warn_if_secret(hunt.scenario, hunt.folder.path)
     printer = _Printer(hunt, quiet=as_json)
     printer.say(_opening(hunt), *(f"note: {each}" for each in hunt.tally.scope.notes))
     hunt.on_tick, hunt.on_result = printer.tick, lambda result: printer.say(_result_line(result))

@@ -35,6 +35,7 @@ from cluster._entrances.ui.survival import TITLE, read_answer
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution import run_directory
 from cluster._experiments.execution.workloads.registry import WORKLOADS
+from cluster._experiments.history.secret_values import mode_for
 from cluster._experiments.report.compare import compare
 from cluster._experiments.scenario import files, writer
 from cluster._experiments.scenario.actions import ACTIONS
@@ -169,7 +170,7 @@ class Runs:
             self._require_room(on)
             folder = new_folder(Path(STATE) / RUNS, f"{scenario.name}-{world}-{seed}")
             file = str(folder / run_directory.SCENARIO)
-            replace_file(folder / run_directory.SCENARIO, text.encode())
+            replace_file(folder / run_directory.SCENARIO, text.encode(), mode_for(text))
             words = ("run", file, "--world", world, f"--seed={seed}", "--out", str(folder), f"--cluster={on}")
             process = await asyncio.create_subprocess_exec(
                 sys.executable,

@@ -18,6 +18,7 @@ from cluster._experiments.checkers.registry import evaluate
 from cluster._experiments.execution import run_directory
 from cluster._experiments.execution.context import RunEnvironment
 from cluster._experiments.execution.runner import simulate
+from cluster._experiments.history.secret_values import mode_for
 from cluster._experiments.hunt.realizing import for_seed
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
@@ -78,7 +79,7 @@ def save_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> Minimal
     file = place / MINIMAL
     try:
         make_output_folder(place)
-        replace_file(file, failing.scenario.text.encode())
+        replace_file(file, failing.scenario.text.encode(), mode_for(failing.scenario.text))
     except OSError as error:
         raise UsageError(str(error.strerror), place=str(file), remedy="another --out") from None
     replay = files.run_command(str(file), "sim", failing.seed, failing.schedule)

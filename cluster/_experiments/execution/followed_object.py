@@ -6,6 +6,7 @@ import asyncio
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.kinds import kind_named
+from cluster._experiments.history.secret_values import Secrets
 from cluster._experiments.scenario.model import Condition
 from cluster._experiments.scenario.object_condition import Reading, impossible_field, read
 from cluster._kubernetes.api.kinds import Kind
@@ -50,7 +51,7 @@ class FollowedObject:
         negated = self._condition.negated
         self.reading = Reading(None, f"there is no {kind.kind} {self._condition.name.partition('/')[2]}")
         for state in states:
-            self.reading = read(self._condition, state)
+            self.reading = self._read(state, kind)
             if self.reading.is_absent and (why := impossible_field(self._condition, kind)):
                 self.reading = Reading(None, why, is_vacuous=True)
             self._has_compared |= not self.reading.is_vacuous
@@ -59,6 +60,13 @@ class FollowedObject:
             if self.reading.has is (not negated):
                 break
         return self.reading.has
+
+    def _read(self, state: Object, kind: Kind) -> Reading:
+        reading = read(self._condition, state)
+        if kind.key != "Secret":
+            return reading
+        secret = {**state, "kind": "Secret"}
+        return reading._replace(seen=read(self._condition, Secrets(secret).in_data(secret)).seen)
 
     async def _states(self, client: Client, kind: Kind) -> list[Object]:
         namespace, fields = (self._namespace or "default") if kind.namespaced else "", f"metadata.name={self._name}"

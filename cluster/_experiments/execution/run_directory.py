@@ -13,6 +13,9 @@
 
 `run.json` is written first, with `complete` false, so that a run that was interrupted or still goes on can be loaded. A
 msgpack file has one frame (cluster._world.journal.frame) for each row; an incomplete last frame is ignored.
+
+If the run has Secrets, only the owner may read the scenario, the msgpack files and the logs. The other files are masked
+(`history.secret_values`).
 """
 
 from __future__ import annotations
@@ -26,7 +29,7 @@ from dataclasses import asdict, fields, replace
 from functools import cache
 from itertools import chain
 from pathlib import Path
-from typing import IO, Any, Literal
+from typing import IO, TYPE_CHECKING, Any, Literal
 
 from cluster._base.cluster_names import check_member_name
 from cluster._base.durable import make_folder, replacing
@@ -54,9 +57,13 @@ from cluster._experiments.history.run import (
     StoreWatchEvent,
     TimelineEvent,
 )
+from cluster._experiments.history.secret_values import PRIVATE, Secrets
 from cluster._experiments.report.verdict import from_data, to_data
 from cluster._world.journal import JOURNAL_SPOOLING, Reader, frame
 from cluster._world.power import VolumeLoss
+
+if TYPE_CHECKING:
+    from cluster._experiments.scenario.model import Step
 
 FORMAT = 1
 CHUNK = 1 << 20
@@ -64,6 +71,7 @@ SUMMARY, SCENARIO, VERDICT = "run.json", "scenario.yaml", "verdict.json"
 HISTORY, JOURNAL, EVENTS = "history.msgpack", "journal.msgpack", "events.msgpack"
 _POD_LOGS, _CLIENT_LOGS, _PREVIOUS = "log/pods", "log/clients", ".previous"
 _MEMBERS = "members"
+_BY_UMASK = 0o666
 _this_source = cache(source)
 
 
@@ -78,8 +86,13 @@ def create(directory: Path, meta: Meta, scenario: str, place: str = "") -> None:
     except OSError as error:
         remedy = "choose another folder with --out"
         raise UsageError(f"cannot be created: {error.strerror}", place=str(directory), remedy=remedy) from None
-    _write_text(directory / SCENARIO, scenario)
+    _write_text(directory / SCENARIO, scenario, _raw_mode(meta))
     _write_summary(directory, Run(replace(meta, complete=False), scenario), place)
+
+
+def _raw_mode(meta: Meta) -> int:
+    """Returns the mode of the files that may hold the values of Secrets."""
+    return PRIVATE if meta.has_secrets else _BY_UMASK
 
 
 def scenario_path(directory: Path) -> str:
@@ -97,24 +110,25 @@ def write(run: Run, verdict: Verdict | None, directory: Path) -> None:
     """Write the run, replacing what `create` wrote. `write_reports` adds the reports."""
     make_output_folder(directory)
     place = scenario_path(directory) if (directory / SUMMARY).exists() else ""
-    _write_text(directory / SCENARIO, run.scenario)
+    mode = _raw_mode(run.meta)
+    _write_text(directory / SCENARIO, run.scenario, mode)
     _write_summary(directory, replace(run, meta=replace(run.meta, complete=False)), place)
-    _write_rows(directory / HISTORY, (_operation_row(o) for o in run.operations))
-    _write_rows(directory / JOURNAL, run.records)
-    _write_observed(directory, run)
+    _write_rows(directory / HISTORY, (_operation_row(o) for o in run.operations), mode)
+    _write_rows(directory / JOURNAL, run.records, mode)
+    _write_observed(directory, run, mode)
     for name, member in run.members.items():
-        _write_observed(directory / _MEMBERS / name, member)
+        _write_observed(directory / _MEMBERS / name, member, mode)
     if verdict is not None:
         _replace_text(directory / VERDICT, json.dumps(to_data(verdict), indent=1))
     _write_summary(directory, run, place)
 
 
-def _write_observed(directory: Path, seen: Run | MemberRecord) -> None:
+def _write_observed(directory: Path, seen: Run | MemberRecord, mode: int) -> None:
     make_folder(directory)
     objects = (("object", e.time, e.kind, e.type, e.object, e.observer) for e in seen.events)
     watches = (("store", w.time, w.watcher, w.revision, w.key, w.type, w.value, w.mode) for w in seen.watches)
-    _write_rows(directory / EVENTS, chain(objects, watches))
-    _write_logs(directory, seen.logs)
+    _write_rows(directory / EVENTS, chain(objects, watches), mode)
+    _write_logs(directory, seen.logs, mode)
 
 
 def load(directory: Path) -> tuple[Run, Verdict | None]:
@@ -150,8 +164,10 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
         _read_logs(directory),
         members,
         contacts=contacts,
+        masked_scenario=data.get("maskedScenario", ""),
     )
-    return run, _verdict(directory / VERDICT)
+    secrets = Secrets() if meta.has_secrets else Secrets.of_text(run.scenario)  # earlier releases masked nothing
+    return secrets.in_run(run), _verdict(directory / VERDICT, secrets)
 
 
 def _member(directory: Path, name: str, row: dict[str, Any]) -> MemberRecord:
@@ -199,6 +215,8 @@ def _write_summary(directory: Path, run: Run, place: str) -> None:
         "contacts": [asdict(contact) for contact in run.contacts],
         "counts": {**counts, "watches": len(run.watches)},
     }
+    if run.masked_scenario:
+        data["maskedScenario"] = run.masked_scenario
     if run.members:
         data[_MEMBERS] = {name: _member_summary(member) for name, member in run.members.items()}
     _replace_text(directory / SUMMARY, json.dumps(data, indent=1, default=_plain))
@@ -215,10 +233,10 @@ def _replace_text(path: Path, text: str) -> None:
 
 
 @contextmanager
-def _replacing(path: Path) -> Iterator[IO[bytes]]:
+def _replacing(path: Path, mode: int = _BY_UMASK) -> Iterator[IO[bytes]]:
     """Yields a file that takes the place of `path` when it is complete. Raises UsageError if it cannot be written."""
     try:
-        with replacing(path) as file:
+        with replacing(path, mode) as file:
             yield file
     except OSError as error:
         remedy = "free some space there, or choose another folder with --out"
@@ -284,8 +302,8 @@ def _moment(data: dict[str, Any], meta: Meta) -> TimelineEvent:
 # ── rows ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def _write_rows(path: Path, rows: Iterable[Any]) -> None:
-    with _replacing(path) as file:
+def _write_rows(path: Path, rows: Iterable[Any], mode: int) -> None:
+    with _replacing(path, mode) as file:
         for row in rows:
             file.write(frame(tuple(row)))
 
@@ -339,18 +357,22 @@ def _events(path: Path) -> tuple[Sequence[ObjectEvent], tuple[StoreWatchEvent, .
     return EVENT_SPOOLING.collect(objects()), tuple(watches)
 
 
-def _verdict(path: Path) -> Verdict | None:
-    return from_data(_read_json(path), str(path)) if path.exists() else None
+def _verdict(path: Path, secrets: Secrets) -> Verdict | None:
+    if not path.exists():
+        return None
+    data = _read_json(path)
+    return from_data(secrets.in_verdict(data) if secrets else data, str(path))
 
 
 # ── logs of containers ───────────────────────────────────────────────────────────────────────────────────────
 
 
-def _write_logs(directory: Path, logs: Iterable[ContainerLog]) -> None:
+def _write_logs(directory: Path, logs: Iterable[ContainerLog], mode: int) -> None:
     for log in logs:
         folder = directory / _POD_LOGS / log.pod if log.pod else directory / _CLIENT_LOGS
         path = folder / f"{log.container}{_PREVIOUS * log.previous}.log"
         path.parent.mkdir(parents=True, exist_ok=True)
+        path.touch(mode)
         path.write_bytes("".join(f"{time:.3f} {text}\n" for time, text in log.lines).encode())
     # A run may have thousands of logs, so they are synced together, before run.json calls the run complete.
     if (top := directory / Path(_POD_LOGS).parent).is_dir():
@@ -387,18 +409,32 @@ def write_reports(run: Run, verdict: Verdict, directory: Path) -> None:
         file.writelines(piece.encode() for piece in pieces)
 
 
-def _write_text(path: Path, text: str) -> None:
-    with _replacing(path) as file:
+def _write_text(path: Path, text: str, mode: int = _BY_UMASK) -> None:
+    with _replacing(path, mode) as file:
         file.write(text.encode())
 
 
 def _experiment(run: Run) -> dict[str, Any] | None:
     """The scenario as a Chaos Toolkit experiment, without the parts that cannot be expressed there. None if the text
     cannot be read by itself, for example because its manifests are in other files."""
+    from cluster._experiments.execution.known_secrets import of_scenario
     from cluster._experiments.scenario import files
     from cluster._experiments.scenario.chaostoolkit import writer
 
     try:
-        return writer.experiment(files.parse(run.scenario, run.meta.scenario), omitted=[])
+        scenario = files.parse(run.masked_scenario or run.scenario, run.meta.scenario)
+        secrets = of_scenario(scenario)  # reading it has brought in the manifests that the text only names
+        # The steps are masked first, because the name of an activity is cut off, and may end amid a value.
+        masked = replace(scenario, timeline=_masked_steps(scenario.timeline, secrets))
+        experiment = writer.experiment(masked, omitted=[])
     except UsageError:
         return None
+    return dict(secrets.in_data(experiment)) if secrets else experiment
+
+
+def _masked_steps(steps: Sequence[Step], secrets: Secrets) -> tuple[Step, ...]:
+    masked = []
+    for step in steps:
+        args = secrets.in_data(step.args) if step.action == "apply" else step.args
+        masked.append(replace(step, args=args, steps=_masked_steps(step.steps, secrets)))
+    return tuple(masked)

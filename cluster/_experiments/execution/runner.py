@@ -15,7 +15,7 @@ from typing import Any
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.spool import Spool
-from cluster._experiments.execution import cluster_hosts, cluster_setup, container_logs, final_state
+from cluster._experiments.execution import cluster_hosts, cluster_setup, container_logs, final_state, known_secrets
 from cluster._experiments.execution.context import SIM, RunContext, RunEnvironment, cluster_spec
 from cluster._experiments.execution.evidence import confirm_faults, data_path_outages, unexpected_ends
 from cluster._experiments.execution.observer import Observer
@@ -24,6 +24,7 @@ from cluster._experiments.execution.timeline import Timeline
 from cluster._experiments.execution.workloads.runner import WorkloadRunner
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import EVENT_SPOOLING, ContainerLog, Marks, MemberRecord, Meta, Role, Run
+from cluster._experiments.history.secret_values import Secrets
 from cluster._experiments.scenario import inspection, own_programs
 from cluster._experiments.scenario.model import Condition, Scenario, Step
 from cluster._experiments.scenario.semantics import crash_point_waits
@@ -56,7 +57,8 @@ class Runner:
         self.world = world
         self.scenario = scenario
         self._began = world.time()
-        self.log = RunLog(lambda: world.time() - self._began, on_progress)
+        self.secrets = secrets = known_secrets.of_scenario(scenario)
+        self.log = RunLog(lambda: world.time() - self._began, lambda at, line: on_progress(at, secrets.in_text(line)))
         self.context = RunContext(world, scenario, spec, environment, seed, self.log)
         self.context.deadline = self._began + _estimated_duration(scenario) + MARGIN
         self._observer = Observer(self.context)
@@ -189,6 +191,7 @@ class Runner:
         pods = {each.cluster: each.log.events.with_keys(("Pod",)) for each in self.context.clusters()}
         await self.log.traffic.collect(self.context.environment.folders, self.log.now, pods)
         await self._keep_container_logs()
+        await known_secrets.add_those_of_cluster(self.secrets, self.context, self._observer)
         if self.context.environment.spec is not None:
             try:
                 await cluster_setup.delete_workload_data(self.context)
@@ -221,7 +224,7 @@ class Runner:
 
     def build_run(self, journal: Any, evidence: Mapping[str, Any], digest: str = "") -> Run:
         run = replace(self.without_operations(journal, evidence, digest), operations=self.log.recorder.history())
-        return _with_own_checks(run, self.scenario)
+        return self.secrets.in_run(_with_own_checks(run, self.scenario))
 
     def without_operations(self, journal: Any, evidence: Mapping[str, Any], digest: str) -> Run:
         began = self._began
@@ -333,10 +336,10 @@ def simulate(
 ) -> Run:
     """Run a scenario in a new simulated world. An error that a component raises in a callback ends the run, which is
     then incomplete."""
-    run, load_operations = _simulate(scenario, seed, environment, on_progress)
+    run, load_operations, secrets = _simulate(scenario, seed, environment, on_progress)
     if isinstance(run.records, Spool):
         gc.collect()  # operations, checks and reports can then use the memory of the world, which consists of cycles
-    return _with_own_checks(replace(run, operations=load_operations()), scenario)
+    return secrets.in_run(_with_own_checks(replace(run, operations=load_operations()), scenario))
 
 
 def _with_own_checks(run: Run, scenario: Scenario) -> Run:
@@ -349,7 +352,7 @@ def _with_own_checks(run: Run, scenario: Scenario) -> Run:
 
 def _simulate(
     scenario: Scenario, seed: int, environment: RunEnvironment, on_progress: ProgressCallback
-) -> tuple[Run, Callable[[], tuple[Operation, ...]]]:
+) -> tuple[Run, Callable[[], tuple[Operation, ...]], Secrets]:
     with SimWorld(seed, tolerate_exits=True, schedule=environment.schedule) as world:
         runner = Runner(world, scenario, seed, environment, on_progress)
         world.spill_more = runner.spill
@@ -362,7 +365,7 @@ def _simulate(
         finally:
             runner.workloads.close_generators()
         run = runner.without_operations(world.network.records, world.network.rules.counts(), world.digest())
-        return run, runner.log.recorder.history_for_later()
+        return run, runner.log.recorder.history_for_later(), runner.secrets
 
 
 def _relative(record: Record, began: float) -> Record:

@@ -86,6 +86,8 @@ class Meta:
     application: str = ""
     """The labels of pods that belong to an application as soon as they connect to it."""
     pod_network: str = LOOPBACK
+    has_secrets: bool = False
+    """Whether the scenario or the cluster has Secrets. The run's texts are then masked, and its raw files private."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -344,6 +346,8 @@ class Run:
     """The rare states that the run reached. Only campaigns use them, so a run's folder does not keep them."""
     contacts: tuple[Contact, ...] = ()
     """The ways that connections took in the data path or the simulator. The probes of kubelets are not among them."""
+    masked_scenario: str = ""
+    """The scenario's text without the values of Secrets, which is the one to show. It is empty if there are none."""
 
     def __repr__(self) -> str:
         """Returns a short text, because `asyncio.run` of Python 3.11 formats its result twice and discards that."""

@@ -109,7 +109,7 @@ def report_in_pieces(
         "kept_logs": len(run.logs),
         "drawn": drawn,
         "moments": grounds_of(run, verdict.results).run.moments,
-        "text": run.scenario,
+        "text": run.masked_scenario or run.scenario,
         "operations": run.operations,
         "errors": Counter(
             r.error if r.error == EXPIRED else page_data.explain_error(r.operation)
@@ -213,7 +213,7 @@ def downgrade_incomplete(run: Run, verdict: Verdict) -> Verdict:
 def scenario_description(run: Run) -> str:
     """The field `teaches` of the scenario file; "" if it has none or is not YAML."""
     try:
-        data = reader.load(run.scenario, "scenario", Rules(as_written=True))
+        data = reader.load(run.masked_scenario or run.scenario, "scenario", Rules(as_written=True))
     except UsageError:
         return ""
     return str(data.get("teaches") or "").strip() if isinstance(data, Mapping) else ""

@@ -12,6 +12,7 @@ import fcntl
 import json
 import os
 import shutil
+import stat
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field
@@ -23,6 +24,7 @@ from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
 from cluster._base.state_folder import make_output_folder
 from cluster._experiments.campaign.result import Result, result_from_data
+from cluster._experiments.history.secret_values import mode_for
 from cluster._world.proc.launch import down
 from cluster._world.proc.remove_tree import remove_tree
 
@@ -74,7 +76,8 @@ class HuntFolder:
             self.discard_record(cluster.parent.name)
 
     def save(self, progress: Progress) -> None:
-        replace_file(self.path / _STATE, json.dumps({FIELD: FORMAT, **asdict(progress)}, indent=1).encode())
+        text = json.dumps({FIELD: FORMAT, **asdict(progress)}, indent=1)
+        replace_file(self.path / _STATE, text.encode(), mode_for(progress.scenario))
 
     def load(self) -> Progress:
         """Raises UsageError if the folder is not that of a hunt on real containers."""
@@ -111,5 +114,11 @@ class HuntFolder:
         make_folder(file.parent)
         remove_tree(record)
         if self.record(name).is_dir():
-            shutil.copytree(self.record(name), record)
-        replace_file(file, text.encode())
+            shutil.copytree(self.record(name), record, copy_function=_copy)
+        replace_file(file, text.encode(), mode_for(text))
+
+
+def _copy(source: str, target: str) -> None:
+    """Copies a file. By itself, `copy2` would give a private file its mode only after it has written the content."""
+    Path(target).touch(stat.S_IMODE(os.stat(source).st_mode) | stat.S_IWUSR)
+    shutil.copy2(source, target)

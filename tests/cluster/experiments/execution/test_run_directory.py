@@ -65,7 +65,7 @@ def test_an_incomplete_last_record_is_ignored(run: Run, tmp_path: Path) -> None:
 def test_an_interrupted_write_leaves_an_incomplete_run(
     run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def broken(path: Path, rows: object) -> None:
+    def broken(path: Path, rows: object, mode: int) -> None:
         raise KeyboardInterrupt
 
     monkeypatch.setattr(run_directory, "_write_rows", broken)

@@ -1,0 +1,48 @@
+"""Finds the Secrets whose values a run must mask: those of its scenario, and those that its cluster has besides."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from dataclasses import asdict
+
+from cluster._base.errors import StatusError, UsageError
+from cluster._experiments.execution.context import RunContext
+from cluster._experiments.execution.observer import Observer
+from cluster._experiments.history.secret_values import Secrets
+from cluster._experiments.scenario.model import Condition, Scenario
+from cluster._experiments.scenario.semantics import walk_steps
+
+TIMEOUT = 2.0
+"""Seconds by which an API that does not answer delays the end of a run."""
+_NOT_OF_HELM = "type!=helm.sh/release.v1"
+"""Helm keeps each release in a Secret, whose one value is a large archive that no text quotes."""
+
+
+def of_scenario(scenario: Scenario) -> Secrets:
+    """Returns the Secrets of a scenario, with those of the manifests that it only names."""
+    shape, steps = scenario.shape, list(walk_steps(scenario.timeline))
+    asked = [*scenario.steady.conditions]
+    for step in steps:
+        asked += [part for part in (step.when, step.until, step.args.get("condition")) if isinstance(part, Condition)]
+    return Secrets(
+        shape.objects,
+        [member.objects for member in (shape.members or {}).values()],
+        [asdict(chart) for chart in shape.charts],
+        [step.args for step in steps],
+        [condition.text for condition in asked],
+    )
+
+
+async def add_those_of_cluster(secrets: Secrets, context: RunContext, observer: Observer) -> None:
+    """Adds the Secrets that charts and operators have made, and those that a running cluster had before."""
+    if not context.has_apiservers:
+        return
+    if context.environment.name == "sim" and not context.is_shared:
+        return  # it has only the scenario's, and a further request would change the run's digest
+    for cluster in context.clusters():
+        with suppress(StatusError, UsageError, OSError):  # TimeoutError is an OSError
+            async with asyncio.timeout(TIMEOUT):
+                listed = await (await cluster.client()).list("Secret", fields=_NOT_OF_HELM)
+            found = [{**secret, "kind": "Secret"} for secret in listed["items"]]
+            secrets.add(found, observer.in_cluster(cluster.cluster).objects("Pod"))  # the pods only for their names
