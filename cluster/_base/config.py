@@ -167,6 +167,7 @@ _FAST = 20
 PROFILES: Mapping[str, Timing] = {"kubernetes": Timing(), "fast": Timing().scaled(_FAST)}
 MAX_MEMBERS, _MAX_WORKERS = 10, 5000
 
+WORKER_CAPACITY: Mapping[str, str] = {"cpu": "4", "memory": "8Gi", "ephemeral-storage": "100Gi", "pods": "110"}
 UNSAFE_SYSCTLS = "net.*"
 """What kubelets allow by default. Kubernetes allows none, but manifests for earlier releases rely on these."""
 ENGINES = ("raft", "eventual", "etcd", "raftos")

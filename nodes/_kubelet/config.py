@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
-from cluster._base.config import UNSAFE_SYSCTLS, Timing
+from cluster._base.config import UNSAFE_SYSCTLS, WORKER_CAPACITY, Timing
 from cluster._base.errors import UsageError
 from cluster._kubernetes.api.version import RELEASE
 from nodes._runtime.image_pull import ImageSource
@@ -28,9 +28,7 @@ class Config:
     zone: str = ""
     labels: dict[str, str] = field(default_factory=dict)
     taints: tuple[dict[str, Any], ...] = ()
-    capacity: dict[str, str] = field(
-        default_factory=lambda: {"cpu": "4", "memory": "8Gi", "ephemeral-storage": "100Gi", "pods": "110"}
-    )
+    capacity: dict[str, str] = field(default_factory=lambda: dict(WORKER_CAPACITY))
     container_socket: str = ""
     root: str = ""
     stages: dict[str, Any] = field(default_factory=dict)

@@ -247,6 +247,8 @@ class SimulatedRuntime:
         record = self._records.get(key)
         if record is None or record.ended is not None:
             return ProbeResult(False, "the container does not run")
+        if (needed := record.program.manifest.start_seconds) and self._host.clock.now() < record.started_at + needed:
+            return ProbeResult(False, f"the program is still starting, which takes {needed:g} s")
         if "exec" in action:
             try:
                 command = tuple(action["exec"].get("command") or ())

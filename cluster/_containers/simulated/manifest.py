@@ -18,7 +18,11 @@ from cluster._kubernetes.api.variables import expand
 Object = Mapping[str, Any]
 
 _HANDLERS = ("startupProbe", "readinessProbe", "livenessProbe", "postStart", "preStop")
-_READ_BY_SERVERS = re.compile(r"PATH|CAPSTAN_LISTEN_PORT|PG(?:PORT|DATA)|(?:WHOAMI|POSTGRES|MYSQL|MARIADB)_\w+")
+START_SECONDS = "CAPSTAN_START_SECONDS"
+"""The variable that says how long a simulated program needs until it listens and passes its probes."""
+_READ_BY_SERVERS = re.compile(
+    rf"PATH|{START_SECONDS}|CAPSTAN_LISTEN_PORT|PG(?:PORT|DATA)|(?:WHOAMI|POSTGRES|MYSQL|MARIADB)_\w+"
+)
 _SERVICE_LINK = re.compile(r"\w+_SERVICE_(?:HOST|PORT\w*)|\w+_PORT_\d+_\w+|(?!CAPSTAN_LISTEN|MYSQL_TCP)\w+_PORT")
 _PASSWORDS = {"postgres": "POSTGRES_PASSWORD", "mysql": "MYSQL_ROOT_PASSWORD"}
 
@@ -64,6 +68,12 @@ class Manifest:
     @property
     def variables(self) -> dict[str, str]:
         return {pair[0]: pair[1] for pair in self.env}
+
+    @property
+    def start_seconds(self) -> float:
+        """The time that its program needs to start. It is 0 unless `START_SECONDS` is a plain number."""
+        given = self.variables.get(START_SECONDS, "")
+        return float(given) if re.fullmatch(r"[0-9]{1,9}(\.[0-9]{1,9})?", given) else 0.0
 
 
 def manifest_of(spec: Object, container: Object, of_job: bool, env: Mapping[str, str] | None = None) -> Manifest:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.cluster_names import HUB, in_world, seen_from
-from cluster._base.config import PROFILES, ClusterSpec, Etcd, default_pack
+from cluster._base.config import PROFILES, WORKER_CAPACITY, ClusterSpec, Etcd, default_pack
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.cordons import OwnCordons, SharedCordons
 from cluster._experiments.execution.holds import Holds
@@ -214,7 +214,10 @@ class RunContext:
             callback()
 
     def for_this_run(self, placed: Placement) -> Placement:
-        """Returns the host as this run needs it: simulated proxies tell their rules only if requests will use them."""
+        """Returns the host as this run needs it: a kubelet has the scenario's capacity, and simulated proxies tell
+        their rules only if requests will use them."""
+        if placed.component == "kubelet" and (stated := self.scenario.shape.capacity.get(placed.machine)):
+            return replace(placed, spec=configured(placed.spec, capacity={**WORKER_CAPACITY, **stated}))
         http = self.environment.name == "sim" and self.may_get_requests()
         if not http or placed.spec.target not in ("nodes._proxy.component:run", LAB_TARGETS["proxy"]):
             return placed

@@ -38,6 +38,7 @@ FieldType = Literal[
     "variables",
     "client",
     "scheduler",
+    "capacity",
     "members",
     "charts",
     "conditions",

@@ -55,8 +55,16 @@ def _objects_in(file: Path) -> list[Object]:
     return list(expand_lists(yaml_source.compose_manifest(read_text(file), str(file))))
 
 
+def names_another_protocol(port: Object) -> bool:
+    """Returns whether a Service's port says that it speaks no plain HTTP/1, whatever its number suggests."""
+    named = port.get("appProtocol") or str(port.get("name")).partition("-")[0]
+    return named in ("grpc", "h2c", "kubernetes.io/h2c", "http2", "https", "tls")
+
+
 def seems_http(port: Object) -> bool:
     """Returns whether the name, the appProtocol or the number of a Service's port suggests that it speaks HTTP."""
+    if names_another_protocol(port):
+        return False
     return (
         "http" in (port.get("appProtocol"), str(port.get("name")).partition("-")[0]) or port.get("port") in _HTTP_PORTS
     )

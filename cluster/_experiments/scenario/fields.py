@@ -21,6 +21,7 @@ from cluster._experiments.scenario.parse_context import ParseContext
 from cluster._experiments.scenario.ready_clients import READY_CLIENTS
 from cluster._experiments.scenario.sections import CHART, CLIENT, MEMBER
 from cluster._experiments.scenario.yaml_source import YamlPart, null_part, suggest
+from cluster._kubernetes.api import quantity
 
 INVALID = object()
 """In place of a value that could not be read: the problem is noted."""
@@ -246,6 +247,22 @@ def _mapping(_: FieldSpec, part: YamlPart, __: ParseContext) -> dict[str, Any]:
     return found
 
 
+def _capacity(_: FieldSpec, part: YamlPart, __: ParseContext) -> dict[str, dict[str, str]]:
+    remedy = "such as {worker-0: {cpu: 16, memory: 64Gi}}"
+    if not part.is_mapping or not all(worker.is_mapping for worker in part.fields().values()):
+        raise UsageError("it maps workers to their resources", remedy=remedy)
+    found = {}
+    for worker, resources in part.fields().items():
+        found[worker] = {name: _text(amount, "a quantity") for name, amount in resources.fields().items()}
+        try:
+            amounts = quantity.resources(found[worker])
+        except ValueError as error:
+            raise UsageError(f"{worker}: {error}", remedy=remedy) from None
+        if min(amounts.values(), default=0) < 0:
+            raise UsageError(f"{worker}: a resource is negative", remedy=remedy)
+    return found
+
+
 def _members(spec: FieldSpec, part: YamlPart, reading: ParseContext) -> dict[str, MemberShape]:
     remedy = "such as [east, west] or {east: {workers: 3}, west: {mode: pull}}"
     if part.is_mapping:
@@ -367,6 +384,7 @@ _READERS: Mapping[str, Callable[[FieldSpec, YamlPart, ParseContext], Any]] = {
     "variables": _variables,
     "client": _client,
     "scheduler": _scheduler,
+    "capacity": _capacity,
     "members": _members,
     "charts": _charts,
 }

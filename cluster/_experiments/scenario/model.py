@@ -184,6 +184,8 @@ class ClusterShape:
     pod_network: str | None = None
     """`loopback` or `private`. With None a new cluster gets `loopback`, and a running one may have either."""
     charts: tuple[Chart, ...] = ()
+    capacity: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    """Maps the names of workers to the resources in which they differ from the usual ones, as quantities."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -192,7 +192,10 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
         if label_value(zone) is not None or (len(zones) == 1 and zone.isdecimal()):  # a count, most likely
             remedy = "such as [a, b, c]: one for each zone, and worker i is in zone i modulo their number"
             reading.problems.add(given["zones"], f"{zone!r} is no zone's name", remedy)
-    if len(set(zones)) < len(zones):
+    workers = found.get("workers", ClusterShape().workers)
+    for name in sorted(found.get("capacity", {}).keys() - {f"worker-{number}" for number in range(workers)}):
+        reading.problems.add(given["capacity"], f"there is no worker {name!r}", f"the cluster has {workers} workers")
+    if len(set(zones)) < len(zones) and len(zones) != workers:
         reading.problems.add(given["zones"], "a zone stands twice", "worker i is in zone i modulo their number anyway")
     if found.get("only") == "store" and found.get("objects"):
         reading.problems.add(given["objects"], "objects in a cluster of the store alone", "only: cluster")

@@ -51,7 +51,7 @@ CLUSTER: Mapping[str, FieldSpec] = {
     ),
     "masters": FieldSpec("integer", "masters, each with a member of the store: 1 to 9", ClusterShape().masters),
     "workers": FieldSpec("integer", "workers: 0 to 2000", ClusterShape().workers),
-    "zones": FieldSpec("words", "zones of the workers, in turn", ()),
+    "zones": FieldSpec("words", "zones of the workers, in turn; or one for each worker", ()),
     "profile": FieldSpec(
         "word", "timeouts and intervals of all components", ClusterShape().profile, choices=tuple(PROFILES)
     ),
@@ -76,6 +76,9 @@ CLUSTER: Mapping[str, FieldSpec] = {
     "pack": FieldSpec("integer", "as `up --pack`: 0 to 1000; 0 keeps real containers beyond 200 workers"),
     "members": FieldSpec("members", "clusters of a federation whose hub this one is: names, or fields by name"),
     "failover": FieldSpec("flag", "as `federation up --failover`: a NoExecute taint evicts from a member", False),
+    "capacity": FieldSpec(
+        "capacity", "resources of single workers, such as {worker-0: {cpu: 16}}; default: 4 CPUs and 8Gi of memory", {}
+    ),
     "startup": FieldSpec(
         "duration", "in the simulator, time until a container without a readiness or startup probe listens", 0.0
     ),

@@ -21,6 +21,7 @@ from cluster._kubernetes.api.core.volume_views import (
     SELECTED_NODE,
     SINGLE_NODE_MODES,
     STORAGE_PROVISIONER,
+    ZONAL,
     capacity,
     discarded_disks,
     is_bound,
@@ -35,7 +36,7 @@ from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Patch, Plan, PlanBuilder, Verify
 
 CLAIM, VOLUME, ATTACHMENT = "PersistentVolumeClaim", "PersistentVolume", "VolumeAttachment"
-HOSTNAME = "kubernetes.io/hostname"
+HOSTNAME, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
 DRIVERS = (LOCAL_DRIVER, NETWORK_DRIVER)
 FINALIZER = "external-provisioner.volume.kubernetes.io/finalizer"
 """Keeps a volume that is deleted before its claim until its data is given up too."""
@@ -79,15 +80,24 @@ def _provision(view: View, claim: Object) -> Plan:
         if selected and node is None:  # the scheduler has to choose again
             plan.add(guarded_patch(claim, {"metadata": {"annotations": {SELECTED_NODE: None}}}))
         return plan.build()
+    volume = new_volume(name, claim, storage_class, node if local else None)
+    if node is not None and not local and (storage_class.get("parameters") or {}).get(ZONAL) == "true":
+        _keep_in_zone(volume, node)
     text = f'External provisioner is provisioning volume for claim "{meta.key_of(claim)}"'
     return Plan(
         (
             Emit(claim, "Normal", "Provisioning", text),
             Verify(CLAIM, meta.namespace_of(claim), meta.name_of(claim), "alive", uid=meta.uid_of(claim)),
-            Create(new_volume(name, claim, storage_class, node if local else None)),
+            Create(volume),
             Emit(claim, "Normal", "ProvisioningSucceeded", f"Successfully provisioned volume {name}"),
         )
     )
+
+
+def _keep_in_zone(volume: Object, node: Object) -> None:
+    if zone := meta.labels_of(node).get(ZONE):
+        only = {"key": ZONE, "operator": "In", "values": [zone]}
+        volume["spec"]["nodeAffinity"] = {"required": {"nodeSelectorTerms": [{"matchExpressions": [only]}]}}
 
 
 def _refusal(claim: Object, local: bool) -> str:

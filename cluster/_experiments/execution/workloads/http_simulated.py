@@ -66,14 +66,14 @@ class SimulatedNetwork:
         rng = context.rng(f"data-path/{host.name}")
         self._path: DataPath = resolve_name(DATA_PATH)(network.rules, network.records, rng, host.links, host.bus)
         whole.on_power.append(lambda: self._path.power_off(whole.switched_off))
-        if whole.scenario.shape.startup:
-            self._path.delay_starts(self._startup)
+        self._path.delay_starts(self._startup)
         whole.log.traffic.simulated.append(self._path.contacts)
         self._context = context
         self._host = host
         self._pods: dict[str, Object] = {}
         self._names: dict[str, str] = {}
         self._models: dict[tuple[str, str], Model] = {}
+        self._startups: dict[tuple[str, str], float] = {}
         self._events_read = [0] * len(self._clusters)
         self._guessed: set[str] = set()
         self._unseen: dict[str, tuple[str, str, int, HttpRequest | None]] = {}
@@ -103,10 +103,17 @@ class SimulatedNetwork:
         return server is not None and server.program == "mysql"
 
     def _startup(self, uid: str, name: str) -> float:
-        """A container with a probe needs no time, because Kubernetes would send it nothing until it listens."""
-        container = self._container(uid, name)
-        is_probed = container.get("readinessProbe") or container.get("startupProbe")
-        return 0.0 if is_probed or not container else self._context.hub.scenario.shape.startup
+        """Returns the seconds after which a container listens, which are 0 until the observer has seen its pod."""
+        if (uid, name) not in self._startups and (container := self._container(uid, name)):
+            self._startups[uid, name] = self._startup_of(self._pods[uid], container)
+        return self._startups.get((uid, name), 0.0)
+
+    def _startup_of(self, pod: Object, container: Object) -> float:
+        if stated := manifest_of(pod["spec"], container, of_job=False).start_seconds:
+            return stated
+        if container.get("readinessProbe") or container.get("startupProbe"):
+            return 0.0  # the scenario's `startup` fails no probe, so the container would be ready too early
+        return self._context.hub.scenario.shape.startup
 
     def _answer(self, uid: str, name: str, port: int, request: HttpRequest) -> HttpAnswer:
         if not self._container(uid, name):

@@ -174,6 +174,7 @@ _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "object": lambda _: _many({"$ref": "#/definitions/apiObject"}),
     "objects": lambda _: _many({"$ref": "#/definitions/apiObject"}),
     "mapping": lambda _: {"type": "object"},
+    "capacity": lambda _: {"type": "object", "additionalProperties": {"type": "object"}},
     "scheduler": lambda _: {"type": ["string", "object"]},
     "members": _members,
     "charts": lambda spec: _many(_object(CHART, spec.doc)),

@@ -18,6 +18,8 @@ Object = Mapping[str, Any]
 LOCAL_DRIVER, NETWORK_DRIVER = "local.disk.capstan", "network.disk.capstan"
 LOCAL_FOLDER = "/var/lib/disks"
 """Where the disks of the local driver are on their machine."""
+ZONAL = "zonal"
+"""A parameter of a class of the network driver. With "true", a disk stays in the zone of its first pod's node."""
 NO_PROVISIONER = "kubernetes.io/no-provisioner"
 
 BIND_COMPLETED = "pv.kubernetes.io/bind-completed"

@@ -104,6 +104,13 @@ def test_only_a_new_container_without_a_probe_needs_the_time_of_startup(probe):
     assert not failed if probe else (0.5 < min(failed) and 2.2 < max(failed) < 2.8)
 
 
+@pytest.mark.parametrize("probe", ["", "readinessProbe"])
+def test_a_containers_own_start_holds_for_clients_and_probes_alike(probe):
+    container = 'image: redis, env: [{name: CAPSTAN_START_SECONDS, value: "1.5"}]'
+    run = play("restart: pods:app=db", container + (f", {probe}: {{{PROBE}}}" if probe else ""))
+    assert max(failed_after(run, run.strikes[0])) == pytest.approx(2.0 if probe else 1.5, abs=0.2)
+
+
 def test_the_options_are_read_and_written():
     ssl_request = OPEN.replace("db}", "db, sendHex: '00000008 04d2162f', reply: false}")
     scenario = read(dump(scenario_of("heal", workloads=f"{ssl_request}, {PING}", startup="3s")), "s.yaml", None, CHECKS)
