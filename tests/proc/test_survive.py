@@ -28,7 +28,7 @@ def flaws(answer):
     [
         ("call-without-timeout", "away", None),
         ("liveness-asks-dependency", "away", True),
-        ("address-resolved-once", "rollout", True),
+        ("address-resolved-once", "rollout", None),
     ],
 )
 def test_a_flaw_of_a_program_is_named_and_its_twin_has_none(name, fault, helped, shell):

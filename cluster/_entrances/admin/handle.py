@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from cluster._entrances.admin.survive.answer import Survival
     from cluster._experiments.history.run import InjectedFault
     from cluster._experiments.scenario.model import Scenario
-    from cluster._experiments.survival.study import Step
+    from cluster._experiments.survival.bench import Step
     from cluster._world.sim import SimWorld
 
 T = TypeVar("T")

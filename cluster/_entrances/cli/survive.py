@@ -14,10 +14,10 @@ from cluster._base.program import program
 from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.admin.survive.request import JSON, JUNIT, MARKDOWN, survive
 from cluster._entrances.cli import output as out
-from cluster._experiments.survival import records, wording
+from cluster._experiments.survival import layout, records, wording
+from cluster._experiments.survival.bench import Step
 from cluster._experiments.survival.faults import FAULTS
 from cluster._experiments.survival.result import Survival
-from cluster._experiments.survival.study import Step
 
 
 @click.command("survive")
@@ -45,6 +45,15 @@ from cluster._experiments.survival.study import Step
 )
 @click.option("--values", multiple=True, help="File of values for a Helm chart; repeatable.")
 @click.option("--set", "settings", multiple=True, help="Value for a Helm chart, as KEY=VALUE; repeatable.")
+@click.option("--release", default="", help="Name of the release of a Helm chart.  [default: release]")
+@click.option("--zones", type=click.IntRange(1), help="Number of zones of your cluster.  [default: 3]")
+@click.option("--nodes", type=click.IntRange(1), help="Number of nodes of your cluster.  [default: 2 in each zone]")
+@click.option(
+    "--start-time",
+    "start_times",
+    multiple=True,
+    help="Time that simulated programs need to start: 20s, or NAME=20s for one workload; repeatable.  [default: 3s]",
+)
 @click.option("--seed", type=click.IntRange(0, 10**14), default=0, help="Seed of all random choices.")
 @click.option("--jobs", type=int, default=0, help="Runs at a time.  [default: by the number of cores]")
 @click.option("--out", "folder", default=None, help="New folder for the answer.  [default: one in .capstan/runs]")
@@ -52,14 +61,15 @@ from cluster._experiments.survival.study import Step
 def survive_command(paths: tuple[str, ...], faults: str, folder: str | None, output: str, **flags: Any) -> int:
     """Put an application through what production will do to it, and say what takes it down and what mends it.
 
-    PATH is a manifest, a folder of manifests, a kustomize folder or a Helm chart. No scenario is needed. Pods are
-    killed, hang and roll out; nodes are drained and lose power; dependencies, DNS and the control plane go away.
-    Each harm gets its cause, a scenario that repeats it, and where possible a patch that has been tried
+    PATH is a manifest, a kustomize folder, a Helm chart, or a folder with any of these. No scenario is needed. Pods
+    are killed, hang and roll out; nodes are drained and lose power; dependencies, DNS and the control plane go away.
+    Each harm gets its cause, a scenario that repeats it, and where that is safe a patch that has been tried
     (docs/reference/survive.md). Your files are not changed.
 
     Exit status: 0 no Service was down, 1 one was, 2 unknown."""
     chosen = [name.strip() for name in faults.split(",") if name.strip()]
-    survival = survive(*paths, faults=chosen, out=folder, on_progress=show_progress, **flags)
+    given = {name: value for name, value in flags.items() if value is not None}
+    survival = survive(*paths, faults=chosen, out=folder, on_progress=show_progress, **given)
     print(out.to_json(records.to_data(survival)) if output == "json" else describe(survival))
     return survival.status
 
@@ -79,4 +89,4 @@ def describe(survival: Survival) -> str:
         )
 
     width = max(80, min(160, shutil.get_terminal_size((120, 0)).columns))
-    return f"\n{wording.text(survival, path, command, width)}\nfiles: {path(MARKDOWN)}, {JSON}, {JUNIT}"
+    return f"\n{layout.text(survival, path, command, width)}\nfiles: {path(MARKDOWN)}, {JSON}, {JUNIT}"

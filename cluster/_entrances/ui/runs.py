@@ -41,9 +41,9 @@ from cluster._experiments.scenario import files, writer
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
+from cluster._experiments.survival.bench import Step
 from cluster._experiments.survival.faults import FAULTS
 from cluster._experiments.survival.result import Survival
-from cluster._experiments.survival.study import Step
 from cluster._experiments.survival.wording import step_text
 
 MAX_RUNNING, MAX_LISTED, MAX_LINES = 2, 20, 200

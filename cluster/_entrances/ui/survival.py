@@ -8,10 +8,16 @@ from typing import Any
 
 from cluster._base.formats import FIELD, check_format
 from cluster._entrances.admin.survive.request import JSON
-from cluster._experiments.survival import records
+from cluster._experiments.survival import records, wording
 from cluster._experiments.survival.faults import FAULTS
 
 TITLE = "Does your application survive?"
+_TAGS = {
+    "flaw": "",
+    "risk": "a risk to know about",
+    "unexplained": "no known cause",
+    "inherent": "no flaw of the manifests",
+}
 
 
 def fault_choices() -> list[dict[str, str]]:
@@ -42,18 +48,22 @@ def read_answer(folder: Path) -> dict[str, Any]:
 def _cell(cell: dict[str, Any]) -> dict[str, str]:
     # A Service whose pods block a drain has lost no request, but must not be green.
     is_blocking = cell["outcome"] == "unharmed" and cell["blocks"]
-    return {"outcome": "degraded" if is_blocking else str(cell["outcome"]), "text": str(cell["text"])}
+    mark = wording.MARK if cell.get("assumes") else ""
+    return {"outcome": "degraded" if is_blocking else str(cell["outcome"]), "text": f"{cell['text']}{mark}"}
 
 
 def _finding(finding: dict[str, Any], folder: Path) -> dict[str, Any]:
-    worst, proof = finding["incidents"][0], finding["proof"]
+    """The answers of earlier releases lack the keys that are read with `get`."""
+    worst, proof = next(iter(finding["incidents"]), None), finding["proof"]
     return {
         "isFlaw": bool(finding["isFlaw"]),
+        "tag": _TAGS[finding.get("category", "inherent")],
+        **{name: str(finding.get(name, "")) for name in ("event", "groundText", "condition", "cost")},
         "sentence": str(finding["sentence"]),
         "advice": str(finding["advice"]),
         "place": ", ".join(filter(None, (finding["place"], finding["object"], finding["field"]))),
-        "harm": f"When {worst['moment']}, {worst['service']}: {worst['text']}.",
-        "scenario": str(folder / worst["scenario"]),
+        "harm": worst and f"When {worst['moment']}, {worst['service']}: {worst['text']}.",
+        "scenario": worst and str(folder / worst["scenario"]),
         "patch": _patch(folder / Path(finding["patch"]).name) if finding["patch"] else None,
         "proof": {"helped": proof["helped"] is True, "text": str(proof["text"])} if proof else None,
     }

@@ -1,19 +1,47 @@
 """Answers "does my application survive?" by writing ordinary scenarios for it, and reading their runs.
 
+What the user gave
+intake        makes an application of what a repository contains
 application   the user's objects: workloads, Services, budgets and claims
-staging       the cluster that fits them, and the objects as that cluster gets them
+nature        the signs that a workload keeps data, or must run alone
+placement     where a pod may run
+routes        where Ingresses, HTTPRoutes and webhooks lead
+options       what the user has asked for and stated
+
+The cluster of the runs
+topology      its zones and nodes
+disks         how far a claim's disk can follow its pod
+stand_ins     the objects that are made elsewhere
+staging       the objects as that cluster gets them, with pod_staging for the specs of pods
+
+The runs
+study         the order of everything, from the first run to the answer
+bench         what a study needs of its surroundings
 questions     the ways in which a Service might be asked
-setup         the options, and what the run without faults has found out
+first_run     the run without faults
+setup         what that run has found out
 faults        what production does to an application, each as a timeline
 trials        turns faults into scenarios, with as few runs as tell the workloads apart
-first_run     reads the run without faults
+exploration   runs the trials, and judges each
+neighbours    guards the other pods of a running cluster
+
+What they show
 observation   what is kept of a run
 harm          measures what a Service's clients suffered, in the time of production
-diagnosis     finds the causes of a harm
-mends         words each cause, and writes its patch
-study         the order of all that, from the first run to the proof of the patches
+yardsticks    keeps the phases of timers from deciding that
+twins         finds the Services that only chance tells apart
+stalls        what a run has left unfinished, and why
+causes        each cause with its evidence, its words and its mend
+diagnosis     asks the causes about one trial
+leads         collects what all trials have shown of each cause
+proofs        tries the patches
+grounds       how each result is known
+
+The answer
+findings      turns leads into findings
 result        the answer, as values
-wording       the answer for the terminal and as Markdown
+wording       the answer in sentences, with phrases for lists and refusals for errors
+layout        the answer for the terminal and as Markdown
 records       the answer as JSON and as JUnit XML
 
 Nothing here starts a run. That is the job of `cluster._entrances.admin.survive`.

@@ -2,25 +2,34 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import Any, NamedTuple
 
 from cluster._base.errors import UsageError
 from cluster._containers.simulated.manifest import claimed_ports
+from cluster._experiments.survival.refusals import refuse_all
 from cluster._kubernetes.api import patch, views
+from cluster._kubernetes.api.batch.strategy import prepare_job
 from cluster._kubernetes.api.defaults import default
+from cluster._kubernetes.api.field_errors import UNKNOWN_FIELD, FieldError
 from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.meta import Object, dict_or_empty, labels_of, name_of, namespace_of
 from cluster._kubernetes.api.selectors import from_label_selector
 from cluster._kubernetes.api.validate import validate
 
-WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Pod")
+WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Pod")
+BATCH_KINDS = ("Job", "CronJob")
 AUTOSCALER, BUDGET, CLAIM = "HorizontalPodAutoscaler", "PodDisruptionBudget", "PersistentVolumeClaim"
-_READ_KINDS = (*WORKLOAD_KINDS, "Service", "Ingress", "NetworkPolicy", "PersistentVolume", AUTOSCALER, BUDGET, CLAIM)
+_READ_KINDS = (
+    *WORKLOAD_KINDS,
+    *BATCH_KINDS,
+    *("Service", "Ingress", "NetworkPolicy", "ResourceQuota", "LimitRange", "Namespace"),
+    *("Node", "PersistentVolume", "StorageClass", AUTOSCALER, BUDGET, CLAIM),
+)
 """Their fields are read before any apiserver has seen them, so they are validated here."""
-_DAEMONS = 4
+_DAEMONS = 6
 """The pods that a DaemonSet counts as having, one on each worker of the usual cluster."""
 
 
@@ -39,10 +48,13 @@ class Ref(NamedTuple):
 @dataclass(frozen=True, slots=True)
 class Manifest:
     """One object as the user wrote it, with its namespace. `place_of` finds a field such as "spec.replicas" in the
-    user's files."""
+    user's files. If the user wrote a custom resource that resembles the object, `stands_for` is its kind.
+    It `names_namespace` unless the namespace is only the default one."""
 
     object: Object
     place_of: Callable[[str], str]
+    stands_for: str = ""
+    names_namespace: bool = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,20 +75,29 @@ class Workload:
         return "spec" if self.ref.kind == "Pod" else "spec.template.spec"
 
     @property
+    def selector(self) -> Object:
+        """Its selector in the form of a Deployment's."""
+        if self.ref.kind == "Pod":
+            return {"matchLabels": dict(self.labels)}
+        if self.ref.kind == "ReplicationController":
+            return {"matchLabels": self.spec["selector"]}
+        return dict(self.spec["selector"])
+
+    @property
     def containers(self) -> Sequence[Object]:
         containers: Sequence[Object] = self.pod["containers"]
         return containers
 
     @property
     def lasting_containers(self) -> list[Object]:
-        """The containers that run for as long as the pod does, which includes its sidecars."""
-        init = self.pod.get("initContainers") or ()
-        return [*self.containers, *(each for each in init if each.get("restartPolicy") == "Always")]
+        return lasting_containers(self.pod)
 
     @property
     def claim_names(self) -> list[str]:
         """The claims that all its pods share."""
-        claims = (volume.get("persistentVolumeClaim") for volume in self.pod.get("volumes") or ())
+        own = {name_of(template) for template in self.spec.get("volumeClaimTemplates") or ()}
+        volumes = (volume for volume in self.pod.get("volumes") or () if volume["name"] not in own)
+        claims = (volume.get("persistentVolumeClaim") for volume in volumes)
         return [claim["claimName"] for claim in claims if claim]
 
     @property
@@ -85,12 +106,26 @@ class Workload:
 
     def probes(self, kind: str) -> list[Object]:
         """Returns the probes of one kind, such as "readinessProbe", of all its containers."""
-        return [container[kind] for container in self.containers if kind in container]
+        return [container[kind] for container in self.lasting_containers if kind in container]
+
+    def path_of(self, container: Object) -> str:
+        """Returns the field that holds one of its containers."""
+        if container in self.containers:
+            return f"{self.pod_path}.containers[{self.containers.index(container)}]"
+        return f"{self.pod_path}.initContainers[{self.pod['initContainers'].index(container)}]"
+
+    def container_at(self, port: int | str) -> Object | None:
+        """Returns the container that declares or probes a port, which is a number or a name."""
+        for container in self.lasting_containers:
+            names = [declared.get("name") for declared in container.get("ports") or ()]
+            if port in names or port in claimed_ports(container):
+                return container
+        return None
 
 
 @dataclass(frozen=True, slots=True)
 class Service:
-    """A Service that has pods. `name` is what the answer calls it."""
+    """A Service with the workloads whose pods it selects. `name` is what the answer calls it."""
 
     ref: Ref
     name: str
@@ -102,60 +137,86 @@ class Service:
         return self.spec.get("clusterIP") == "None"
 
     @property
+    def is_local(self) -> bool:
+        """Whether a client in the cluster gets only the pods of its own node."""
+        return self.spec.get("internalTrafficPolicy") == "Local" and not self.is_headless
+
+    @property
     def ports(self) -> list[Object]:
         return [port for port in self.spec.get("ports") or () if port["protocol"] == "TCP"]
 
 
 class Application:
-    """Raises UsageError, with the place in the user's files, for an object that Kubernetes would refuse."""
+    """Raises UsageError, with their places in the user's files, for all objects that Kubernetes would refuse.
 
-    def __init__(self, manifests: Iterable[Manifest]) -> None:
+    `set_aside` are the objects of kinds that no run gets."""
+
+    def __init__(self, manifests: Iterable[Manifest], set_aside: Sequence[Object] = ()) -> None:
         self.manifests: dict[Ref, Manifest] = {}
+        self.set_aside = set_aside
         self._defaulted: dict[str, list[Object]] = {}
-        for manifest in manifests:
-            self._add(manifest)
+        refuse_all([error for manifest in manifests for error in self._add(manifest)])
         found = [self._workload(obj) for kind in WORKLOAD_KINDS for obj in self.objects(kind)]
-        self.workloads = {each.ref: replace(each, pods=_selector(each, found)) for each in found if each.replicas}
-        self._has_namespaces = len({each.ref.namespace for each in found}) > 1
-        self.services = {each.ref: each for each in map(self._service, self.objects("Service"))}
+        running = [workload for workload in found if workload.replicas]
+        self.workloads = {workload.ref: replace(workload, pods=_selector(workload, found)) for workload in running}
+        self.idle = [workload for workload in found if not workload.replicas]
+        self._has_namespaces = len({workload.ref.namespace for workload in found}) > 1
+        self.services = {Ref.of(obj): self._service(obj) for obj in self.objects("Service")}
 
-    def _add(self, manifest: Manifest) -> None:
+    def _add(self, manifest: Manifest) -> Iterator[UsageError]:
         obj, ref = manifest.object, Ref.of(manifest.object)
         if (first := self.manifests.setdefault(ref, manifest)) is not manifest:
             text = f"{ref.kind} {ref.name} is also in {first.place_of('')}"
-            raise UsageError(text, place=manifest.place_of(""), remedy="name the files of one installation only")
-        if ref.kind in _READ_KINDS and obj["apiVersion"] == KINDS[ref.kind].api_version:
-            obj = default(obj)
-            for error in validate(obj):
-                raise UsageError(f"{ref.kind} {ref.name}: {error}", place=manifest.place_of(error.path))
+            yield UsageError(text, place=manifest.place_of(""), remedy="name the files of one installation only")
+            return
+        obj, errors = checked(obj)
+        for error in errors[:1]:
+            yield UsageError(
+                f"{manifest.stands_for or ref.kind} {ref.name}: {error}", place=manifest.place_of(error.path)
+            )
         self._defaulted.setdefault(ref.kind, []).append(obj)
 
     def objects(self, kind: str, namespace: str | None = None) -> list[Object]:
         """Returns the objects of one kind, with their defaults if this module reads that kind."""
         return [obj for obj in self._defaulted.get(kind, ()) if namespace in (None, namespace_of(obj))]
 
+    def find(self, ref: Ref) -> Object | None:
+        return next((obj for obj in self.objects(ref.kind, ref.namespace) if name_of(obj) == ref.name), None)
+
     def name_of(self, ref: Ref) -> str:
-        return f"{ref.name}.{ref.namespace}" if self._has_namespaces else ref.name
+        return f"{ref.name}.{ref.namespace}" if self._has_namespaces and ref.namespace else ref.name
 
     def title_of(self, ref: Ref) -> str:
-        return f"{ref.kind} {self.name_of(ref)}"
+        manifest = self.manifests.get(ref)
+        kind = manifest.stands_for if manifest and manifest.stands_for else ref.kind
+        return f"{kind} {self.name_of(ref)}"
+
+    def templates(self) -> Iterator[tuple[Ref, Object]]:
+        """Yields each object that makes pods, with their metadata and spec."""
+        for kind in (*WORKLOAD_KINDS, *BATCH_KINDS):
+            for obj in self.objects(kind):
+                yield Ref.of(obj), template_of(obj)
+
+    def selected_by(self, selector: Object | None, namespace: str) -> list[Ref]:
+        """Returns the workloads, Jobs and CronJobs whose pods a label selector matches."""
+        matcher, found = from_label_selector(selector), []
+        for ref, template in self.templates():
+            labels = dict(labels_of(template))
+            if ref.kind == "CronJob":
+                labels["job-name"] = ref.name
+            if ref.namespace == namespace and matcher.matches(labels):
+                found.append(ref)
+        return found
 
     def budgets(self, workload: Workload) -> list[Object]:
         near = self.objects(BUDGET, workload.ref.namespace)
-        return [each for each in near if from_label_selector(each["spec"].get("selector")).matches(workload.labels)]
+        return [budget for budget in near if selects(budget["spec"].get("selector"), workload)]
 
     def services_of(self, workload: Ref) -> list[Service]:
-        return [each for each in self.services.values() if workload in each.workloads]
+        return [service for service in self.services.values() if workload in service.workloads]
 
-    def serving_container(self, workload: Workload) -> tuple[int, int | str]:
-        """Returns the index of the container that its first Service leads to, and the port there."""
-        given = (port for service in self.services_of(workload.ref) for port in service.ports)
-        ports = [port["targetPort"] for port in sorted(given, key=is_for_metrics)]
-        for port in ports:
-            for index, container in enumerate(workload.containers):
-                if port in (*claimed_ports(container), *(each.get("name") for each in container.get("ports") or ())):
-                    return index, port
-        return 0, next(iter(ports), 0)
+    def containers_of(self, service: Service) -> list[Object]:
+        return [container for ref in service.workloads for container in self.workloads[ref].lasting_containers]
 
     def settings_of(self, workload: Workload) -> str:
         """Returns its containers' arguments and variables as one text, with the values that ConfigMaps give them."""
@@ -172,33 +233,86 @@ class Application:
     def patched(self, patches: Iterable[Object]) -> Application:
         """Returns the application with these strategic merge patches. One that names no object is a new object."""
         manifests = dict(self.manifests)
-        for each in patches:
-            if old := manifests.get(Ref.of(each)):
-                manifests[Ref.of(each)] = replace(old, object=patch.apply(old.object, each, "strategic"))
+        for change in patches:
+            if old := manifests.get(Ref.of(change)):
+                manifests[Ref.of(change)] = replace(old, object=patch.apply(old.object, change, "strategic"))
             else:
-                manifests[Ref.of(each)] = Manifest(each, lambda _: "a patch")
-        return Application(manifests.values())
+                manifests[Ref.of(change)] = Manifest(change, lambda _: "a patch")
+        return self._with(manifests.values())
+
+    def without(self, refs: Collection[Ref]) -> Application:
+        return self._with(manifest for ref, manifest in self.manifests.items() if ref not in refs)
+
+    def _with(self, manifests: Iterable[Manifest]) -> Application:
+        """Returns an application of other manifests, in which everything keeps its name."""
+        other = Application(manifests, self.set_aside)
+        other._has_namespaces = self._has_namespaces
+        other.services = {ref: replace(service, name=self.name_of(ref)) for ref, service in other.services.items()}
+        return other
 
     def _workload(self, obj: Object) -> Workload:
-        ref, spec = Ref.of(obj), obj["spec"]
-        template = obj if ref.kind == "Pod" else spec["template"]
-        replicas = _DAEMONS if ref.kind == "DaemonSet" else spec.get("replicas", 1)
-        if ref.kind == "Pod" and spec["restartPolicy"] != "Always":  # it is meant to end, like a Job's
-            replicas = 0
-        workload = Workload(ref, spec, template["spec"], labels_of(template), replicas)
+        ref, spec, template = Ref.of(obj), obj["spec"], template_of(obj)
+        workload = Workload(ref, spec, template["spec"], labels_of(template), _replicas(obj))
+        if not workload.replicas:
+            return workload  # no autoscaler wakes a workload that was scaled to zero
         for autoscaler in self.objects(AUTOSCALER, ref.namespace):
             wanted = dict_or_empty(autoscaler.get("spec"))
             target = dict_or_empty(wanted.get("scaleTargetRef"))
-            if replicas and (target.get("kind"), target.get("name")) == (ref.kind, ref.name):
+            if (target.get("kind"), target.get("name")) == (ref.kind, ref.name):
                 least = wanted.get("minReplicas")
                 return replace(workload, replicas=least if type(least) is int else 1, autoscaler=Ref.of(autoscaler))
         return workload
 
     def _service(self, obj: Object) -> Service:
-        ref, selector = Ref.of(obj), obj["spec"].get("selector") or {}
-        near = (each for each in self.workloads.values() if each.ref.namespace == ref.namespace)
-        behind = tuple(each.ref for each in near if selector and selector.items() <= each.labels.items())
-        return Service(ref, self.name_of(ref), obj["spec"], behind)
+        ref, selector, behind = Ref.of(obj), obj["spec"].get("selector"), []
+        for workload in self.workloads.values():
+            if selector and workload.ref.namespace == ref.namespace and selector.items() <= workload.labels.items():
+                behind.append(workload.ref)
+        return Service(ref, self.name_of(ref), obj["spec"], tuple(behind))
+
+
+class Checked(NamedTuple):
+    """An object with its defaults. An unknown field is no error, since the user's Kubernetes may be newer."""
+
+    object: Object
+    errors: list[FieldError]
+
+
+def checked(obj: Object) -> Checked:
+    """Validates an object, if its kind is one whose fields are read."""
+    if obj["kind"] not in _READ_KINDS or obj["apiVersion"] != KINDS[obj["kind"]].api_version:
+        return Checked(obj, [])
+    if obj["kind"] == "Job":  # it is invalid until the server has given it a selector
+        obj = {**obj, "metadata": {**obj["metadata"], "uid": "00000000-0000-0000-0000-000000000000"}}
+        prepare_job(obj, "")
+    obj = default(obj)
+    return Checked(obj, [error for error in validate(obj) if error.reason != UNKNOWN_FIELD])
+
+
+def template_of(obj: Object) -> Object:
+    """Returns the part of a workload, Job or CronJob that has the metadata and the spec of its pods."""
+    if obj["kind"] == "Pod":
+        return obj
+    spec = obj["spec"]["jobTemplate"]["spec"] if obj["kind"] == "CronJob" else obj["spec"]
+    template: Object = spec["template"]
+    return template
+
+
+def lasting_containers(pod: Object) -> list[Object]:
+    """Returns the containers of a pod's spec that run for as long as the pod does, which includes its sidecars."""
+    return [*pod["containers"], *filter(views.is_sidecar, pod.get("initContainers") or ())]
+
+
+def selects(selector: Object | None, workload: Workload) -> bool:
+    return from_label_selector(selector).matches(workload.labels)
+
+
+def _replicas(obj: Object) -> int:
+    if obj["kind"] == "DaemonSet":
+        return _DAEMONS
+    if obj["kind"] == "Pod" and obj["spec"]["restartPolicy"] != "Always":
+        return 0  # it is meant to end, like a Job's
+    return int(obj["spec"].get("replicas", 1))
 
 
 def _selector(workload: Workload, everything: Sequence[Workload]) -> str:
@@ -206,14 +320,16 @@ def _selector(workload: Workload, everything: Sequence[Workload]) -> str:
     ref = workload.ref
     if ref.kind == "Pod":
         return f"{ref.namespace}/.metadata.name={ref.name}"
-    others = [each for each in everything if each.ref.namespace == ref.namespace and each.ref != ref]
-    labels = workload.spec["selector"].get("matchLabels") or workload.labels
-    if any(labels.items() <= each.labels.items() for each in others):
+    others = [other.labels for other in everything if other.ref.namespace == ref.namespace and other.ref != ref]
+    labels = workload.selector.get("matchLabels") or workload.labels
+    if any(labels.items() <= theirs.items() for theirs in others):
         labels = workload.labels
-    wider = (each for each in others if labels.items() <= each.labels.items())
-    absent = {min(extra) for each in wider if (extra := each.labels.keys() - labels.keys())}
-    terms = [*(f"{key}={value}" for key, value in labels.items()), *(f"{key}!=*" for key in sorted(absent))]
-    terms += ["job-name!=*"] * ("job-name" not in workload.labels)
+    absent = {"job-name"} - workload.labels.keys()
+    for theirs in others:
+        if labels.items() < theirs.items():
+            absent.add(min(theirs.keys() - labels.keys()))
+    terms = [f"{key}={value}" for key, value in labels.items()]
+    terms += [f"{key}!=*" for key in sorted(absent, key=lambda key: (key == "job-name", key))]
     return f"{ref.namespace}/{'+'.join(terms)}"
 
 
@@ -222,25 +338,33 @@ def is_for_metrics(port: Object) -> bool:
     return any(word in port.get("name", "") for word in ("metrics", "prom", "admin"))
 
 
-def allows_eviction(budget: Object, replicas: int) -> int:
-    """Returns how many of so many healthy pods the budget lets go at one time."""
-    spec = budget["spec"]
-    if "maxUnavailable" in spec:
-        return views.int_or_percent(spec["maxUnavailable"], replicas, round_up=True)
-    return replicas - views.int_or_percent(spec.get("minAvailable", 0), replicas, round_up=True)
-
-
 def patience(probe: Object) -> float:
     """Returns the seconds after which a probe has certainly given up on a container that hangs."""
-    return float((probe["failureThreshold"] + 1) * max(probe["periodSeconds"], probe["timeoutSeconds"]))
+    each_try = probe["periodSeconds"]
+    if probe["timeoutSeconds"] >= each_try:  # the kubelet then waits a whole period after each timeout
+        each_try += probe["timeoutSeconds"]
+    return float((probe["failureThreshold"] + 1) * each_try)
+
+
+def notices_hangs(probe: Object | None) -> bool:
+    """Returns whether a probe asks for an answer. The kernel accepts a mere connection for a program that hangs."""
+    return probe is not None and "tcpSocket" not in probe
+
+
+def pre_stop_hook(container: Object) -> Object:
+    return (container.get("lifecycle") or {}).get("preStop") or {}
 
 
 def pre_stop_sleep(container: Object) -> int:
     """Returns the seconds for which a container's preStop hook states that it sleeps."""
-    hook = (container.get("lifecycle") or {}).get("preStop") or {}
+    hook = pre_stop_hook(container)
+    longest = int((hook.get("sleep") or {}).get("seconds", 0))
     words = " ".join((hook.get("exec") or {}).get("command") or ()).replace(";", " ").split()
-    slept = (after.removesuffix("s") for word, after in pairwise(words) if word.endswith("sleep"))
-    return max([int((hook.get("sleep") or {}).get("seconds", 0)), *map(int, filter(str.isdecimal, slept))])
+    for word, following in pairwise(words):
+        seconds = following.removesuffix("s")
+        if word.endswith("sleep") and seconds.isdecimal():
+            longest = max(longest, int(seconds))
+    return longest
 
 
 def closure(start: Iterable[Ref], edges: Mapping[Ref, Iterable[Ref]]) -> Iterator[Ref]:
@@ -249,5 +373,6 @@ def closure(start: Iterable[Ref], edges: Mapping[Ref, Iterable[Ref]]) -> Iterato
     known = set(seen)
     for ref in seen:
         yield ref
-        seen += (new := sorted(set(edges.get(ref, ())) - known))
+        new = sorted(set(edges.get(ref, ())) - known)
+        seen += new
         known.update(new)

@@ -8,8 +8,9 @@ from typing import Any, Literal
 
 from cluster._base.config import PROFILES
 from cluster._base.units import format_duration
-from cluster._experiments.survival.application import Workload, patience, pre_stop_sleep
-from cluster._experiments.survival.setup import LAG, STARTUP, Setup
+from cluster._experiments.survival.application import Ref, Workload, notices_hangs, patience, pre_stop_sleep
+from cluster._experiments.survival.options import STARTUP
+from cluster._experiments.survival.setup import LAG, Setup
 from cluster._kubernetes.api import views
 
 Entry = str | dict[str, Any]
@@ -23,6 +24,8 @@ NEW_NODES = 5.0
 """Seconds for which the pods that an upgrade has evicted, and that have ended, wait for a node."""
 _BRIEF = 5.0
 _MARGIN = 8.0
+_MOST_SAMPLED = 12
+_LONGEST_REAL_DELAY = 60
 _LONGEST = 900.0
 """No wait is longer, whatever the manifests say."""
 _LOST_NODE = [{"key": "node.kubernetes.io/unreachable", "effect": "NoExecute"}]
@@ -36,13 +39,24 @@ class Course:
         self.workloads = workloads
         self.timing = PROFILES["fast" if fast else "kubernetes"]
         self.timeout = setup.options.timeout
-        aimed = {each.ref for each in workloads}
+        aimed = {workload.ref for workload in workloads}
         self.asked = [ref for ref, needed in setup.needs.items() if fault.aim != "layers" or aimed.intersection(needed)]
         """The Services that the fault could harm. Which those are on a node is known only afterwards."""
         self.rate = _real_rate(fault, len(self.asked)) if setup.is_real else fault.rate
-        most = max(each.replicas for each in setup.workloads)
+        self._is_brief = fault.is_brief
+        most = max(workload.replicas for workload in setup.workloads)
         self._streak = min(120, max(16, 8 * most))
         """So many answers in a row do not happen while even one pod of a Service fails its share."""
+
+    def rate_for(self, service: Ref) -> float:
+        """Returns the requests a second. One pod of many gets few of them, and chance must not hide its short harm."""
+        if self.setup.is_real or not self._is_brief:
+            return self.rate
+        asked = self.setup.application.services[service]
+        if self.setup.has_local_clients(asked):
+            return self.rate
+        pods = sum(self.setup.application.workloads[ref].replicas for ref in asked.workloads)
+        return self.rate * min(pods, _MOST_SAMPLED)
 
     def seconds(self, value: float) -> str:
         return format_duration(round(min(value, _LONGEST), 3))
@@ -51,14 +65,15 @@ class Course:
         return {"wait": self.seconds(seconds)}
 
     def together(self, entries: Iterable[Entry], how: str = "parallel") -> Entry:
-        return found[0] if len(found := list(entries)) == 1 else {how: found}
+        found = list(entries)
+        return found[0] if len(found) == 1 else {how: found}
 
     def each(self, action: str) -> Entry:
         """Returns the action on one pod of each workload."""
-        return self.together({action: f"one of pods:{each.pods}"} for each in self.workloads)
+        return self.together({action: f"one of pods:{workload.pods}"} for workload in self.workloads)
 
     def pods(self, workloads: Iterable[Workload]) -> str:
-        return "pods:" + ";".join(each.pods for each in workloads)
+        return "pods:" + ";".join(workload.pods for workload in workloads)
 
     def all_hold(self, conditions: Iterable[str], within: float) -> Entry:
         """Returns waits for objects, one after the other. Side by side, every change would wake them all."""
@@ -80,8 +95,8 @@ class Course:
     def replaced(self, rounds: int = 1) -> list[Entry]:
         """Returns the waits until the workloads have their new pods, and the proxies know them."""
         limit = 20.0 + rounds * (self.start_time(self.workloads) + self.grace())
-        kept = [each for each in self.workloads if each.ref.kind != "Pod"]
-        gone = [f"pods {each.pods} terminating = 0" for each in self.workloads]
+        kept = [workload for workload in self.workloads if workload.ref.kind != "Pod"]
+        gone = [f"pods {workload.pods} terminating = 0" for workload in self.workloads]
         return [self.wait(1.0), self.all_hold([*map(is_ready, kept), *gone], limit), self.wait(LAG + 0.5)]
 
     def lag(self) -> Entry:
@@ -89,22 +104,31 @@ class Course:
 
     def start_time(self, workloads: Iterable[Workload]) -> float:
         """Returns how long a start may take, by their probes and by what the run without faults has seen."""
-        times = [STARTUP + 1.5 * self.setup.start_time]
-        for each in workloads:
-            ready = [
-                probe.get("initialDelaySeconds", 0) + probe["periodSeconds"] for probe in each.probes("readinessProbe")
-            ]
-            start = [probe.get("initialDelaySeconds", 0) + patience(probe) for probe in each.probes("startupProbe")]
-            times.append(max(ready, default=0) + min(max(start, default=0), 30) + each.spec.get("minReadySeconds", 0))
-        return max(times)
+        return max([STARTUP + 1.5 * self.setup.start_time, *map(self._start_time_of, workloads)])
+
+    def _start_time_of(self, workload: Workload) -> float:
+        ready = max(map(first_answer, workload.probes("readinessProbe")), default=0)
+        started = max((first_answer(probe) + patience(probe) for probe in workload.probes("startupProbe")), default=0)
+        program = self.setup.options.start_of(workload)
+        return float(program + ready + min(started, 30) + workload.spec.get("minReadySeconds", 0))
+
+    def pods_of(self, workload: Workload) -> int:
+        return self.setup.stage.workers if workload.ref.kind == "DaemonSet" else workload.replicas
 
     def grace(self) -> float:
-        return float(max(each.pod["terminationGracePeriodSeconds"] for each in self.workloads))
+        return float(max(workload.pod["terminationGracePeriodSeconds"] for workload in self.workloads))
 
     def toleration(self) -> float:
         """Returns how long the pods stay on a lost node. One that stays for ever does not lengthen the trial."""
-        stated = (views.eviction_delay(_LOST_NODE, each.pod.get("tolerations") or ()) for each in self.setup.workloads)
+        stated = (
+            views.eviction_delay(_LOST_NODE, workload.pod.get("tolerations") or ()) for workload in self.setup.workloads
+        )
         return max([self.timing.default_toleration, *filter(None, stated)])
+
+
+def first_answer(probe: Mapping[str, int]) -> int:
+    """Returns the seconds by which a probe can be late in finding a container that is up."""
+    return probe.get("initialDelaySeconds", 0) + probe.get("successThreshold", 1) * probe["periodSeconds"]
 
 
 def _real_rate(fault: Fault, services: int) -> float:
@@ -116,7 +140,7 @@ def _real_rate(fault: Fault, services: int) -> float:
 
 def is_ready(workload: Workload) -> str:
     ref = workload.ref
-    if ref.kind == "Pod" or _strategy(workload) == "OnDelete":
+    if ref.kind in ("Pod", "ReplicationController") or _strategy(workload) == "OnDelete":
         return f"pods {workload.pods} are Ready"
     return f"{ref.kind.lower()} {ref.namespace}/{ref.name} is rolled out"
 
@@ -126,28 +150,36 @@ def _strategy(workload: Workload) -> str:
 
 
 def _kill(course: Course) -> list[Entry]:
-    return [course.each("restart"), course.wait(1.0), course.answering(), course.all_hold(_ready(course), 60.0)]
+    recovery = [course.wait(LAG + 0.5), course.answering(), course.all_hold(_ready(course), 60.0)]
+    return [course.lag(), course.each("restart"), *recovery, "heal"]
 
 
 def _ready(course: Course) -> list[str]:
-    return [is_ready(each) for each in course.workloads]
+    return [is_ready(workload) for workload in course.workloads]
 
 
 def _hang(course: Course) -> list[Entry]:
-    # A request that hangs fails only at its timeout, so until then all requests that end are answered ones.
+    # In production a pod has long outlived the initial delay of its liveness probe, so the new one has to as well.
+    probes = [probe for workload in course.workloads for probe in workload.probes("livenessProbe")]
+    delay = max((probe.get("initialDelaySeconds", 0) for probe in probes if notices_hangs(probe)), default=0)
+    waited = min(delay, _LONGEST_REAL_DELAY) if course.setup.is_real else delay
     noticed, within = max(map(_until_noticed, course.workloads)), course.setup.options.within
-    recovery = course.answering(noticed) if noticed else course.answering_within(max(1.0, within - course.timeout))
-    return [course.each("pause"), course.wait(course.timeout + 0.5), recovery, "heal"]
+    if noticed:
+        recovery = course.answering(noticed + delay - waited)
+    else:
+        recovery = course.answering_within(max(1.0, within - course.timeout))
+    # A request that hangs fails only at its timeout, so until then all requests that end are answered ones.
+    hang = [course.each("pause"), course.wait(course.timeout + 0.5), recovery, "heal"]
+    return [course.wait(waited), *hang] if waited else hang
 
 
 def _until_noticed(workload: Workload) -> float:
     """Returns the time in which its probes would take a pod that hangs out of the Service, or restart it."""
-    ready, live = ([patience(p) for p in workload.probes(kind) if "tcpSocket" not in p] for kind in _PROBES)
+    ready = [patience(probe) for probe in workload.probes("readinessProbe") if notices_hangs(probe)]
+    live = [patience(probe) for probe in workload.probes("livenessProbe") if notices_hangs(probe)]
     restarted = max(live) + workload.pod["terminationGracePeriodSeconds"] if live else 0.0
-    return float(max(ready) if ready and workload.replicas > 1 else restarted)
-
-
-_PROBES = ("readinessProbe", "livenessProbe")
+    # Where readiness takes no pod out, as with a single one, only the restart ends the harm.
+    return float(max([*ready, restarted]))
 
 
 def _delete(course: Course) -> list[Entry]:
@@ -158,9 +190,9 @@ def _rollout(course: Course) -> list[Entry]:
     template = {"metadata": {"annotations": {"capstan.io/rollout": course.setup.options.stamp}}}
     patches: list[Entry] = [
         {"patch": {"object": f"{kind.lower()}/{name}", "namespace": where, "patch": {"spec": {"template": template}}}}
-        for kind, where, name in (each.ref for each in course.workloads)
+        for kind, where, name in (workload.ref for workload in course.workloads)
     ]
-    rounds = max(each.replicas for each in course.workloads)
+    rounds = max(map(course.pods_of, course.workloads))
     return [course.lag(), course.together(patches), *course.replaced(rounds), "heal"]
 
 
@@ -171,7 +203,8 @@ def _rolls_out(_: Setup, workload: Workload) -> bool:
 
 
 def _drain(course: Course) -> list[Entry]:
-    limit = 10.0 + course.start_time(course.setup.workloads) + _pre_stop(course.setup.workloads)
+    everything = list(course.setup.application.workloads.values())
+    limit = 10.0 + course.start_time(everything) + _pre_stop(everything)
     drain = {"drain": f"node-of:{course.workloads[0].pods}", "within": course.seconds(limit)}
     after = [course.wait(LAG + 1.0), course.answering(), "heal"]
     return [course.lag(), drain | {"blocking": True, "mayMiss": True}, *after]
@@ -189,7 +222,7 @@ def _upgrade(course: Course) -> list[Entry]:
 
 
 def _pre_stop(workloads: Iterable[Workload]) -> float:
-    return max(pre_stop_sleep(each) for workload in workloads for each in workload.containers)
+    return max(pre_stop_sleep(container) for workload in workloads for container in workload.containers)
 
 
 def _lose(action: str, role: str) -> Callable[[Course], list[Entry]]:
@@ -204,16 +237,16 @@ def _lose(action: str, role: str) -> Callable[[Course], list[Entry]]:
 
 
 def _slow(course: Course) -> list[Entry]:
-    callers = course.pods(course.setup.callers(each.ref for each in course.workloads))
+    callers = course.pods(course.setup.callers(workload.ref for workload in course.workloads))
     delay = {"delay": course.seconds(SLOW), "from": course.pods(course.workloads), "to": callers, "mayMiss": True}
     return [delay, course.wait(_BRIEF), "heal"]
 
 
 def _away(course: Course) -> list[Entry]:
     """Cuts only the callers off, so that the dependency's own probes pass, and calls hang as they do in a real loss."""
-    callers = course.setup.callers(each.ref for each in course.workloads)
-    course.timeout = max(course.timeout, min(course.setup.options.within, 30.0))
-    live = (patience(probe) for each in callers for probe in each.probes("livenessProbe") if "tcpSocket" not in probe)
+    callers = course.setup.callers(workload.ref for workload in course.workloads)
+    course.timeout = max(course.timeout, course.setup.options.within)
+    live = (patience(probe) for caller in callers for probe in caller.probes("livenessProbe") if notices_hangs(probe))
     cut = {"partition": [course.pods(callers), course.pods(course.workloads)], "mayMiss": True}
     return [cut, course.wait(max([course.timeout, *live]) + 2.0), "heal"]
 
@@ -232,8 +265,9 @@ def _control_plane(course: Course) -> list[Entry]:
 
 
 def _shows_hangs(setup: Setup, workload: Workload) -> bool:
-    own = (setup.questions.get(each.ref) for each in setup.application.services_of(workload.ref))
-    return _is_called(setup, workload) or any(each.sees_hangs for each in own if each)
+    if _is_called(setup, workload):
+        return True
+    return any(setup.questions[service.ref].sees_hangs for service in setup.asked_services(workload.ref))
 
 
 def _is_replaceable(setup: Setup, workload: Workload) -> bool:
@@ -252,7 +286,11 @@ class Fault:
     `fits` says which workloads it is for, and `unfit` why it was not tried if there is none. A fault that `is_slow`
     takes minutes by Kubernetes' timeouts. One that `withholds` takes away what a program needs for its answers:
     while it lasts, a prompt error is the best that the program can do. `rate` is that of the requests to
-    each Service in the simulator, where a long harm needs only few."""
+    each Service in the simulator, where a long harm needs only few.
+
+    One that `replaces_pods` lets them end gracefully, and one that `strikes_nodes` touches the pods of others too.
+    If it does not come to its end, it is said to block the `progress`. The harm of one that `is_brief` may
+    last only a second, and concern only one pod."""
 
     title: str
     moment: str
@@ -263,29 +301,76 @@ class Fault:
     is_slow: bool = False
     withholds: bool = False
     rate: float = 10.0
+    replaces_pods: bool = False
+    progress: str = ""
+    is_brief: bool = False
+
+    @property
+    def strikes_nodes(self) -> bool:
+        return self.aim in ("nodes", "zones")
+
+    @property
+    def strikes_one_pod(self) -> bool:
+        """Whether it strikes the pods of a workload one at a time, so that a second replica changes its effect."""
+        return self.aim == "layers" and not self.withholds
 
 
 _NO_CALLS = "no pod connected to another"
 FAULTS: Mapping[str, Fault] = {
-    "kill": Fault("a pod is killed", "a pod of {} is killed", "layers", _kill),
+    "kill": Fault("a pod is killed", "a pod of {} is killed", "layers", _kill, rate=8.0, is_brief=True),
     "hang": Fault(
-        "a pod hangs", "a pod of {} hangs", "layers", _hang, _shows_hangs, "a TCP connection shows no hang", rate=2.0
+        "a pod hangs",
+        "a pod of {} hangs",
+        "layers",
+        _hang,
+        _shows_hangs,
+        "a TCP connection shows no hang",
+        rate=2.0,
+        is_brief=True,
     ),
     "delete": Fault(
-        "a pod is deleted", "a pod of {} is deleted", "layers", _delete, _is_replaceable, "no pod has a controller"
+        "a pod is deleted",
+        "a pod of {} is deleted",
+        "layers",
+        _delete,
+        _is_replaceable,
+        "no pod has a controller",
+        rate=8.0,
+        replaces_pods=True,
+        is_brief=True,
     ),
-    "rollout": Fault("a rollout", "there is a rollout of {}", "layers", _rollout, _rolls_out, "no workload rolls out"),
+    "rollout": Fault(
+        "a rollout",
+        "there is a rollout of {}",
+        "layers",
+        _rollout,
+        _rolls_out,
+        "no workload rolls out",
+        replaces_pods=True,
+        progress="rollout",
+    ),
     "drain": Fault(
-        "a node is drained", "a node of {} is drained", "nodes", _drain, _is_evicted, "no pod is evicted", rate=5.0
+        "a node is drained",
+        "a node of {} is drained",
+        "nodes",
+        _drain,
+        _is_evicted,
+        "no pod is evicted",
+        rate=8.0,
+        replaces_pods=True,
+        progress="drain",
+        is_brief=True,
     ),
     "upgrade": Fault(
         "all nodes are drained",
         "all nodes are drained, as in an upgrade",
         "all",
         _upgrade,
-        lambda setup, workload: workload.replicas > 1 and _is_evicted(setup, workload),
+        lambda setup, workload: setup.pods_beside(workload) > 1 and _is_evicted(setup, workload),
         "no workload has several replicas",
         rate=5.0,
+        replaces_pods=True,
+        progress="drain",
     ),
     "power": Fault(
         "a node loses power", "a node of {} loses power", "nodes", _lose("poweroff", "node-of"), is_slow=True, rate=2.0

@@ -21,7 +21,8 @@ it. A short run of failures by chance must not be stretched into an outage."""
 class Harm:
     """`failed` requests were `share` of those in the `seconds` from the first failure to the last. `silence` is the
     longest time without an answer. It has `recovered` if it answered steadily again in the time that Kubernetes was
-    given for that. `blocks` is "drain" or "rollout" if its pods kept that from ending."""
+    given for that. `blocks` is "drain" or "rollout" if its pods kept that from ending. Of both times, `luck` was
+    not measured but added, for the worst phase of a timer."""
 
     outcome: Outcome = "unharmed"
     failed: int = 0
@@ -30,6 +31,7 @@ class Harm:
     silence: float = 0.0
     recovered: bool = True
     blocks: str = ""
+    luck: float = 0.0
 
     def __bool__(self) -> bool:
         return self.outcome != "unharmed" or bool(self.blocks)
@@ -59,43 +61,70 @@ def stretches(seen: Observation, *, default_toleration: bool) -> list[Stretch]:
         return []
     true, fast = PROFILES["kubernetes"], PROFILES["fast"]
     evicted = Stretch(seen.noticed, seen.noticed + fast.default_toleration, true.default_toleration)
-    return [Stretch(seen.since, seen.noticed, true.node_monitor_grace), *[evicted] * default_toleration]
+    unnoticed = Stretch(seen.since, seen.noticed, true.node_monitor_grace)
+    return [unnoticed, evicted] if default_toleration else [unnoticed]
 
 
-def measure(
-    name: str, seen: Observation, waits: Sequence[Stretch], within: float, *, withheld: bool, has_pods: bool = False
-) -> Harm:
-    """Returns the harm to the clients `name`. With `withheld`, a prompt error during the fault ends a silence.
+@dataclass(frozen=True, slots=True)
+class Yardstick:
+    """How requests are judged. A Service is down after more than `within` seconds without an answer.
 
-    With `has_pods`, each workload that they need has kept a pod. The few requests until a lost node is noticed may
-    then all fail by chance, which those of the true wait would not."""
-    requests = since_the_fault(seen, name)
-    failed = [each for each in requests if each.failure]
+    With `withheld`, a prompt error during the fault ends a silence. With `has_pods`, each workload that the clients
+    need has kept a pod. The few requests until a lost node is noticed may then all fail by chance, which those of the
+    true wait would not. `luck` is the time by which the worst phase of a timer would have made the harm longer."""
+
+    within: float
+    waits: Sequence[Stretch] = ()
+    withheld: bool = False
+    has_pods: bool = False
+    luck: float = 0.0
+
+
+def measure(name: str, seen: Observation, yardstick: Yardstick) -> Harm:
+    """Returns the harm to the clients `name`. If they run on several machines, it is that of the worst off."""
+    by_site: dict[str, list[Request]] = {}
+    for request in since_the_fault(seen, name):
+        if request.site not in seen.nodes:  # a client is lost with its node
+            by_site.setdefault(request.site, []).append(request)
     recovered = name not in seen.given_up
-    if not failed and recovered:
+    if any(request.failure for requests in by_site.values() for request in requests):
+        by_site = {site: own for site, own in by_site.items() if any(request.failure for request in own)}
+    elif recovered:
         return Harm()
-    silence = _longest_silence(requests, waits[has_pods:], seen.until if withheld else -math.inf)
-    since, until = (failed[0].due, failed[-1].due) if failed else (seen.until, seen.until)
-    during = sum(since <= each.due <= until for each in requests)
-    until = next((each.due for each in requests if each.due > until), until)
-    seconds = _true_length(since, until, waits, _MOSTLY)
-    outcome: Outcome = "down" if silence > within or not recovered else "degraded"
-    return Harm(outcome, len(failed), len(failed) / max(during, 1), seconds, silence, recovered)
+    harms = [_measure(requests, seen, yardstick, recovered=recovered) for requests in by_site.values()]
+    return max(harms, key=lambda harm: harm.weight, default=Harm("down", recovered=False))
+
+
+def _measure(requests: Sequence[Request], seen: Observation, yardstick: Yardstick, *, recovered: bool) -> Harm:
+    failed = [request for request in requests if request.failure]
+    errors_count_until = seen.until if yardstick.withheld else -math.inf
+    if yardstick.has_pods:
+        silence = _longest_silence(requests, yardstick.waits[1:], errors_count_until)
+    else:
+        silence = _longest_silence(requests, yardstick.waits, errors_count_until) + yardstick.luck
+    since = until = seen.until
+    if failed:
+        since, until = failed[0].due, failed[-1].due
+    during = sum(since <= request.due <= until for request in requests)
+    until = next((request.due for request in requests if request.due > until), until)
+    seconds = _true_length(since, until, yardstick.waits, _MOSTLY) + yardstick.luck
+    outcome: Outcome = "down" if silence > yardstick.within or not recovered else "degraded"
+    return Harm(outcome, len(failed), len(failed) / max(during, 1), seconds, silence, recovered, luck=yardstick.luck)
 
 
 def _longest_silence(requests: Sequence[Request], waits: Sequence[Stretch], errors_count_until: float) -> float:
     answers = sorted(
-        each.end
-        for each in requests
-        if not each.failure or (each.failure != "timeout" and each.due < errors_count_until)
+        request.end
+        for request in requests
+        if not request.failure or (request.failure != "timeout" and request.due < errors_count_until)
     )
-    last = max((each.end for each in requests), default=0.0)
-    silences = ((each.due, _next(answers, each.due, last)) for each in requests)
-    return max((_true_length(*each, waits, _WHOLLY) for each in silences), default=0.0)
+    last = max((request.end for request in requests), default=0.0)
+    silences = ((request.due, _next(answers, request.due, last)) for request in requests)
+    return max((_true_length(*silence, waits, _WHOLLY) for silence in silences), default=0.0)
 
 
 def since_the_fault(seen: Observation, name: str) -> list[Request]:
-    return [each for each in seen.requests.get(name, ()) if each.end >= seen.since]
+    return [request for request in seen.requests.get(name, ()) if request.end >= seen.since]
 
 
 def _next(times: Sequence[float], after: float, otherwise: float) -> float:

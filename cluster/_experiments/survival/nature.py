@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 
 from cluster._experiments.survival.application import Application, Workload
+from cluster._experiments.survival.routes import webhooks_of
 from cluster._kubernetes.api.meta import Object, dict_or_empty
 
 _DATABASE = "A second replica would be a second, unrelated database. Use its own replication with a failover, through "
@@ -18,8 +19,8 @@ _DATABASE += "an operator or a managed service."
 _CACHE = "A second replica would hold other keys. Use its own replication, or clients that know all servers."
 _BROKER = "A second replica would hold other messages. Use its own clustering, usually with three members."
 _QUORUM = "A second replica would not join it. Use its own clustering, with three members or more."
-_COLLECTOR = "A second replica would hold other data. Give it a shared backend first, as its manual describes."
-_FILES = "A second replica would need its files. Move them to a database or an object store first, or replicate them."
+_COLLECTOR = "A second replica would hold other data. Add one only if its manual describes how several cooperate."
+_FILES = "A second replica would not have its files. Add one only if the program can replicate or rebuild them."
 _ALONE = "Do not add a replica unless its manual says that several may run."
 
 _SERVERS: Mapping[str, str] = {
@@ -28,12 +29,14 @@ _SERVERS: Mapping[str, str] = {
     _CACHE: "redis valkey keydb dragonfly memcached",
     _BROKER: "rabbitmq nats kafka redpanda activemq artemis pulsar mosquitto emqx nsq",
     _QUORUM: "etcd zookeeper consul vault openbao cassandra scylla cockroach elasticsearch opensearch solr minio",
-    _COLLECTOR: "prometheus pushgateway alertmanager grafana loki tempo jaeger zipkin dex jenkins gitea",
+    _ALONE: "keycloak vaultwarden bitwarden n8n sealed sonarqube nexus debezium",
+    _COLLECTOR: "prometheus pushgateway alertmanager grafana loki tempo jaeger zipkin dex jenkins gitea registry",
 }
 """Words in the names of images whose programs keep data, by what their owners can do about a single replica."""
 _ADVICE_BY_SERVER = {word: advice for advice, words in _SERVERS.items() for word in words.split()}
 _COMPANIONS = frozenset(
-    "exporter operator reloader proxy ui express commander admin client cli k8s injector agent csi sidecar".split()
+    "exporter operator adapter reloader proxy ui express commander admin client cli k8s injector agent csi "
+    "sidecar".split()
 )
 """An image with one of these words in its name only works with the server that it also names."""
 _PORTS: Mapping[int, str] = {
@@ -42,13 +45,20 @@ _PORTS: Mapping[int, str] = {
     **dict.fromkeys((1883, 4222, 5672, 9092, 61616), _BROKER),
     **dict.fromkeys((2181, 2379, 9042, 9200, 26257), _QUORUM),
 }
-_STORE_NAMES = frozenset("db database datastore primary master".split())
-_SINGLE_NAMES = frozenset("leader singleton scheduler beat cron".split())
+_STORE_NAMES: Mapping[str, str] = {
+    **dict.fromkeys(("db", "database", "datastore"), _DATABASE),
+    **dict.fromkeys(("primary", "master"), _ALONE),
+}
+_SINGLE_NAMES = frozenset("leader singleton scheduler beat cron worker generator loadgenerator locust".split())
 _CONTROLLER_NAMES = frozenset("controller operator manager".split())
 _ROLE_LABELS = ("role", "component", "tier")
 _DATA_FOLDER = re.compile(r"^/var/lib/|(^|[-/_])(data|storage|db)($|[-/_])")
-_EMBEDDED = re.compile(r"in[-_]?memory|sqlite|jdbc:h2", re.IGNORECASE)
-_ELECTION = re.compile(r"leader[-_]?elect(?!\S*=false)|election-id", re.IGNORECASE)
+_EMBEDDED = re.compile(r"in[-_]?memory|sqlite|jdbc:h2|start-dev", re.IGNORECASE)
+_PERIODIC = re.compile(
+    r"(?<![a-z])(cron|beat)(?![a-z])|scheduler|celery.* -B\b|leader[-_]?elect\w*=false", re.IGNORECASE
+)
+_METRICS = re.compile(r"metrics|prometheus|\bprom\b")
+_ELECTION = re.compile(r"leader[-_]?elect\w*(=true\b|\s|$)|election-(id|namespace)", re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,10 +100,18 @@ def _words(text: str) -> list[str]:
     return re.findall(r"[a-z0-9]+", text.lower())
 
 
+def _titles(workload: Workload) -> list[str]:
+    """Returns its name, and the values of the labels that state its role."""
+    return [workload.ref.name, *(value for key, value in workload.labels.items() if key.endswith(_ROLE_LABELS))]
+
+
 def _names(workload: Workload) -> set[str]:
-    """Returns the words of its name, and of the labels that state its role."""
-    roles = [value for key, value in workload.labels.items() if key.endswith(_ROLE_LABELS)]
-    return set(_words(" ".join([workload.ref.name, *roles])))
+    return set(_words(" ".join(_titles(workload))))
+
+
+def _roles(workload: Workload) -> list[str]:
+    """Returns the last word of each title, since the webhook of a manager is no manager."""
+    return [word for title in _titles(workload) for word in _words(title)[-1:]]
 
 
 def _image_words(container: Object) -> list[str]:
@@ -129,8 +147,11 @@ def _server_port(application: Application, workload: Workload) -> Nature | None:
 
 
 def _server_name(_: Application, workload: Workload) -> Nature | None:
-    if words := _names(workload) & _STORE_NAMES:
-        return Nature(f'its name or role has the word "{min(words)}"', _DATABASE, keeps_data=True)
+    for word in _roles(workload):
+        if word in _ADVICE_BY_SERVER:
+            return Nature(f"it is named {word}", _ADVICE_BY_SERVER[word], keeps_data=True)
+    if word := min(_names(workload) & _STORE_NAMES.keys(), default=""):
+        return Nature(f'its name or role has the word "{word}"', _STORE_NAMES[word], keeps_data=True)
     return None
 
 
@@ -182,7 +203,7 @@ def _data_folder(_: Application, workload: Workload) -> Nature | None:
         if "emptyDir" not in volume:
             continue
         if _DATA_FOLDER.search(mount["mountPath"]) or _DATA_FOLDER.search(volume["name"]):
-            return Nature(f"it keeps files in {mount['mountPath']}", _FILES, keeps_data=True)
+            return Nature(f"it may keep files in {mount['mountPath']}", _FILES, keeps_data=True)
     return None
 
 
@@ -200,12 +221,45 @@ def _sticky_sessions(application: Application, workload: Workload) -> Nature | N
 
 
 def _single_role(application: Application, workload: Workload) -> Nature | None:
-    names = _names(workload)
-    if words := names & _SINGLE_NAMES:
+    if words := _names(workload) & _SINGLE_NAMES:
         return Nature(f'its name or role has the word "{min(words)}"', _ALONE, keeps_data=False)
-    if names & _CONTROLLER_NAMES and not _ELECTION.search(application.settings_of(workload)):
-        advice = "Turn its leader election on before you add a replica."
+    if _CONTROLLER_NAMES.intersection(_roles(workload)) and not _ELECTION.search(application.settings_of(workload)):
+        advice = "Add a replica only if its manual says that it elects a leader."
         return Nature("it is named like a controller, and shows no leader election", advice, keeps_data=False)
+    return None
+
+
+def _periodic_work(application: Application, workload: Workload) -> Nature | None:
+    if found := _PERIODIC.search(application.settings_of(workload)):
+        advice = "A second replica might do its periodic work twice. Move that work into a workload of its own first."
+        return Nature(f'its settings have "{found[0].split()[-1]}"', advice, keeps_data=False)
+    return None
+
+
+def _privileged(_: Application, workload: Workload) -> Nature | None:
+    if any((container.get("securityContext") or {}).get("privileged") for container in workload.containers):
+        return Nature("it is privileged, and so may use a device of its node", _ALONE, keeps_data=False)
+    return None
+
+
+def _only_metrics(application: Application, workload: Workload) -> Nature | None:
+    if _ELECTION.search(application.settings_of(workload)):
+        return None  # only its leader works
+    ports = [port for service in application.services_of(workload.ref) for port in service.ports]
+    is_named_so = "exporter" in _roles(workload) or "state-metrics" in workload.ref.name
+    if is_named_so or (ports and all(_METRICS.search(port.get("name", "")) for port in ports)):
+        advice = "A second replica might do its work twice, or have its metrics counted twice."
+        return Nature("it seems to serve only metrics", advice, keeps_data=False)
+    return None
+
+
+def _own_certificate(application: Application, workload: Workload) -> Nature | None:
+    if any("secret" in volume for volume in workload.pod.get("volumes") or ()):
+        return None
+    served = {webhook.service for webhook in webhooks_of(application)}
+    if any(service.ref in served for service in application.services_of(workload.ref)):
+        advice = "Add a replica only if its manual says that the replicas share one certificate."
+        return Nature("it answers a webhook, and mounts no certificate", advice, keeps_data=False)
     return None
 
 
@@ -218,4 +272,8 @@ _SIGNS_OF_A_SINGLETON: tuple[_Rule, ...] = (
     _capped,
     _sticky_sessions,
     _single_role,
+    _periodic_work,
+    _privileged,
+    _only_metrics,
+    _own_certificate,
 )

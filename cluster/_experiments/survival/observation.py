@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from cluster._experiments.checkers.clients.requests import requests_of
-from cluster._experiments.history.record import NEVER
+from cluster._experiments.history.record import CLIENT_OFF, NEVER
 from cluster._experiments.history.run import Contact, Eviction, InjectedFault, ObjectEvent, Run
 from cluster._experiments.survival.application import Ref
 from cluster._kubernetes.api import meta, views
@@ -16,20 +16,35 @@ from cluster._kubernetes.api import meta, views
 
 class Request(NamedTuple):
     """One request that has ended. `failure` is empty if it was answered, and else a `FailureKind`. `status` is
-    that of an HTTP answer that was not the expected one."""
+    that of an HTTP answer that was not the expected one, and `site` the machine of the client."""
 
     due: float
     end: float
     failure: str = ""
     error: str = ""
     status: int = 0
+    site: str = ""
+
+
+class Warned(NamedTuple):
+    """An Event of the type Warning about `owner`, or about its pod `pod`."""
+
+    time: float
+    owner: Ref
+    reason: str
+    message: str
+    pod: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.reason}: {self.message}"
 
 
 @dataclass(slots=True)
 class PodLife:
-    """One pod, as the run's observer saw it. `ended` is when a container ended after its deletion began.
-    `killed` has the times at which its kubelet stopped a container of it. It had `finished` when it had succeeded,
-    had failed or was gone."""
+    """One pod, as the run's observer saw it. It had `finished` when it had succeeded, had failed or was gone.
+
+    `ends` has the time at which each container ended after the deletion began, and `ended` the first of these.
+    `killed` has the times at which its kubelet stopped a container of it."""
 
     name: str
     owner: Ref
@@ -43,6 +58,10 @@ class PodLife:
     readiness: list[tuple[float, bool]] = field(default_factory=list)
     restarts: list[float] = field(default_factory=list)
     killed: list[float] = field(default_factory=list)
+    ends: dict[str, float] = field(default_factory=dict)
+
+    def end_of(self, container: str) -> float:
+        return self.ends.get(container, self.finished)
 
     def is_serving(self, time: float) -> bool:
         return time < self.deleted and next((ready for at, ready in reversed(self.readiness) if at <= time), False)
@@ -77,6 +96,9 @@ class Observation:
     """The workloads of clients for whose steady answers the run has once waited in vain."""
     left_broken: frozenset[str] = frozenset()
     """Those for which the last wait was in vain, when the fault was over."""
+    warnings: tuple[Warned, ...] = ()
+    unsteady: frozenset[Ref] = frozenset()
+    """The workloads that lacked a ready pod when a run ended that never reached its steady state."""
 
     def pods_by_owner(self) -> dict[Ref, list[PodLife]]:
         found: dict[Ref, list[PodLife]] = {}
@@ -87,40 +109,50 @@ class Observation:
 
 def observe(run: Run) -> Observation:
     faults = run.strikes
-    since = min((each.since for each in faults), default=run.meta.seconds)
+    since = min((fault.since for fault in faults), default=run.meta.seconds)
     zones, noticed = _nodes(run, since)
-    waits = _waits_for_answers(run)
+    waits, pods = _waits_for_answers(run), _pods(run)
     return Observation(
         problem=_problem(run),
         requests=_requests(run),
-        pods=_pods(run),
+        pods=tuple(pods.values()),
         since=since,
-        until=max((each.until or run.meta.seconds for each in faults), default=math.inf),
-        missed=not any(each.proof == "confirmed" for each in faults),
-        nodes=frozenset(name for each in faults if each.action != "cordon" for name in each.targets if name in zones),
+        until=max((fault.until or run.meta.seconds for fault in faults), default=math.inf),
+        missed=not any(fault.proof == "confirmed" for fault in faults),
+        nodes=frozenset(_struck_machines(faults) & zones.keys()),
         noticed=noticed,
         zones=zones,
-        evictions=tuple(eviction for each in faults for eviction in each.evictions),
-        contacts=tuple(each for each in run.contacts if each.source),
+        evictions=tuple(eviction for fault in faults for eviction in fault.evictions),
+        contacts=tuple(contact for contact in run.contacts if contact.source),
         fast=run.meta.profile == "fast",
         given_up=frozenset(name for name, answered in waits if not answered),
         left_broken=frozenset(name for name, answered in dict(waits).items() if not answered),
+        warnings=tuple(_warnings(run, pods)),
+        unsteady=frozenset(_unsteady(run)),
     )
+
+
+def _struck_machines(faults: Iterable[InjectedFault]) -> set[str]:
+    harmful = (fault for fault in faults if fault.action != "cordon")
+    return {name for fault in harmful for name in fault.targets}
 
 
 def _nodes(run: Run, since: float) -> tuple[dict[str, str], float]:
     """Returns the zone of each node, and the first time after `since` at which one was not ready."""
-    events = [each for each in run.events if each.kind == "Node"]
-    lost = (each.time for each in events if each.time > since and not views.node_ready(each.object))
-    return {meta.name_of(each.object): views.node_zone(each.object) for each in events}, min(lost, default=math.inf)
+    events = [event for event in run.events if event.kind == "Node"]
+    lost = (event.time for event in events if event.time > since and not views.node_ready(event.object))
+    return {meta.name_of(event.object): views.node_zone(event.object) for event in events}, min(lost, default=math.inf)
 
 
 def _waits_for_answers(run: Run) -> list[tuple[str, bool]]:
-    asked = ((each.condition, each.outcome) for each in run.moments)
-    return [(each.name, outcome == "ok") for each, outcome in asked if each and each.subject == "operations"]
+    asked = ((moment.condition, moment.outcome) for moment in run.moments)
+    return [
+        (awaited.name, outcome == "ok") for awaited, outcome in asked if awaited and awaited.subject == "operations"
+    ]
 
 
-def _pods(run: Run) -> tuple[PodLife, ...]:
+def _pods(run: Run) -> dict[str, PodLife]:
+    """Returns the pods by their uids."""
     pods: dict[str, PodLife] = {}
     for event in run.events:
         if event.kind == "Pod":
@@ -128,14 +160,53 @@ def _pods(run: Run) -> tuple[PodLife, ...]:
         elif event.kind == "Event" and event.object.get("reason") == "Killing":
             if pod := pods.get(event.object["involvedObject"].get("uid", "")):
                 pod.killed.append(event.time)
-    return tuple(pods.values())
+    return pods
+
+
+def _warnings(run: Run, pods: Mapping[str, PodLife]) -> Iterator[Warned]:
+    owners: dict[str, Ref] = {}
+    for event in run.events:
+        obj = event.object
+        if event.kind == "ReplicaSet" and meta.controller_of(obj):
+            owners[meta.uid_of(obj)] = _owner(obj)
+        if event.kind != "Event" or event.type == "DELETED" or obj.get("type") != "Warning":
+            continue
+        about = obj["involvedObject"]
+        owner = Ref(about.get("kind", ""), about.get("namespace", ""), about.get("name", ""))
+        said = obj.get("reason", ""), obj.get("message", "")
+        if pod := pods.get(about.get("uid", "")):
+            yield Warned(event.time, pod.owner, *said, pod.name)
+        else:
+            yield Warned(event.time, owners.get(about.get("uid", ""), owner), *said)
+
+
+def _unsteady(run: Run) -> Iterator[Ref]:
+    if "steady" not in run.meta.phases or "timeline" in run.meta.phases:
+        return
+    kinds = ("Deployment", "StatefulSet", "ReplicaSet", "DaemonSet", "Pod")
+    last = {Ref(event.kind, *meta.split_key(meta.key_of(event.object))): event for event in run.events}
+    for ref, event in last.items():
+        if ref.kind in kinds and event.type != "DELETED" and not _is_whole(ref.kind, event.object):
+            owner = _owner(event.object) if meta.controller_of(event.object) else ref
+            yield owner
+
+
+def _is_whole(kind: str, obj: Mapping[str, Any]) -> bool:
+    status = obj.get("status") or {}
+    if kind == "Pod":
+        return views.pod_ready(obj) or views.pod_terminal(obj)
+    if kind == "DaemonSet":
+        return bool(status.get("numberReady", 0) >= status.get("desiredNumberScheduled", 0))
+    return bool(status.get("readyReplicas", 0) >= obj["spec"]["replicas"])
 
 
 def _problem(run: Run) -> str:
     """Returns why the run shows nothing. A condition that did not come true is no such reason, but a result."""
     if not run.meta.complete:
         return run.meta.problem or "it was interrupted"
-    mishaps = (each.text for each in run.moments if each.outcome in ("unknown", "violated") and each.condition is None)
+    mishaps = (
+        moment.text for moment in run.moments if moment.outcome in ("unknown", "violated") and moment.condition is None
+    )
     return next(mishaps, "") or next(filter(None, map(_failure, run.strikes)), "")
 
 
@@ -149,6 +220,8 @@ def _requests(run: Run) -> dict[str, list[Request]]:
     found: dict[str, list[Request]] = {}
     for request in requests_of(run.operations):
         operation = request.operation
+        if operation.error == CLIENT_OFF:
+            continue
         if request.outcome == "ok":
             ended = Request(request.due, operation.end)
         elif (failure := operation.failure) is not None:
@@ -157,7 +230,7 @@ def _requests(run: Run) -> dict[str, list[Request]]:
             ended = Request(request.due, operation.end, "timeout", request.error)
         else:
             continue
-        found.setdefault(operation.workload, []).append(ended)
+        found.setdefault(operation.workload, []).append(ended._replace(site=operation.site))
     return {name: sorted(requests) for name, requests in found.items()}
 
 
@@ -175,9 +248,17 @@ def _follow(pods: dict[str, PodLife], event: ObjectEvent) -> None:
         pod.finished = min(pod.finished, time)
     if event.type == "DELETED" or meta.deleting(obj):
         pod.deleted = min(pod.deleted, time)
-        statuses: Iterable[Mapping[str, Any]] = (obj.get("status") or {}).get("containerStatuses") or ()
-        if event.type == "DELETED" or any("terminated" in each["state"] for each in statuses):
-            pod.ended = min(pod.ended, time)
+        status = obj.get("status") or {}
+        for container in (*(status.get("containerStatuses") or ()), *_sidecar_statuses(obj)):
+            if event.type == "DELETED" or "terminated" in container["state"]:
+                pod.ends.setdefault(container["name"], time)
+        pod.ended = min(pod.finished, *pod.ends.values(), math.inf)
+
+
+def _sidecar_statuses(pod: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    sidecars = {container["name"] for container in views.init_containers(pod) if views.is_sidecar(container)}
+    statuses = (pod.get("status") or {}).get("initContainerStatuses") or ()
+    return [status for status in statuses if status["name"] in sidecars]
 
 
 def _owner(pod: Mapping[str, Any]) -> Ref:

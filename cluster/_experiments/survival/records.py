@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from typing import Any
 from xml.etree import ElementTree
 
@@ -18,7 +19,7 @@ FORMAT = 1
 def to_data(survival: Survival) -> dict[str, Any]:
     """Returns what `survive.json` holds. Files are named as they lie beside it."""
     table = [
-        {"fault": fault, "title": FAULTS[fault].title, "services": {name: _cell(each) for name, each in row.items()}}
+        {"fault": fault, "title": FAULTS[fault].title, "services": {name: _cell(cell) for name, cell in row.items()}}
         for fault, row in survival.table.items()
     ]
     return {
@@ -35,9 +36,13 @@ def to_data(survival: Survival) -> dict[str, Any]:
         "folder": str(survival.folder),
         "services": dict(survival.services),
         "table": table,
-        "findings": list(map(_finding, survival.findings)),
+        "findings": [_finding(survival, finding) for finding in survival.findings],
         "untried": dict(survival.untried),
         "assumed": survival.assumed,
+        "assumptions": {key: asdict(assumption) for key, assumption in survival.assumptions.items()},
+        "leftDown": list(survival.left_down),
+        "workloads": dict(survival.workloads),
+        "files": dict(survival.files),
         "notes": list(survival.notes),
         "remarks": list(wording.remarks(survival)),
     }
@@ -51,33 +56,41 @@ def _harm(harm: Harm) -> dict[str, Any]:
 
 def _cell(cell: Cell) -> dict[str, Any]:
     measured = {} if cell.harm is None else _harm(cell.harm)
-    return measured | {"outcome": cell.outcome, "text": wording.cell_text(cell), "problem": cell.problem}
+    known = {"ground": cell.ground, "assumes": list(cell.assumes)}
+    return measured | known | {"outcome": cell.outcome, "text": wording.cell_text(cell), "problem": cell.problem}
 
 
 def _incident(incident: Incident) -> dict[str, Any]:
     names = {"service": incident.service, "fault": incident.fault, "moment": incident.moment}
-    return names | {"scenario": incident.scenario, "behind": list(incident.behind), **_harm(incident.harm)}
+    lists = {"behind": list(incident.behind), "assumes": list(incident.assumes)}
+    return names | {"scenario": incident.scenario, **lists, **_harm(incident.harm)}
 
 
-def _proof(proof: Proof) -> dict[str, Any]:
+def _proof(proof: Proof, finding: Finding) -> dict[str, Any]:
     after = None if proof.after is None else _harm(proof.after)
     runs = {"before": _incident(proof.before), "after": after, "scenario": proof.scenario, "beside": list(proof.beside)}
-    return {"helped": proof.helped, "text": wording.proof_text(proof), **runs, "problem": proof.problem}
+    runs["rest"] = list(proof.rest)
+    return {"helped": proof.helped, "text": wording.proof_text(proof, finding), **runs, "problem": proof.problem}
 
 
-def _finding(finding: Finding) -> dict[str, Any]:
-    names = ("cause", "sentence", "advice", "workload", "object", "field", "place", "patch")
+def _finding(survival: Survival, finding: Finding) -> dict[str, Any]:
+    names: tuple[str, ...] = ("cause", "sentence", "advice", "workload", "object", "field", "place", "patch")
+    names += ("category", "ground", "condition", "cost", "event")
     return {name: getattr(finding, name) for name in names} | {
         "isFlaw": finding.is_flaw,
+        "isFatal": finding.is_fatal,
+        "assumes": list(finding.assumes),
+        "groundText": wording.ground_text(survival, finding.ground, finding.assumes),
+        "mendGround": finding.mend_ground,
         "incidents": list(map(_incident, finding.incidents)),
-        "proof": finding.proof and _proof(finding.proof),
+        "proof": finding.proof and _proof(finding.proof, finding),
     }
 
 
 def junit(survival: Survival) -> str:
     """Returns a test case for each Service and fault. The build fails exactly if the exit status is not 0."""
     suite = ElementTree.Element("testsuite", name="survive", time="0")
-    for fault in (each for each in FAULTS if each in survival.table or each in survival.untried):
+    for fault in (name for name in FAULTS if name in survival.table or name in survival.untried):
         for name in survival.services:
             case = ElementTree.SubElement(suite, "testcase", classname=name, name=FAULTS[fault].title, time="0")
             cell = survival.table.get(fault, {}).get(name, Cell())
@@ -88,7 +101,11 @@ def junit(survival: Survival) -> str:
                 _judge(case, cell, survival, name, fault)
     if survival.status and suite.find("*/failure") is None and suite.find("*/error") is None:
         whole = ElementTree.SubElement(suite, "testcase", classname="survive", name="all faults", time="0")
-        ElementTree.SubElement(whole, "error", message=printable(wording.headline(survival)))
+        ElementTree.SubElement(
+            whole,
+            "error" if survival.outcome == "unknown" else "failure",
+            message=printable(wording.headline(survival)),
+        )
     for name, path in (("tests", "*"), ("failures", "*/failure"), ("errors", "*/error"), ("skipped", "*/skipped")):
         suite.set(name, str(len(suite.findall(path))))
     root = ElementTree.Element("testsuites")
@@ -98,12 +115,13 @@ def junit(survival: Survival) -> str:
 
 
 def _judge(case: ElementTree.Element, cell: Cell, survival: Survival, name: str, fault: str) -> None:
-    causes = (
-        " ".join(filter(None, (each.sentence, each.place and f"({each.place})", each.advice)))
-        for each in survival.findings
-        if any((incident.service, incident.fault) == (name, fault) for incident in each.incidents)
-    )
-    lines = [wording.cell_text(cell), *causes, *filter(None, [cell.problem, survival.assumed])]
+    causes = []
+    for finding in survival.findings:
+        if any((incident.service, incident.fault) == (name, fault) for incident in finding.incidents):
+            place = f"({finding.place})" if finding.place else ""
+            causes.append(" ".join(filter(None, (finding.sentence, place, finding.advice))))
+    lines = [wording.cell_text(cell), *causes]
+    lines += filter(None, [cell.problem, wording.ground_text(survival, cell.ground, cell.assumes), survival.assumed])
     if cell.outcome == "down" or (cell.harm and survival.strict):
         element = ElementTree.SubElement(case, "failure", type=cell.outcome, message=wording.cell_text(cell))
     elif cell.problem:

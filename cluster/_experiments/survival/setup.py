@@ -5,38 +5,25 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
+from typing import NamedTuple
 
-from cluster._base.address_plan import LOOPBACK
-from cluster._experiments.survival.application import CLAIM, Application, Ref, Workload, closure
+from cluster._experiments.survival.application import Application, Ref, Service, Workload, closure, is_for_metrics
+from cluster._experiments.survival.options import Options
 from cluster._experiments.survival.questions import Question
 from cluster._experiments.survival.staging import Stage
-from cluster._kubernetes.api.core.volume_views import single_node
+from cluster._kubernetes.api.meta import Object
 
-STARTUP = 3.0
-"""Seconds that a simulated program without a readiness probe is assumed to need until it listens."""
 LAG = 1.0
 """Seconds after which kube-proxy learns that a pod goes or comes. Kubernetes' own rewrites its rules at most once a
 second, while Capstan's takes milliseconds, and would hide a program that stops too early."""
 _MOST_LAYERS = 4
 
 
-@dataclass(frozen=True, slots=True)
-class Options:
-    """`within` is the longest time without an answer after which a Service is not yet down, and `timeout` how long
-    a client waits for one. `faults` are the names of those to try, or empty for all. `on` names a running cluster,
-    and `stamp` is a text that no earlier rollout in it has used."""
+class Server(NamedTuple):
+    """The container of a workload that gets the clients' requests, and its port."""
 
-    world: str = "sim"
-    within: float = 10.0
-    timeout: float = 3.0
-    strict: bool = False
-    faults: tuple[str, ...] = ()
-    urls: tuple[str, ...] = ()
-    skipped: tuple[str, ...] = ()
-    seed: int = 0
-    on: str = ""
-    stamp: str = "1"
-    pod_network: str = LOOPBACK
+    container: Object
+    port: int | str
 
 
 @dataclass(frozen=True)
@@ -70,37 +57,71 @@ class Setup:
     def workloads(self) -> list[Workload]:
         """The workloads on which some asked Service depends. What happens to any other would not be seen."""
         needed = {ref for refs in self.needs.values() for ref in refs}
-        return [each for ref, each in self.application.workloads.items() if ref in needed]
+        return [workload for ref, workload in self.application.workloads.items() if ref in needed]
 
-    def exclusive_claims(self, workload: Workload) -> list[Ref]:
-        """Returns its claims of disks that can move to another node, but that only one node attaches at a time."""
-        claims = self.application.objects(CLAIM) if self.is_running else self.stage.objects
-        own = {Ref(CLAIM, workload.ref.namespace, name) for name in workload.claim_names}
-        movable = (each for each in claims if Ref.of(each) in own and each["spec"].get("storageClassName") == "network")
-        return [Ref.of(each) for each in movable if single_node(each)]
+    def asked_services(self, workload: Ref) -> list[Service]:
+        return [service for service in self.application.services_of(workload) if service.ref in self.questions]
+
+    def pods_beside(self, workload: Workload) -> int:
+        """Returns the most pods that any of its Services has, including its own."""
+        services, workloads = self.asked_services(workload.ref), self.application.workloads
+        counts = (sum(workloads[ref].replicas for ref in service.workloads) for service in services)
+        return max(counts, default=workload.replicas)
+
+    def server_of(self, workload: Workload) -> Server:
+        targets: list[tuple[bool, bool, int, int | str]] = []
+        for service in self.application.services_of(workload.ref):
+            question = self.questions.get(service.ref)
+            for port in service.ports:
+                is_asked = question is not None and question.port == port["port"]
+                targets.append((not is_asked, is_for_metrics(port), len(targets), port["targetPort"]))
+        ports = [ranked[-1] for ranked in sorted(targets)]
+        for target in ports:
+            if container := workload.container_at(target):
+                return Server(container, target)
+        return Server(workload.containers[0], next(iter(ports), 0))
+
+    def has_local_clients(self, service: Service) -> bool:
+        """Returns whether its clients run on the nodes, since each node has to ask a pod of its own."""
+        return service.is_local and all(ref.kind == "DaemonSet" for ref in service.workloads)
 
     def callers(self, called: Iterable[Ref]) -> list[Workload]:
         wanted = set(called)
-        return [each for each in self.workloads if wanted & self.calls.get(each.ref, frozenset())]
+        return [workload for workload in self.workloads if wanted & self.calls.get(workload.ref, frozenset())]
 
-    def layers(self, workloads: Iterable[Workload]) -> list[list[Workload]]:
-        """Returns groups that can be struck together, because none of a group calls another of it.
+    def room_of(self, workload: Ref) -> Ref | None:
+        """Returns what limits the pods of this workload together with others: its quota, or described nodes."""
+        if nodes := self.application.objects("Node"):
+            return Ref.of(nodes[0])
+        return next(map(Ref.of, self.application.objects("ResourceQuota", workload.namespace)), None)
+
+    def layers(self, workloads: Iterable[Workload], *, needs_room: bool = False) -> list[list[Workload]]:
+        """Returns groups that can be struck together, because none of a group calls another of it, or stands in for
+        another behind one Service. With `needs_room`, none can take room from another or free it.
 
         Workloads that are four calls apart share a group, so the number of runs does not grow with the application."""
-        groups: dict[int, list[Workload]] = {}
+        groups: dict[tuple[int, int], list[Workload]] = {}
+        taken: set[tuple[int, int, Ref]] = set()
         for workload in workloads:
-            groups.setdefault(self._heights[workload.ref] % _MOST_LAYERS, []).append(workload)
+            height, turn = self._heights[workload.ref] % _MOST_LAYERS, 0
+            shared = [service.ref for service in self.asked_services(workload.ref)]
+            if needs_room and (room := self.room_of(workload.ref)):
+                shared.append(room)
+            while any((height, turn, ref) in taken for ref in shared):
+                turn += 1
+            taken.update((height, turn, ref) for ref in shared)
+            groups.setdefault((height, turn), []).append(workload)
         return [group for _, group in sorted(groups.items())]
 
     @cached_property
     def _heights(self) -> dict[Ref, int]:
-        """The length of the longest chain of calls from each workload. A circle is cut at its first workload."""
+        """The length of the longest chain of calls from each workload."""
         heights: dict[Ref, int] = {}
         waiting = list(self.application.workloads)
         while waiting:
-            ready = [ref for ref in waiting if self.calls.get(ref, frozenset()) <= heights.keys()] or waiting[:1]
-            heights |= {
-                ref: max((heights.get(c, -1) for c in self.calls.get(ref, ())), default=-1) + 1 for ref in ready
-            }
+            ready = [ref for ref in waiting if self.calls.get(ref, frozenset()) <= heights.keys()]
+            for ref in ready or waiting[:1]:  # a circle is cut at its first workload
+                below = [heights[called] for called in self.calls.get(ref, ()) if called in heights]
+                heights[ref] = max(below, default=-1) + 1
             waiting = [ref for ref in waiting if ref not in heights]
         return heights

@@ -13,15 +13,15 @@ from cluster._base.address_plan import LOOPBACK
 from cluster._base.documents.dumper import Dumper
 from cluster._base.units import format_duration, parse_duration
 from cluster._experiments.survival.application import Ref, Service, Workload, patience
-from cluster._experiments.survival.faults import FAULTS, Course, Entry, is_ready
+from cluster._experiments.survival.faults import FAULTS, Course, Entry, first_answer, is_ready
 from cluster._experiments.survival.observation import Observation
+from cluster._experiments.survival.phrases import listed
 from cluster._experiments.survival.questions import Question
-from cluster._experiments.survival.setup import STARTUP, Setup
+from cluster._experiments.survival.setup import Setup
 from cluster._experiments.survival.staging import asked_name
 
 FIRST = "first"
 """The name of the run without faults."""
-_MOST_NAMED = 3
 _BACK_OFF = 30.0
 """Seconds for which a kubelet may hold back a container that has ended several times."""
 
@@ -41,12 +41,6 @@ class Trial:
 
 def to_yaml(*documents: Mapping[str, Any]) -> str:
     return str(yaml.dump_all(documents, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=120))
-
-
-def listed(names: Sequence[str]) -> str:
-    """Returns "a, b and c", or "a, b, c and 4 more"."""
-    shown = [*names[:_MOST_NAMED], f"{len(names) - _MOST_NAMED} more"] if len(names) > _MOST_NAMED + 1 else names
-    return " and ".join(filter(None, (", ".join(shown[:-1]), *shown[-1:])))
 
 
 def way_name(service: Service, number: int) -> str:
@@ -79,12 +73,16 @@ def trial_of(setup: Setup, fault: str, workloads: Sequence[Workload], suffix: st
     kind, application = FAULTS[fault], setup.application
     fast = setup.stage.is_fast if setup.is_running else kind.is_slow and setup.is_real
     course = Course(setup, workloads, kind, fast=fast)
-    timeline = [course.answering(30.0), *kind.entries(course), course.answering(_BACK_OFF * kind.withholds)]
-    refs = tuple(each.ref for each in workloads)
-    name = "-".join([fault, *map(application.name_of, refs[: kind.aim != "all"])]) + suffix
+    back_off = _BACK_OFF if kind.withholds else 0.0
+    timeline = [course.answering(30.0), *kind.entries(course), course.answering(back_off)]
+    refs = tuple(workload.ref for workload in workloads)
+    name = fault if kind.aim == "all" else f"{fault}-{application.name_of(refs[0])}"
+    name += suffix
     moment = moment_of(setup, fault, refs)
-    rate, timeout = course.rate, course.timeout
-    clients = [_clients(setup, application.services[r], setup.questions[r], rate, timeout) for r in course.asked]
+    clients = [
+        _clients(setup, application.services[ref], setup.questions[ref], course.rate_for(ref), course.timeout)
+        for ref in course.asked
+    ]
     title = f"The application answers when {moment}"
     document = _document(setup, name, title, clients, timeline, fast=fast)
     return Trial(name, fault, moment, refs, document, setup.is_running)
@@ -93,7 +91,7 @@ def trial_of(setup: Setup, fault: str, workloads: Sequence[Workload], suffix: st
 def moment_of(setup: Setup, fault: str, workloads: Sequence[Ref]) -> str:
     """Returns the words for a fault on these workloads, such as "a pod of web is killed"."""
     kind, names = FAULTS[fault], list(map(setup.application.name_of, workloads))
-    return kind.moment.format(names[0] if kind.aim in ("nodes", "zones") else listed(names))
+    return kind.moment.format(names[0] if kind.strikes_nodes else listed(names))
 
 
 def _clients(setup: Setup, service: Service, question: Question, rate: float, timeout: float) -> dict[str, Any]:
@@ -101,25 +99,23 @@ def _clients(setup: Setup, service: Service, question: Question, rate: float, ti
     options = {"service": name, "namespace": service.ref.namespace, "port": question.port, **question.options}
     if service.is_headless and setup.is_running:
         options["resolve"] = True
-    timing = {"clients": 1, "rate": rate, "timeout": format_duration(timeout)}
+    timing: dict[str, Any] = {"clients": 1, "rate": rate, "timeout": format_duration(timeout)}
+    if setup.has_local_clients(service):
+        pods = ";".join(setup.application.workloads[ref].pods for ref in service.workloads)
+        timing |= {"clients": setup.stage.workers, "at": f"nodes-of:{pods}"}
     return {"type": question.protocol, "name": service.name, **timing, "options": options}
 
 
 def _document(
     setup: Setup, name: str, title: str, clients: Sequence[Entry], timeline: Sequence[Entry], *, fast: bool
 ) -> dict[str, Any]:
-    stage, head = setup.stage, dict[str, Any]()
-    if not setup.is_running:
-        shape = {"masters": 1, "workers": stage.workers, "zones": list(stage.zones)}
-        world = {"journal": "events", "dns": True, "pack": 0} if setup.is_real else {"startup": f"{STARTUP:g}s"}
-        world |= {} if setup.options.pod_network == LOOPBACK else {"podNetwork": setup.options.pod_network}
-        head["cluster"] = shape | {"profile": "fast" if fast else "kubernetes", "objects": [stage.file]} | world
-    elif stage.zones:
-        head["cluster"] = {"zones": list(stage.zones)}
+    head: dict[str, Any] = {}
+    if cluster := _cluster(setup, fast=fast):
+        head["cluster"] = cluster
     if not setup.is_real:
         head["standIns"] = ["*"]
     workloads = setup.application.workloads.values()
-    limit = 40.0 + sum(sorted(_start_limit(each) for each in workloads)[-2:])
+    limit = 40.0 + sum(sorted(_start_limit(setup, workload) for workload in workloads)[-2:])
     steady = {"conditions": list(map(is_ready, workloads)), "within": format_duration(limit), "after": "1s"}
     return {
         "capstan": 1,
@@ -137,31 +133,51 @@ def _document(
     }
 
 
-def _start_limit(workload: Workload) -> float:
-    """Returns the time for which its probes wait before they look, for all pods that start one after the other."""
-    probes = (*workload.probes("readinessProbe"), *workload.probes("startupProbe"))
-    delay = sum(each.get("initialDelaySeconds", 0) + each["periodSeconds"] for each in probes)
-    delay += sum(min(120, patience(each)) for each in workload.probes("startupProbe"))
-    in_order = workload.spec.get("podManagementPolicy") == "OrderedReady"
-    return float(min(600, (delay + workload.spec.get("minReadySeconds", 0)) * (workload.replicas if in_order else 1)))
+def _cluster(setup: Setup, *, fast: bool) -> dict[str, Any]:
+    stage = setup.stage
+    if stage.topology is None:
+        return {"zones": list(stage.zones)} if stage.zones else {}
+    cluster: dict[str, Any] = {"masters": 1, "workers": stage.workers}
+    if stage.zones:
+        cluster["zones"] = [node.zone for node in stage.topology.nodes]
+    cluster |= {"profile": "fast" if fast else "kubernetes", "objects": [stage.file], "capacity": stage.capacity}
+    if setup.is_real:
+        cluster |= {"journal": "events", "dns": True, "pack": 0}
+    if setup.options.pod_network != LOOPBACK:
+        cluster["podNetwork"] = setup.options.pod_network
+    return cluster
+
+
+def _start_limit(setup: Setup, workload: Workload) -> float:
+    """Returns the time that its programs and their probes need, for all pods that start one after the other."""
+    seconds = setup.options.start_of(workload) + workload.spec.get("minReadySeconds", 0)
+    seconds += sum(map(first_answer, (*workload.probes("readinessProbe"), *workload.probes("startupProbe"))))
+    seconds += sum(min(120, patience(probe)) for probe in workload.probes("startupProbe"))
+    if workload.spec.get("podManagementPolicy") == "OrderedReady":
+        seconds *= workload.replicas
+    return float(min(3600, seconds))
 
 
 def _scheduled(entries: Iterable[Entry]) -> float:
     """Returns the seconds that the entries' waits add up to, which a scenario's `duration` has to cover."""
-    mappings = [each for each in entries if isinstance(each, dict)]
-    return sum(parse_duration(each.get("wait", 0)) + _scheduled(each.get("parallel", ())) for each in mappings)
+    mappings = [entry for entry in entries if isinstance(entry, dict)]
+    return sum(parse_duration(entry.get("wait", 0)) + _scheduled(entry.get("parallel", ())) for entry in mappings)
 
 
 def groups(setup: Setup, fault: str, workloads: Sequence[Workload], placed: Observation) -> list[list[Workload]]:
     """Returns the workloads of each trial. For nodes and zones that is a forecast from where `placed` had the pods."""
     aim = FAULTS[fault].aim
-    if aim in ("layers", "all"):
-        return setup.layers(workloads) if aim == "layers" else [list(workloads)] * bool(workloads)
+    if not workloads:
+        return []
+    if aim == "layers":
+        return setup.layers(workloads, needs_room=FAULTS[fault].progress == "rollout")
+    if aim == "all":
+        return [list(workloads)]
     fullest = _fullest(placed, by_zone=aim == "zones")
     found: dict[str, list[Workload]] = {}
     for workload in sorted(workloads, key=lambda each: len(fullest.get(each.ref, ()))):
         places = fullest.get(workload.ref) or [str(workload.ref)]
-        found.setdefault(next((each for each in places if each in found), places[0]), []).append(workload)
+        found.setdefault(next((place for place in places if place in found), places[0]), []).append(workload)
     return list(found.values())
 
 

@@ -1,24 +1,30 @@
-"""The answer in words, for the terminal and as Markdown."""
+"""The answer in sentences. `layout` arranges them for the terminal and as Markdown."""
 
 from __future__ import annotations
 
-import re
-import textwrap
-from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.report.printable import printable
+from cluster._experiments.survival.bench import Step
 from cluster._experiments.survival.faults import FAULTS
+from cluster._experiments.survival.grounds import Ground
 from cluster._experiments.survival.harm import Harm
+from cluster._experiments.survival.phrases import listed
 from cluster._experiments.survival.result import Cell, Finding, Incident, Proof, Survival
-from cluster._experiments.survival.study import Step
-from cluster._experiments.survival.trials import listed
 
 Naming = Callable[[str], str]
 """Turns the name of a file in the answer's folder into a path or a command for the reader."""
 WORDS = {"unharmed": "SURVIVES", "degraded": "DEGRADED", "down": "DOWN", "unknown": "UNKNOWN"}
-_GAP = "   "
+HEADINGS = {
+    "flaw": "What to mend",
+    "risk": "Risks to know about",
+    "unexplained": "Harm without a known cause",
+    "inherent": "Harm that is no flaw of the manifests",
+}
+MARK = "*"
+"""It follows a result that rests on an assumption."""
+_MOST_IN_A_STEP = 3
 
 
 def duration(seconds: float) -> str:
@@ -28,14 +34,19 @@ def duration(seconds: float) -> str:
 
 
 def harm_text(harm: Harm) -> str:
+    parts = [_failures_text(harm)] if harm.outcome != "unharmed" else []
+    if harm.blocks:
+        parts.append(f"blocks the {harm.blocks}")
+    return "; ".join(parts) or "unharmed"
+
+
+def _failures_text(harm: Harm) -> str:
     share = f"{max(1, round(100 * harm.share))}%"
     if not harm.recovered:
-        text = "down, no recovery" if harm.share > 0.95 or not harm.failed else f"down, {share} fail for good"
-    elif harm.outcome == "down":
-        text = f"down for {duration(harm.silence)}"
-    else:
-        text = f"degraded, {share} for {duration(harm.seconds)}" if harm.outcome == "degraded" else ""
-    return "; ".join(filter(None, [text, harm.blocks and f"blocks the {harm.blocks}"])) or "unharmed"
+        return "down, no recovery" if harm.share > 0.95 or not harm.failed else f"down, {share} fail for good"
+    if harm.outcome == "down":
+        return f"down for {duration(harm.silence)}"
+    return f"degraded, {share} for {duration(harm.seconds)}"
 
 
 def cell_text(cell: Cell) -> str:
@@ -44,87 +55,185 @@ def cell_text(cell: Cell) -> str:
     return "-" if cell.harm is None else harm_text(cell.harm)
 
 
+def marked_text(cell: Cell) -> str:
+    return cell_text(cell) + MARK if cell.assumes else cell_text(cell)
+
+
 def step_text(step: Step) -> str:
+    moment = f"with the patches, {step.moment}" if step.is_proof else step.moment
+    return printable(f"[{step.done}/{step.planned}] {moment}: {_result_of(step)}")
+
+
+def _result_of(step: Step) -> str:
+    if step.problem:
+        return f"unknown: {step.problem}"
+    if not step.harms:
+        return "it met nothing"
     harmed = [f"{name} {harm_text(harm)}" for name, harm in step.harms.items() if harm]
-    more = [f"{len(harmed) - 3} more"] if len(harmed) > 3 else []
-    result = "; ".join([*harmed[:3], *more]) or ("unharmed" if step.harms else "it met nothing")
-    moment = f"{'with the patches, ' * step.is_proof}{step.moment}"
-    return printable(f"[{step.done}/{step.planned}] {moment}: {f'unknown: {step.problem}' if step.problem else result}")
+    if len(harmed) > _MOST_IN_A_STEP:
+        harmed[_MOST_IN_A_STEP:] = [f"{len(harmed) - _MOST_IN_A_STEP} more"]
+    return "; ".join(harmed) or "unharmed"
+
+
+# ── the verdict ──────────────────────────────────────────────────────────────────────────────────────────────
 
 
 def headline(survival: Survival) -> str:
-    """Returns the verdict in one sentence, without its word."""
-    cells = [(name, fault, cell) for fault, row in survival.table.items() for name, cell in row.items()]
-
-    def under(how_many: object) -> str:
-        tried = len(survival.table)
-        return "under the one fault tried" if tried == 1 else f"under {how_many} of the {tried} faults tried"
-
+    """Returns the verdict in a few sentences, without its word."""
     if survival.outcome == "unknown":
-        open_ = next((f"{_when(fault)}: {cell.problem}" for _, fault, cell in cells if cell.problem), "")
-        return f"Nothing is known of what happens {open_}." if open_ else "No fault could be tried."
+        return _doubt(survival)
     if survival.outcome == "unharmed":
-        return f"No request failed {under('any')}."
+        return f"No request failed {_under(survival, 'any')}."
+    return " ".join([_harm_sentence(survival), *_causes_sentences(survival)])
+
+
+def _under(survival: Survival, how_many: int | str) -> str:
+    tried = len(survival.table)
+    return "under the one fault tried" if tried == 1 else f"under {how_many} of the {tried} faults tried"
+
+
+def _doubt(survival: Survival) -> str:
+    for fault, row in survival.table.items():
+        for cell in row.values():
+            if cell.problem:
+                return f"Nothing is known of what happens {_when(fault)}: {cell.problem}."
+    for finding in survival.findings:
+        if finding.is_fatal:
+            return f"A part of the application may never work. {finding.sentence}"
+    return "No fault could be tried."
+
+
+def _harm_sentence(survival: Survival) -> str:
     is_down = survival.outcome == "down"
-    worst = [(name, fault) for name, fault, cell in cells if (cell.outcome == "down" if is_down else cell.harm)]
-    names, faults = list(dict.fromkeys(name for name, _ in worst)), {fault for _, fault in worst}
-    verb = "went down" if is_down else f"{'was' if len(names) == 1 else 'were'} harmed"
-    flaws = _causes_text(survival.flaws)
-    return f"{'No Service went down; ' * (not is_down)}{listed(names)} {verb} {under(len(faults))}. {flaws}."
+    names: dict[str, None] = {}
+    faults = set()
+    for fault, row in survival.table.items():
+        for name, cell in row.items():
+            if cell.outcome == "down" or (cell.harm and not is_down):
+                names[name] = None
+                faults.add(fault)
+    if not names:
+        return f"No request failed {_under(survival, 'any')}."
+    if is_down:
+        return f"{listed(list(names))} went down {_under(survival, len(faults))}."
+    verb = "was" if len(names) == 1 else "were"
+    return f"No Service went down; {listed(list(names))} {verb} harmed {_under(survival, len(faults))}."
+
+
+def _causes_sentences(survival: Survival) -> Iterator[str]:
+    categories = [finding.category for finding in survival.findings]
+    if survival.flaws:
+        yield _flaws_sentence(survival.flaws)
+    if risks := categories.count("risk"):
+        yield f"{counted(risks, 'risk')} {'has' if risks == 1 else 'have'} no patch."
+    if "unexplained" in categories:
+        yield "Some harm has no known cause."
+    if set(categories) <= {"inherent"}:
+        yield "No flaw was found."
+    if any(map(_has_helped, survival.flaws)) and survival.left_down:
+        yield f"With all patches, {listed(survival.left_down)} can still go down."
+
+
+def _has_helped(finding: Finding) -> bool:
+    return finding.proof is not None and finding.proof.helped is True
+
+
+def _flaws_sentence(flaws: Sequence[Finding]) -> str:
+    found = f"{counted(len(flaws), 'flaw')} {'was' if len(flaws) == 1 else 'were'} found"
+    helped = sum(map(_has_helped, flaws))
+    if not helped:
+        return f"{found}."
+    if helped < len(flaws):
+        return f"{found}, and a patch helped for {helped} of them."
+    return f"{found}, and {'its patch' if helped == 1 else 'their patches'} helped."
 
 
 def _when(fault: str) -> str:
     return "in a rollout" if fault == "rollout" else f"when {FAULTS[fault].title}"
 
 
-def _causes_text(flaws: list[Finding]) -> str:
-    if not flaws:
-        return "No flaw was found"
-    helped = sum(bool(each.proof and each.proof.helped) for each in flaws)
-    found = f"{counted(len(flaws), 'cause')} {'was' if len(flaws) == 1 else 'were'} found"
-    if helped == len(flaws):
-        return f"{found}, and {'its patch' if helped == 1 else 'their patches'} helped"
-    return f"{found}, and a patch helped for {helped} of them" if helped else found
+# ── a finding ────────────────────────────────────────────────────────────────────────────────────────────────
 
 
 def incident_text(incident: Incident) -> str:
-    start = f"Even with {listed(incident.behind)}, when" if incident.behind else "When"
-    return f"{start} {incident.moment}, {incident.service}: {harm_text(incident.harm)}."
+    start = f"With {listed(incident.behind)}, when" if incident.behind else "When"
+    mark = MARK if incident.assumes else ""
+    return f"{start} {incident.moment}, {incident.service}: {harm_text(incident.harm)}{mark}."
 
 
-def proof_text(proof: Proof) -> str:
+def ground_text(survival: Survival, ground: Ground | None, assumes: Sequence[str]) -> str:
+    if ground == "assumed":
+        claims = [survival.assumptions[key].claim for key in assumes if key in survival.assumptions]
+        return f"Assumed: this holds if {', and if '.join(claims)}."
+    if ground == "simulated":
+        return "Simulated: only Kubernetes' own mechanisms decide that it happens."
+    return "Seen on your containers." if ground else ""
+
+
+def proof_text(proof: Proof, finding: Finding) -> str:
     if proof.after is None:
         return f"Not proved, because its run showed nothing: {proof.problem}."
-    before, beside = proof.before, f", together with {listed(proof.beside)}" if proof.beside else ""
-    change = f'went from "{harm_text(before.harm)}" to "{harm_text(proof.after)}"'
-    gain = proof.gain and f"{proof.gain}, and "
-    verdict = "helped" if proof.helped else "did NOT help"
-    return f"The patch {verdict}{beside}: when {before.moment}, {gain}{before.service} {change}."
+    before = proof.before
+    change = f'{before.service} went from "{harm_text(before.harm)}" to "{harm_text(proof.after)}"'
+    if proof.gain:
+        change = f"{proof.gain}, and {change}"
+    verdict = "The patch helped" if proof.helped else "The patch did NOT help"
+    if proof.helped and finding.mend_ground == "assumed":
+        verdict = "If what is assumed above is true, the patch helps"
+    if proof.beside:
+        verdict += f", together with {listed(proof.beside)}"
+    rest = f" What is left is due to {listed(proof.rest)}." if proof.rest else ""
+    return f"{verdict}: when {before.moment}, {change}.{rest}"
 
 
-def _details(finding: Finding, path: Naming, command: Naming) -> Iterator[tuple[str, str]]:
+def details(survival: Survival, finding: Finding, path: Naming, command: Naming) -> Iterator[tuple[str, str]]:
     """Yields the labelled lines under a finding's sentence."""
-    first, others = finding.incidents[0], finding.incidents[1:]
-    if finding.place:
-        yield "Where", ", ".join(filter(None, (finding.place, finding.object, finding.field)))
-    faults = [FAULTS[name].title for name in FAULTS if name != first.fault and any(i.fault == name for i in others)]
-    services = [name for name in Counter(each.service for each in others) if name != first.service]
-    more = [f" Also under: {'; '.join(faults)}." * bool(faults), f" It also harms {listed(services)}." * bool(services)]
-    yield "Harm", incident_text(first) + "".join(more)
-    yield "Repeat", command(first.scenario)
-    if finding.advice and finding.is_flaw:
-        yield "Mend", finding.advice
-    if finding.patch:
-        yield "Patch", path(finding.patch)
-    if finding.proof:
-        yield "Proof", proof_text(finding.proof)
+    lines = {
+        "Where": ", ".join(filter(None, (finding.place, finding.object, finding.field))),
+        "Harm": _harms_text(finding.incidents),
+        "Event": finding.event,
+        "Ground": ground_text(survival, finding.ground, finding.assumes),
+        "Repeat": command(finding.incidents[0].scenario) if finding.incidents else "",
+        "Mend" if finding.is_flaw else "Advice": finding.advice,
+        "Patch": path(finding.patch) if finding.patch else "",
+        "Only if": finding.condition,
+        "Cost": finding.cost,
+        "Proof": proof_text(finding.proof, finding) if finding.proof else "",
+    }
+    return ((label, words) for label, words in lines.items() if words)
 
 
-def _sentence(finding: Finding) -> str:
-    return finding.sentence if finding.is_flaw else f"{finding.sentence} {finding.advice}".rstrip()
+def _harms_text(incidents: Sequence[Incident]) -> str:
+    if not incidents:
+        return ""
+    first, sentences = incidents[0], [incident_text(incidents[0])]
+    faults = {incident.fault for incident in incidents} - {first.fault}
+    if faults:
+        sentences.append(f"Also under: {'; '.join(FAULTS[name].title for name in FAULTS if name in faults)}.")
+    services = [name for name in dict.fromkeys(incident.service for incident in incidents) if name != first.service]
+    if services:
+        sentences.append(f"It also harms {listed(services)}.")
+    return " ".join(sentences)
 
 
-def _ways_of_asking(survival: Survival) -> Iterator[str]:
+# ── what the answer rests on ─────────────────────────────────────────────────────────────────────────────────
+
+
+def legend(survival: Survival) -> str:
+    cells = [cell for row in survival.table.values() for cell in row.values()]
+    sentences = [
+        "These runs were simulated." if survival.world == "sim" else "These runs were made with real containers."
+    ]
+    if any(cell.harm for cell in cells):
+        sentences.append("A percentage counts the requests that failed.")
+    if any(cell.outcome == "not tried" for cell in cells):
+        sentences.append("A dash means that the fault did not concern that Service.")
+    if any(cell.assumes for cell in cells):
+        sentences.append(f"A {MARK} marks a result that rests on one of the assumptions at the end.")
+    return " ".join(sentences)
+
+
+def ways_of_asking(survival: Survival) -> Iterator[str]:
     asked: dict[str, list[str]] = {}
     for name, way in survival.services.items():
         asked.setdefault(way, []).append(name)
@@ -140,79 +249,10 @@ def remarks(survival: Survival) -> Iterator[str]:
     for why, titles in reasons.items():
         yield f"Not tried, because {why}: {'; '.join(titles)}."
     for fault, row in survival.table.items():
-        for problem in dict.fromkeys(filter(None, (cell.problem for cell in row.values()))):
+        for problem in dict.fromkeys(cell.problem for cell in row.values() if cell.problem):
             yield f"A run showed nothing of what happens {_when(fault)}: {problem}."
     yield from survival.notes
-    yield from filter(None, [survival.assumed])
-
-
-def _table(survival: Survival, width: int) -> Iterator[str]:
-    """Yields the table's lines. Services that do not fit beside each other continue below."""
-    rows = [["", *survival.services]]
-    rows += [[FAULTS[fault].title, *map(cell_text, row.values())] for fault, row in survival.table.items()]
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    blocks: list[list[int]] = []
-    for column in range(1, len(widths)):
-        if not blocks or sum(widths[at] + len(_GAP) for at in blocks[-1]) + widths[column] > width:
-            blocks.append([0])
-        blocks[-1].append(column)
-    for block in blocks if survival.table else ():
-        yield from (_GAP.join(row[at].ljust(widths[at]) for at in block).rstrip() for row in rows)
-        yield ""
-
-
-def _legend(survival: Survival) -> str:
-    cells = [cell for row in survival.table.values() for cell in row.values()]
-    has_dash = any(cell.harm is None and cell.outcome != "unknown" for cell in cells)
-    return " ".join(
-        [
-            f"These runs were {'simulated' if survival.world == 'sim' else 'made with real containers'}.",
-            *["A percentage counts the requests that failed."] * any(cell.harm for cell in cells),
-            *["A dash means that the fault did not concern that Service."] * has_dash,
-        ]
-    )
-
-
-def text(survival: Survival, path: Naming, command: Naming, width: int = 120) -> str:
-    def wrapped(words: str, first: str = "", indent: int = 0) -> str:
-        wrapper = textwrap.TextWrapper(width, first, " " * indent, break_long_words=False, break_on_hyphens=False)
-        return wrapper.fill(printable(words))
-
-    lines = [*_table(survival, width), *(wrapped(_legend(survival)), "") * bool(survival.table)]
-    for number, finding in enumerate(survival.findings, 1):
-        if not finding.is_flaw and number == len(survival.flaws) + 1:
-            lines += ["Harm that is no flaw of the manifests:", ""]
-        lines.append(wrapped(_sentence(finding), f"{number}. " if finding.is_flaw else "-  ", 3))
-        for label, words in _details(finding, path, command):
-            head = f"   {label + ':':8}"
-            lines.append(head + printable(words) if label in ("Repeat", "Patch") else wrapped(words, head, len(head)))
-        lines.append("")
-    lines += [wrapped(each, indent=2) for each in (*_ways_of_asking(survival), *remarks(survival))]
-    word = f"{WORDS[survival.outcome]}  "
-    return "\n".join([*lines, "", wrapped(headline(survival), word, len(word))])
-
-
-def markdown(survival: Survival) -> str:
-    """Returns the summary for a pull request or a CI job. Files are named as they lie beside it."""
-    head = ["", *survival.services]
-    lines = [f"## Capstan: {WORDS[survival.outcome]}", "", _plain(headline(survival)), ""]
-    table = [list(map(_plain, head)), ["---"] * len(head)]
-    table += [[FAULTS[fault].title, *map(_marked, row.values())] for fault, row in survival.table.items()]
-    lines += [f"| {' | '.join(row)} |" for row in table if survival.table]
-    for title, findings in (("What to mend", survival.flaws), ("Other harm", survival.findings[len(survival.flaws) :])):
-        lines += ["", f"### {title}", ""] * bool(findings)
-        for finding in findings:
-            details = _details(finding, str, lambda name: f"capstan run {name}")
-            lines += [f"- **{_plain(_sentence(finding))}**", *(f"  - {key}: {_plain(words)}" for key, words in details)]
-    grounds = (*_ways_of_asking(survival), *remarks(survival))
-    lines += ["", "### What this rests on", "", *(f"- {_plain(each)}" for each in grounds)]
-    return "\n".join(lines) + "\n"
-
-
-def _marked(cell: Cell) -> str:
-    return f"**{cell_text(cell)}**" if cell.outcome == "down" else cell_text(cell)
-
-
-def _plain(words: str) -> str:
-    """Returns the text such that Markdown shows it as it is."""
-    return re.sub(r"[\\`*_\[\]<>|&~$#!@]", lambda found: f"\\{found[0]}", printable(words).replace("\n", " "))
+    if survival.assumed:
+        yield survival.assumed
+    for assumption in survival.assumptions.values():
+        yield f"{MARK} Assumed: {assumption.claim}. {assumption.remedy}"

@@ -1,4 +1,4 @@
-# The PodDisruptionBudget demands both of the two replicas, so the drain of a node with one of them never ends.
+# The PodDisruptionBudget demands all three replicas, so the drain of a node with one of them never ends.
 apiVersion: v1
 kind: Namespace
 metadata: {name: blocking-budget}
@@ -8,7 +8,7 @@ kind: StatefulSet
 metadata: {name: ledger, namespace: blocking-budget}
 spec:
   serviceName: ledger-headless
-  replicas: 2
+  replicas: 3
   selector:
     matchLabels: {app.kubernetes.io/name: ledger}
   template:
@@ -59,6 +59,6 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: ledger, namespace: blocking-budget}
 spec:
-  minAvailable: 2
+  minAvailable: 3
   selector:
     matchLabels: {app.kubernetes.io/name: ledger}

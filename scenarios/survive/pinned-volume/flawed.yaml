@@ -3,11 +3,17 @@ apiVersion: v1
 kind: Namespace
 metadata: {name: pinned-volume}
 ---
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: node-disk}
+provisioner: local.disk.capstan
+volumeBindingMode: WaitForFirstConsumer
+---
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {name: uploads, namespace: pinned-volume}
 spec:
-  storageClassName: standard
+  storageClassName: node-disk
   accessModes: [ReadWriteOnce]
   resources:
     requests: {storage: 1Gi}

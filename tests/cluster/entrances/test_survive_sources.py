@@ -177,7 +177,7 @@ NEIGHBOURS = {
     "garbled": ("apiVersion: [\n", "no manifest"),
     "latin": ("apiVersion: 1\ntitle: caf\xe9", "no manifest"),
     "jinja": (OTHER.replace("replicas: 2", "replicas: {{ count }}"), "template"),
-    "number": (OTHER.replace("replicas: 2", "replicas: ${COUNT}"), "template"),
+    "number": (OTHER.replace("replicas: 2", "replicas: $COUNT"), "template"),
     "label": (OTHER.replace("app: other", "app: $APP"), "template"),
     "name": (yaml.safe_dump(thing("v1", "ConfigMap", "<your-name>")), "template"),
     "replicas": (yaml.safe_dump(thing("apps/v1", "Deployment", spec={"replicas": 3})), "patch"),
@@ -328,7 +328,7 @@ def test_a_folder_named_docs_is_a_service_unless_it_has_pages():
     write("web/app.yaml", deployment())
     write("docs/app.yaml", deployment("docs"))
     assert "Deployment/docs" in read(".")[0]
-    write("docs/index.md", "")
+    write(Path("docs", "index.md"), "")
     assert "Deployment/docs" not in read(".")[0]
 
 

@@ -29,22 +29,17 @@ class Survival(result.Survival):
     def _repr_html_(self) -> str:
         rows = [(FAULTS[fault].title, list(map(_cell, row.values()))) for fault, row in self.table.items()]
         head = _COLOURS[self.outcome], wording.WORDS[self.outcome], wording.headline(self)
-        findings, remarks = list(map(_finding, self.findings)), list(wording.remarks(self))
+        findings = [_finding(self, finding) for finding in self.findings]
+        remarks = list(wording.remarks(self))
         return templates.for_notebook("survival", *head, list(self.services), rows, findings, remarks, self.folder)
 
 
 def _cell(cell: result.Cell) -> tuple[str, str]:
     # A Service whose pods block a drain has lost no request, but must not be green.
     outcome = "degraded" if cell.outcome == "unharmed" and cell.harm else cell.outcome
-    return _COLOURS[outcome], wording.cell_text(cell)
+    return _COLOURS[outcome], wording.marked_text(cell)
 
 
-def _finding(finding: result.Finding) -> tuple[str, dict[str, str]]:
-    return finding.sentence, {
-        "Where": ", ".join(filter(None, (finding.place, finding.object, finding.field))),
-        "Harm": wording.incident_text(finding.incidents[0]),
-        "Scenario": finding.incidents[0].scenario,
-        "Mend" if finding.is_flaw else "No flaw of the manifests": finding.advice,
-        "Patch": finding.patch,
-        "Proof": wording.proof_text(finding.proof) if finding.proof else "",
-    }
+def _finding(survival: result.Survival, finding: result.Finding) -> tuple[str, dict[str, str]]:
+    kind = {} if finding.is_flaw else {"Kind": wording.HEADINGS[finding.category]}
+    return finding.sentence, kind | dict(wording.details(survival, finding, str, str))

@@ -23,7 +23,7 @@ from cluster._entrances.admin.survive.left_out import Account, Reason, Unusable
 from cluster._entrances.admin.survive.likeness import Identity, Program, identity_of, is_workload
 from cluster._entrances.admin.survive.manifest_files import Reading, read_found
 from cluster._experiments.survival.application import Manifest
-from cluster._experiments.survival.trials import listed
+from cluster._experiments.survival.phrases import listed
 from cluster._kubernetes.api.meta import Object
 
 MOST_RENDERED = 40

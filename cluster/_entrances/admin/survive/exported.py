@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from cluster._experiments.survival.application import CLAIM, Manifest, Ref
-from cluster._experiments.survival.trials import listed
+from cluster._experiments.survival.phrases import listed
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.kinds import KINDS, may_be_custom
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from enum import Enum
 from pathlib import Path
 from typing import NamedTuple
 
 from cluster._base.errors import UsageError
-from cluster._experiments.survival.trials import listed
-
-_MOST_REFUSALS = 50
+from cluster._experiments.survival.phrases import listed
 
 
 class InputFile(NamedTuple):
@@ -114,14 +111,3 @@ class Account:
             if names := [str(path) for path in paths if self._notes[path] == note]:
                 notes.append(note.format(listed(names)))
         return notes
-
-
-def all_at_once(refusals: Sequence[UsageError]) -> UsageError:
-    """Returns one error that lists all of these, each with its place."""
-    lines = list(dict.fromkeys(map(str, refusals)))
-    if len(lines) == 1:
-        return refusals[0]
-    shown = lines[:_MOST_REFUSALS]
-    if len(lines) > len(shown):
-        shown.append(f"and {len(lines) - len(shown)} more")
-    return UsageError("\n  ".join([f"the input has {len(lines)} errors:", *shown]))

@@ -14,14 +14,12 @@ from cluster._entrances.admin.objects import manifests
 from cluster._entrances.admin.objects.manifests import Document
 from cluster._entrances.admin.survive.exported import is_exported
 from cluster._entrances.admin.survive.left_out import Reason, Unusable
-from cluster._experiments.survival.application import AUTOSCALER, BUDGET, CLAIM, WORKLOAD_KINDS, Manifest
-from cluster._kubernetes.api.defaults import default
-from cluster._kubernetes.api.field_errors import UNKNOWN_FIELD, FieldError
+from cluster._experiments.survival.application import Manifest, checked
+from cluster._experiments.survival.intake import has_placeholders
+from cluster._kubernetes.api.field_errors import FieldError
 from cluster._kubernetes.api.kinds import KINDS, may_be_custom
 from cluster._kubernetes.api.meta import Object, dict_or_empty, name_of
-from cluster._kubernetes.api.validate import validate
 
-_VALIDATED = (*WORKLOAD_KINDS, "Service", "Ingress", "NetworkPolicy", AUTOSCALER, BUDGET, CLAIM)
 _TOOL_GROUPS = re.compile(
     r"(skaffold|builtin|kind\.(x-k8s|sigs\.k8s)\.io|k3d\.io|eksctl\.io|(.+\.)?backstage\.io|(.+\.)?kpt\.dev|score\.dev"
     r"|.+\.config\.k8s\.io|(kubeadm|audit|apiserver)\.k8s\.io|ctlptl\.dev|kuttl\.dev|(chainsaw|cli)\.kyverno\.io"
@@ -139,7 +137,8 @@ def manifest_of(document: Document, namespace: str, origin: str = "") -> Manifes
         metadata.pop("namespace", None)
     else:
         metadata["namespace"] = metadata.get("namespace") or namespace
-    return Manifest({**obj, "metadata": metadata}, (lambda _: origin) if origin else document.place_of)
+    place_of = (lambda _: origin) if origin else document.place_of
+    return Manifest({**obj, "metadata": metadata}, place_of, names_namespace=bool(obj["metadata"].get("namespace")))
 
 
 def invalid(found: Iterable[Manifest]) -> Iterator[UsageError]:
@@ -151,11 +150,9 @@ def invalid(found: Iterable[Manifest]) -> Iterator[UsageError]:
 
 
 def _field_errors(obj: Object) -> list[FieldError]:
-    kind = obj["kind"]
-    if kind not in _VALIDATED or obj["apiVersion"] != KINDS[kind].api_version or is_exported(obj):
-        return []
-    # A field may be unknown only because the user's Kubernetes is another release.
-    return [error for error in validate(default(obj)) if error.reason != UNKNOWN_FIELD]
+    if is_exported(obj) or has_placeholders(obj):
+        return []  # these are judged when they have been cleaned or filled in
+    return checked(obj).errors
 
 
 def _reading(documents: list[Document], parsed: reader.Parsed, namespace: str) -> Reading:

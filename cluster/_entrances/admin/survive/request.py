@@ -22,20 +22,23 @@ from cluster._entrances.admin.session import nearest
 from cluster._entrances.admin.survive.answer import Survival
 from cluster._entrances.admin.survive.sources import Sources
 from cluster._entrances.admin.survive.workers import Order, Workers
-from cluster._entrances.admin.survive.world import choose_pod_network, choose_world
+from cluster._entrances.admin.survive.world import choose_pod_network, choose_world, imitated_images
 from cluster._experiments.scenario.components import check_pod_network
-from cluster._experiments.survival import records, wording
+from cluster._experiments.survival import layout, records, stand_ins
 from cluster._experiments.survival.application import Application
+from cluster._experiments.survival.bench import Step
+from cluster._experiments.survival.intake import take_in
 from cluster._experiments.survival.observation import Observation
-from cluster._experiments.survival.setup import Options
+from cluster._experiments.survival.options import Options
 from cluster._experiments.survival.staging import Stage
-from cluster._experiments.survival.study import Step, study
+from cluster._experiments.survival.study import study
+from cluster._experiments.survival.topology import MOST_NODES, MOST_ZONES
 from cluster._experiments.survival.trials import FIRST, Trial, to_yaml
 
 PathLike = str | os.PathLike[str]
 JSON, JUNIT, MARKDOWN = "survive.json", "junit.xml", "summary.md"
 _MOST_JOBS = 64
-_LONGEST = 3600.0
+_LONGEST, _LONGEST_START = 3600.0, 600.0
 
 
 def survive(
@@ -58,26 +61,36 @@ def survive(
     on_progress: Callable[[Step], None] | None = None,
     cancel: threading.Event | None = None,
     pod_network: str = "",
+    zones: int = 0,
+    nodes: int = 0,
+    start_times: Sequence[str] = (),
+    release: str = "",
 ) -> Survival:
     """Puts an application through what production will do to it, as `capstan survive` does (docs/reference/survive.md).
 
     `paths` are manifests, kustomize folders or Helm charts; or else `on` names a running cluster. `directory` has the
     `.capstan` with that cluster and with the images. The other arguments are the command's options, where `settings`
-    stands for --set. `on_progress` is called after each run. Setting `cancel` raises KeyboardInterrupt here.
+    stands for --set and `start_times` for --start-time. `on_progress` is called after each run.
+    Setting `cancel` raises KeyboardInterrupt here.
 
     Raises UsageError if the application cannot be read, does not start, or has a Service that never answers."""
-    for name, given in (("urls", urls), ("faults", faults), ("skip", skip), ("values", values), ("settings", settings)):
+    lists = {"urls": urls, "faults": faults, "skip": skip, "values": values, "settings": settings}
+    for name, given in {**lists, "start_times": start_times}.items():
         if isinstance(given, str):
             raise UsageError(f"{name}={given!r} is not a list", place="survive", remedy=f"{name}=[{given!r}]")
-    if not 0 <= jobs <= _MOST_JOBS:
-        raise UsageError(f"{jobs} is not possible", place="--jobs", remedy=f"1 to {_MOST_JOBS}")
+    counts = (("--jobs", jobs, _MOST_JOBS), ("--zones", zones, MOST_ZONES), ("--nodes", nodes, MOST_NODES))
+    for option, count, most in counts:
+        if not 0 <= count <= most:
+            raise UsageError(f"{count} is not possible", place=option, remedy=f"1 to {most}")
     limits = _seconds(within, "--within"), _seconds(timeout, "--timeout")
     check_pod_network(pod_network)
     options = Options(
         world, *limits, strict, tuple(faults), tuple(urls), tuple(skip), seed, on, pod_network=pod_network
     )
+    options = replace(options, zones=zones, nodes=nodes, start_times=_start_times(start_times))
     home = Path(directory).absolute()
-    sources = Sources([os.fspath(p) for p in paths], namespace or "default", [os.fspath(v) for v in values], settings)
+    names, value_files = [os.fspath(path) for path in paths], [os.fspath(file) for file in values]
+    sources = Sources(names, namespace or "default", value_files, settings, release)
     found = _in_cluster(sources, options, home, namespace) if on else _in_files(sources, options, home)
     size = jobs or _jobs(found.options.world)
     with closing(Workers(size, home, cancel)) as workers:
@@ -85,9 +98,10 @@ def survive(
         if found.options.world == "sim":
             workers.warm_up()
         survival = study(found.application, found.options, bench, found.stage)
-    survival = replace(survival, folder=bench.folder, notes=(*sources.notes, *survival.notes))
+    notes = (*sources.notes, *survival.notes)
+    survival = replace(survival, folder=bench.folder, notes=notes, files=dict(sources.files))
     bench.keep(JUNIT, records.junit(survival))
-    bench.keep(MARKDOWN, wording.markdown(survival))
+    bench.keep(MARKDOWN, layout.markdown(survival))
     bench.keep(JSON, json.dumps(records.to_data(survival), indent=1) + "\n")
     return Survival.of(survival)
 
@@ -106,11 +120,14 @@ def _in_files(sources: Sources, options: Options, home: Path) -> _Found:
     if not sources.paths:
         remedy = "name manifests, a kustomize folder or a Helm chart, or a running cluster with --cluster"
         raise UsageError("there is no application to try", place="survive", remedy=remedy)
-    application = Application(sources.read())
-    world, notes = choose_world(application, options.world, home)
-    pod_network, remarks = choose_pod_network(options.pod_network, world)
-    sources.notes.extend([*notes, *remarks])
-    return _Found(application, replace(options, world=world, pod_network=pod_network))
+    application, changes = take_in(sources.read())
+    stand_ins.refuse_deleted_hooks(application, sources.deleted_hooks)
+    world = choose_world(application, options.world, home)
+    pod_network, remarks = choose_pod_network(options.pod_network, world.name)
+    sources.notes.extend([*changes, *world.notes, *remarks])
+    if options.start_times and world.name != "sim":
+        sources.notes.append("--start-time had no effect, because real programs take their own time.")
+    return _Found(application, replace(options, world=world.name, pod_network=pod_network, imitated=world.imitated))
 
 
 def _in_cluster(sources: Sources, options: Options, home: Path, namespace: str) -> _Found:
@@ -119,7 +136,10 @@ def _in_cluster(sources: Sources, options: Options, home: Path, namespace: str) 
     from cluster._entrances.admin.survive import standing  # a slow import that manifests do without
     from cluster._experiments.execution.cluster_setup import check_pod_network_fits
 
-    if sources.paths or sources.values or sources.settings:
+    if options.zones or options.nodes or options.start_times:
+        remedy = "leave out --zones, --nodes and --start-time"
+        raise UsageError("a running cluster has its own nodes and programs", place="--cluster", remedy=remedy)
+    if sources.paths or sources.values or sources.settings or sources.release:
         remedy = "apply the manifests to the cluster first and leave them out here, or leave out --cluster"
         raise UsageError("takes the application from the cluster, and not from files", place="--cluster", remedy=remedy)
     if options.world not in ("", "proc"):
@@ -130,10 +150,22 @@ def _in_cluster(sources: Sources, options: Options, home: Path, namespace: str) 
     sources.notes.append(described(spec.pod_network))
     options = replace(options, pod_network=spec.pod_network)
     with closing(ThreadLoop()) as loop:
-        manifests, stage = loop.run(standing.read_cluster(where, namespace))
+        manifests, stage = loop.run(standing.read_cluster(where, namespace, sources.notes))
     application = Application(manifests)
     skipped = (*options.skipped, *standing.services_of_others(application))
-    return _Found(application, replace(options, world="proc", skipped=skipped, stamp=str(time.time_ns())), where, stage)
+    options = replace(options, world="proc", skipped=skipped, stamp=str(time.time_ns()))
+    return _Found(application, replace(options, imitated=imitated_images(application, home)), where, stage)
+
+
+def _start_times(given: Sequence[str]) -> dict[str, float]:
+    """Returns the seconds by the names of workloads, from texts such as "20s" and "api=1m"."""
+    times = {}
+    for text in given:
+        name, _, duration = text.rpartition("=")
+        times[name] = parse_duration(duration, place="--start-time")
+        if times[name] > _LONGEST_START:
+            raise UsageError(f"{duration} is not possible", place="--start-time", remedy="10m at most")
+    return times
 
 
 def _seconds(given: float | str, place: str) -> float:

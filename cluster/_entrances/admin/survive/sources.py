@@ -16,16 +16,18 @@ from cluster._entrances.admin.survive import charts, exported, kustomizations
 from cluster._entrances.admin.survive.charts import Helm
 from cluster._entrances.admin.survive.choice import choose
 from cluster._entrances.admin.survive.installations import Form, is_for_production
-from cluster._entrances.admin.survive.left_out import Account, all_at_once
+from cluster._entrances.admin.survive.left_out import Account
 from cluster._entrances.admin.survive.left_out import InputFile as InputFile
 from cluster._entrances.admin.survive.likeness import Identity, identity_of
 from cluster._entrances.admin.survive.manifest_files import Reading, read_named
 from cluster._experiments.survival.application import Manifest
-from cluster._experiments.survival.trials import listed
+from cluster._experiments.survival.phrases import listed
+from cluster._experiments.survival.refusals import refuse_all
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.meta import Object, dict_or_empty
 
 _URL = re.compile(r"[a-z][a-z0-9+.-]*://|git@|github\.com/", re.IGNORECASE)
+_UNNAMED = f"Patches name the objects of the Helm release `{charts.DEFAULT_RELEASE}`; --release names yours."
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,8 +55,7 @@ class Sources:
             reader.add(path)
         reader.check_use_of_helm()
         account = reader.account
-        if account.refusals:
-            raise all_at_once(account.refusals)
+        refuse_all(account.refusals)
         found = _scoped([manifest for reading in reader.readings for manifest in reading.manifests])
         found, remarks = exported.as_written(found)
         found = _without_copies(found)
@@ -122,7 +123,7 @@ class _Reader:
             raise _missing(given)
         elif charts.is_chart(path):
             self._take(path, self._helm.read(path))
-            self._offer_values(path)
+            self._offer_options(path)
         elif kustomizations.file_in(path):
             self._take(path, kustomizations.Kustomizations().at(path).read(namespace, is_named=True))
         elif path.is_dir():
@@ -138,7 +139,7 @@ class _Reader:
             self._take(piece.path, piece.reading)
             if piece.installation.form is Form.CHART:
                 self._found_charts.append(piece.path)
-                self._offer_values(piece.path)
+                self._offer_options(piece.path)
 
     def _take(self, path: Path, reading: Reading) -> None:
         manifests.warn(reading.warnings, str(path))
@@ -146,7 +147,9 @@ class _Reader:
         self.account.refusals += reading.errors
         self.readings.append(reading)
 
-    def _offer_values(self, chart: Path) -> None:
+    def _offer_options(self, chart: Path) -> None:
+        if not self._sources.release and _UNNAMED not in self.account.remarks:
+            self.account.remarks.append(_UNNAMED)
         files = sorted(filter(is_for_production, chart.glob("*values*.y*ml")))
         if files and not self._sources.values:
             self.account.remarks.append(f"A chart was rendered without {files[0]}; --values adds that file.")

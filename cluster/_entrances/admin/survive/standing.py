@@ -16,7 +16,7 @@ from cluster._kubernetes.api.meta import Object
 _KINDS = (
     *("Service", "Ingress", "NetworkPolicy", AUTOSCALER, BUDGET, CLAIM),
     *("ConfigMap", "Secret", "ServiceAccount", "Role", "RoleBinding"),
-    *("Job", "ResourceQuota", "LimitRange", "ReplicationController"),
+    *("Job", "ResourceQuota", "LimitRange"),
     *WORKLOAD_KINDS,
 )
 
@@ -27,7 +27,7 @@ def refuse_gym(where: Path) -> None:
         raise UsageError("its runs would heal the gym's incident", place="survive", remedy="end the round first")
 
 
-async def read_cluster(where: Path, namespace: str, notes: list[str] | None = None) -> tuple[list[Manifest], Stage]:
+async def read_cluster(where: Path, namespace: str, notes: list[str]) -> tuple[list[Manifest], Stage]:
     """Returns the objects of one namespace, or without one of all but Kubernetes' own, and the cluster's nodes.
 
     Sentences about workloads that are left out are added to `notes`."""
@@ -40,14 +40,14 @@ async def read_cluster(where: Path, namespace: str, notes: list[str] | None = No
     async with Session.at(where) as session:
         client = await session.client()
         nodes = (await client.list("Node"))["items"]
-        for kind in dict.fromkeys(_KINDS):
+        found += (await client.list("StorageClass"))["items"]
+        for kind in _KINDS:
             found += (await client.list(kind, namespace))["items"]
     zones = tuple(sorted({views.node_zone(each) for each in nodes} - {""}))
     if not namespace:
         found = [obj for obj in found if not exported.is_in_system_namespace(obj)]
     manifests, remarks = exported.as_written([Manifest(obj, lambda _: f"the cluster {where.name}") for obj in found])
-    if notes is not None:
-        notes += remarks
+    notes += remarks
     return manifests, Stage(len(nodes), zones, is_fast=spec.profile == "fast")
 
 

@@ -106,7 +106,8 @@ class Workers:
                 for key, _ in busy.select(0.2):
                     worker, number = busy.unregister(key.fileobj).data
                     seen = worker.receive()
-                    self._idle += [worker] * (not worker.has_died)
+                    if not worker.has_died:
+                        self._idle.append(worker)
                     yield number, seen
                 if self._cancel.is_set():
                     raise KeyboardInterrupt

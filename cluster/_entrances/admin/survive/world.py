@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from pathlib import Path
+from typing import NamedTuple
 
 from cluster._base.address_plan import LOOPBACK, PRIVATE
 from cluster._base.errors import UsageError
@@ -16,33 +17,43 @@ from cluster._containers.images.registry import Registry
 from cluster._entrances.admin.pod_network_choice import best_pod_network, described, require_private_network
 from cluster._experiments.scenario.model import WORLDS
 from cluster._experiments.survival.application import Application
-from cluster._experiments.survival.trials import listed
+from cluster._experiments.survival.phrases import listed
 from cluster._kubernetes.api import views
 from cluster._world.proc.platform import require_linux
 
 
-def choose_world(application: Application, wanted: str, directory: Path) -> tuple[str, list[str]]:
-    """Returns the world, and sentences about what that choice costs."""
+class World(NamedTuple):
+    """`notes` say what the choice costs. Small built-in programs run in the place of the images `imitated`."""
+
+    name: str
+    notes: tuple[str, ...] = ()
+    imitated: tuple[str, ...] = ()
+
+
+def choose_world(application: Application, wanted: str, directory: Path) -> World:
     if wanted not in ("", *WORLDS):
         raise UsageError(f"unknown world {wanted!r}", place="--world", remedy=f"one of {', '.join(WORLDS)}")
     if wanted == "sim":
-        return "sim", []
+        return World("sim")
     if wanted:
         require_linux()
     elif why := _obstacle():
-        return "sim", [f"Real containers do not run here, because {why}."]
-    registry = Registry(find_images(directory))
-    unloaded = [image for image in _images(application) if not _is_loaded(image, registry)]
-    if missing := [image for image in unloaded if is_absent(image) or why_missing(Reference.parse(image))]:
+        return World("sim", (f"Real containers do not run here, because {why}.",))
+    if missing := [image for image in _unloaded(application, directory) if not _is_built_in(image)]:
         commands = f"`{command_line('image', 'pull')}`, `image load` or `image build`"
         if wanted:
             raise UsageError(
                 f"not at hand: {listed(missing)}", place="--world proc", remedy=f"get them with {commands}"
             )
-        return "sim", [f"For real containers, get the images {listed(missing)} with {commands}."]
-    if small := [image for image in unloaded if CATALOGUE[short_name(image)].program]:
-        return "proc", [f"Small built-in programs ran for {listed(small)}; `image pull` gets the real ones."]
-    return "proc", []
+        return World("sim", (f"For real containers, get the images {listed(missing)} with {commands}.",))
+    return World("proc", imitated=imitated_images(application, directory))
+
+
+def imitated_images(application: Application, directory: Path) -> tuple[str, ...]:
+    """Returns the images for which something else runs than their own program. A built-in shell or Python does run
+    the user's own commands."""
+    unloaded = _unloaded(application, directory)
+    return tuple(image for image in unloaded if not _is_built_in(image) or CATALOGUE[short_name(image)].program)
 
 
 def choose_pod_network(wanted: str, world: str) -> tuple[str, list[str]]:
@@ -63,15 +74,23 @@ def _obstacle() -> str:
     return (why := support.unavailable()) and f"namespaces are forbidden ({why})"
 
 
-def _images(application: Application) -> list[str]:
-    pods = [each.pod for each in application.workloads.values()]
-    jobs = ((each.get("spec") or {}).get("template") or {} for each in application.objects("Job"))
-    pods += [each["spec"] for each in jobs if each.get("spec")]
-    return list(dict.fromkeys(image for pod in pods for image in views.images({"spec": pod})))
+def _unloaded(application: Application, directory: Path) -> list[str]:
+    registry = Registry(find_images(directory))
+    templates = (
+        template for ref, template in application.templates() if ref in application.workloads or ref.kind == "Job"
+    )
+    images = dict.fromkeys(image for template in templates for image in views.images(template))
+    return [image for image in images if (name := _reference(image)) is None or registry.find(name) is None]
 
 
-def _is_loaded(image: str, registry: Registry) -> bool:
+def _is_built_in(image: str) -> bool:
+    name = _reference(image)
+    return name is not None and not is_absent(image) and not why_missing(name)
+
+
+def _reference(image: str) -> Reference | None:
+    """Returns None for a placeholder that a pipeline replaces. The simulator needs no name."""
     try:
-        return registry.find(Reference.parse(image)) is not None
-    except UsageError as error:
-        raise UsageError(f"{image!r} is no name of an image", remedy=error.remedy) from None
+        return Reference.parse(image)
+    except UsageError:
+        return None

@@ -39,10 +39,12 @@ export const SurviveActions = () => html`
 const cell = ({ outcome, text }) => html`<td>${outcome !== "not tried" && sign(SURVIVAL_TONES[outcome] || "unknown")} ${text}</td>`;
 const detail = (label, content) => content && html`<dt>${label}</dt><dd>${content}</dd>`;
 
-const finding = ({ isFlaw, sentence, advice, place, harm, scenario, patch, proof }) => html`<li><div>
-  <p><b>${sentence}</b>${!isFlaw && html` <span class="tag">no flaw of the manifests</span>`}</p>
-  <dl>${detail("Where", place)}${detail("Harm", harm)}${detail("Scenario", html`<code>${scenario}</code>`)}${detail(isFlaw ? "Mend" : "Advice", advice)}
+const finding = ({ isFlaw, tag, sentence, advice, place, harm, event, groundText, scenario, patch, condition, cost, proof }) => html`<li><div>
+  <p><b>${sentence}</b>${!isFlaw && html` <span class="tag">${tag}</span>`}</p>
+  <dl>${detail("Where", place)}${detail("Harm", harm)}${detail("Event", event)}${detail("Ground", groundText)}
+    ${detail("Scenario", scenario && html`<code>${scenario}</code>`)}${detail(isFlaw ? "Mend" : "Advice", advice)}
     ${detail("Patch", patch && html`<code>${patch.file}</code>${patch.text && html`<${Text} label="Patch ${patch.file}" text=${patch.text} />`}`)}
+    ${detail("Only if", condition)}${detail("Cost", cost)}
     ${detail("Proof", proof && html`${sign(proof.helped ? "ok" : "unknown")} ${proof.text}`)}</dl></div></li>`;
 
 export const Survival = ({ services, rows, findings, remarks, folder }) => html`<div class="survival stack">

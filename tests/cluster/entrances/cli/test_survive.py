@@ -14,14 +14,14 @@ import capstan
 from cluster._base.config import ClusterSpec
 from cluster._entrances.admin.survive.sources import Sources
 from cluster._entrances.cli.main import main
-from cluster._experiments.survival import records, wording
+from cluster._experiments.survival import layout, records
+from cluster._experiments.survival.causes import CAUSES
 from cluster._experiments.survival.faults import FAULTS
-from cluster._experiments.survival.mends import CAUSES
 from cluster._experiments.survival.result import Cell, Survival
 from tests.cluster.experiments.survival.applications import SHIPPED, deployment, service
 from tests.kubernetes_binaries import require_kubernetes
 
-PAGE = (SHIPPED.parents[1] / "docs/reference/survive.md").read_text()
+PAGE = "".join(page.read_text() for page in SHIPPED.parents[1].glob("docs/reference/survive*.md"))
 CHART = "apiVersion: v2\nname: shop\nversion: 1.0.0\n"
 
 
@@ -43,15 +43,19 @@ a pod is deleted   unharmed
 a rollout          degraded, 100% for ...
 
 1. The strategy Recreate of Deployment portal stops all old pods before a new one is ready.
-   Where:  scenarios/survive/recreate/flawed.yaml:..., Deployment portal, spec.strategy.type
-   Harm:   When there is a rollout of portal, portal: degraded, 100% for ...
-   Repeat: ... run .capstan/runs/survive/rollout-portal.yaml
-   Mend:   Use a rolling update that starts each new pod first. Two versions then run side by side for a while.
-   Patch:  .capstan/runs/survive/portal-recreate.patch.yaml
-   Proof:  The patch helped: when there is a rollout of portal, portal went from "degraded, 100% for ...
+   Where:   scenarios/survive/recreate/flawed.yaml:..., Deployment portal, spec.strategy.type
+   Harm:    When there is a rollout of portal, portal: degraded, 100% for ...*.
+   Ground:  Simulated: only Kubernetes' own mechanisms decide that it happens.
+   Repeat:  ... run .capstan/runs/survive/rollout-portal.yaml
+   Mend:    If two versions may run at once, replace one pod at a time.
+   Patch:   .capstan/runs/survive/portal-recreate.patch.yaml
+   Only if: The old and the new version may run side by side for a while.
+   Cost:    During a rollout, 1 of the 2 pods carry the load.
+   Proof:   If what is assumed above is true, the patch helps: when there is a rollout of portal, portal went from
 ...
-DEGRADED  No Service went down; portal was harmed under 1 of the 2 faults tried. 1 cause was found, and its patch
-          helped.
+* Assumed: a program needs 3 s to start. State it with --start-time 20s, or --start-time NAME=20s.
+...
+DEGRADED  No Service went down; portal was harmed under 1 of the 2 faults tried. 1 flaw was found, and its patch helped.
 ...
 """
 
@@ -66,15 +70,21 @@ def test_one_flaw_is_printed_with_its_cause_and_proof_and_written_into_files(cap
     assert "there is a rollout of portal: portal degraded" in progress
     assert Path("scenarios/survive/recreate/flawed.yaml").read_bytes() == before
     answer = Path(".capstan/runs/survive")
-    (finding,) = json.loads((answer / "survive.json").read_text())["findings"]
+    data = json.loads((answer / "survive.json").read_text())
+    (finding,) = data["findings"]
+    assert [row["services"]["portal"]["ground"] for row in data["table"]] == ["simulated", "assumed"]
+    assert (finding["ground"], finding["mendGround"]) == ("simulated", "assumed")
+    assert data["table"][1]["services"]["portal"]["assumes"] == list(data["assumptions"]) == ["start-time", "sigterm"]
+    assert (data["workloads"], data["files"]) == ({"Deployment portal": ""}, {command.split()[1]: ""})
+    assert (answer / finding["patch"]).read_text().startswith("# Apply this only if the following is true. The old")
     assert (finding["cause"], finding["proof"]["helped"]) == ("recreate", True)
     assert before.decode().splitlines()[int(finding["place"].rpartition(":")[2]) - 1].strip() == "type: Recreate"
     assert "| a rollout | degraded, 100% for" in (answer / "summary.md").read_text()
     assert ElementTree.parse(answer / "junit.xml").find("testsuite").get("failures") == "0"
 
 
-def test_the_manual_names_every_fault_and_flaw():
-    names = [*FAULTS, *(name for name, kind in CAUSES.items() if kind.is_flaw)]
+def test_the_manual_names_every_fault_and_cause():
+    names = [*FAULTS, *CAUSES]
     assert [name for name in names if f"`{name}`" not in PAGE] == []
 
 
@@ -83,10 +93,8 @@ def test_an_image_that_is_not_at_hand_means_the_simulator_and_strict_fails_on_an
     survival = capstan.survive("app.yaml", faults=["delete"], strict=True, jobs=1)
     assert (survival.world, survival.outcome, survival.status, bool(survival)) == ("sim", "degraded", 1, False)
     assert survival.assumed
+    assert "namespace" not in (survival.folder / survival.flaws[0].patch).read_text()
     assert ElementTree.parse(survival.folder / "junit.xml").find("*/*/failure") is not None
-
-
-CUSTOM = {"apiVersion": "monitoring.coreos.com/v1", "kind": "ServiceMonitor", "metadata": {"name": "web"}}
 
 
 @pytest.mark.parametrize(
@@ -97,11 +105,12 @@ CUSTOM = {"apiVersion": "monitoring.coreos.com/v1", "kind": "ServiceMonitor", "m
         (["title: no manifest"], ["."], "there is no manifest; Left out, because they are no manifests: app.yaml"),
         ([deployment()], ["."], "no Service that could be asked"),
         ([deployment(), service(app="wbe")], ["."], r"app.yaml:\d+: Service web can never answer: .* app=wbe"),
-        (
-            [deployment(), service(), CUSTOM],
-            ["."],
-            "the kind ServiceMonitor of monitoring.coreos.com/v1 is not installed",
-        ),
+        ([deployment(), service()], [".", "--zones", "10"], "--zones: 10 is not possible"),
+        ([deployment(), service()], [".", "--zones", "0"], "--zones.*0"),
+        ([deployment(), service()], [".", "--zones", "3", "--nodes", "2"], "2 nodes cannot be in 3 zones"),
+        ([deployment(), service()], [".", "--start-time", "wbe=5s"], "--start-time: there is no workload wbe"),
+        ([deployment(), service()], [".", "--start-time", "soon"], "--start-time: "),
+        ([], ["--on", "dev", "--nodes", "3"], "a running cluster has its own nodes"),
         ([deployment(), service()], [".", "--faults", "kil"], "there is no fault 'kil'; some of kill,"),
         ([deployment(), service()], [".", "--url", "http://wbe/"], "--url: the application has no Service wbe"),
         ([deployment(), service()], [".", "--url", "http://web:81/"], "--url: Service web has no port 81"),
@@ -145,20 +154,6 @@ def test_a_round_of_the_gym_is_not_healed(capsys):
     assert "would heal the gym's incident; end the round first" in capsys.readouterr().err
 
 
-def test_a_folder_is_read_with_those_below_it():
-    write("k8s/web/app.yaml", deployment())
-    write("k8s/service.json", json.dumps(service()))
-    write("k8s/zone.yaml", {"capstan": 1, "cluster": {"objects": [service()]}})
-    write("k8s/chart/Chart.yaml", CHART)
-    write("k8s/.github/ci.yaml", service())
-    sources = Sources(["k8s"], "shop")
-    assert [(each.object["kind"], each.object["metadata"]["namespace"]) for each in sources.read()] == [
-        ("Service", "shop"),
-        ("Deployment", "shop"),
-    ]
-    assert [name in note for name, note in zip(("zone.yaml", "k8s/chart"), sources.notes, strict=True)] == [True, True]
-
-
 def test_a_chart_is_rendered_with_its_values_and_without_its_tests(capsys):
     require_kubernetes("helm")
     hook = deployment("test") | {"metadata": {"name": "test", "annotations": {"helm.sh/hook": "test"}}}
@@ -186,7 +181,7 @@ def test_text_from_the_application_stays_text():
     survival = Survival(
         "proc", 10.0, False, {"web": hostile}, {"kill": {"web": Cell(problem=hostile)}}, (), {}, (hostile,)
     )
-    page = wording.markdown(survival)
+    page = layout.markdown(survival)
     assert not re.search(r"(?<!\\)[<\[]|\x1b|^# ", page, re.MULTILINE)
-    assert "\x1b" not in wording.text(survival, str, str)
+    assert "\x1b" not in layout.text(survival, str, str)
     assert "<img src=x>" in ElementTree.fromstring(records.junit(survival)).find("*/*/error").get("message")

@@ -63,3 +63,14 @@ def test_an_answer_that_cannot_be_read_says_so(folder, text, said):
     (folder / "survive.json").write_text(text)
     shown = listed()
     assert (shown["outcome"], said in shown["reason"], "survival" in shown) == ("unknown", True, False)
+
+
+def test_an_answer_without_grounds_and_a_finding_without_an_incident_open(folder):
+    data = json.loads((folder / "survive.json").read_text())
+    (finding,) = data["findings"]
+    first_keys = "cause sentence advice workload object field place patch isFlaw incidents proof".split()
+    data["findings"] = [{key: finding[key] for key in first_keys}, finding | {"incidents": [], "proof": None}]
+    for row in data["table"]:
+        del row["services"]["web"]["assumes"], row["services"]["web"]["ground"]
+    (folder / "survive.json").write_text(json.dumps(data))
+    assert [bool(each["harm"]) for each in listed()["survival"]["findings"]] == [True, False]

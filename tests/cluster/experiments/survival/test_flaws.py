@@ -4,7 +4,9 @@ import pytest
 
 from cluster._experiments.survival import wording
 from tests.cluster.experiments.survival.applications import (
+    CAREFUL,
     FLAWS,
+    HASTY,
     OF_PROGRAMS,
     application,
     deployment,
@@ -35,8 +37,12 @@ def test_a_fault_shows_its_flaws_and_their_patches_help(fault, tmp_path):
     survival = survive(shipped(*names), tmp_path, fault)
     assert flaws_by_namespace(survival) == {name: {name} for name in names}
     for finding in survival.flaws:
-        assert finding.proof.helped, finding
         assert f"{finding.cause}/flawed.yaml:" in finding.place
+        if finding.cause == "pinned-volume":  # Kubernetes refuses every change of the claim that could help
+            assert (finding.patch, finding.proof) == ("", None)
+            continue
+        assert finding.proof.helped, finding
+        assert finding.proof.before == finding.incidents[0]
         assert (tmp_path / finding.patch).is_file()
 
 
@@ -51,7 +57,7 @@ def test_all_faults_show_one_flaw_and_none_in_the_twin(name, tmp_path):
 def test_a_lost_node_takes_one_replica_down_for_six_minutes(tmp_path):
     survival = survive(application(deployment(replicas=1), service()), tmp_path, "power")
     assert (survival.outcome, survival.status) == ("down", 1)
-    assert 330 <= survival.table["power"]["web"].harm.silence <= 360
+    assert 345 <= survival.table["power"]["web"].harm.silence <= 360
     (finding,) = survival.flaws
     assert (finding.cause, finding.field, finding.proof.after.outcome) == ("one-replica", "spec.replicas", "degraded")
 
@@ -68,28 +74,12 @@ def proofs(survival):
 
 
 def test_a_patch_that_does_not_help_is_reported_so(tmp_path):
-    """A second replica does not take a pod that hangs out of the Service, and for that flaw there is no patch."""
-    database = deployment(
-        replicas=1, container={"image": "example/db", "readinessProbe": {"tcpSocket": {"port": 6379}}}
-    )
-    survival = survive(application(database, service("web", {"port": 6379})), tmp_path, "hang")
-    assert proofs(survival) == {"one-replica": False, "shallow-probe": None}
+    """The second replica is tied to the same node, and for that there is no patch."""
+    mounting = CAREFUL | {"volumeMounts": [{"name": "keys", "mountPath": "/keys", "readOnly": True}]}
+    pod = {"nodeSelector": {"kubernetes.io/hostname": "a"}, "volumes": [{"name": "keys", "hostPath": {"path": "/k"}}]}
+    survival = survive(application(deployment(replicas=1, container=mounting, pod=pod), service()), tmp_path, "drain")
+    assert proofs(survival) == {"one-replica": False, "one-node": None}
     assert "patch helped" not in wording.headline(survival)
-
-
-CAREFUL = {
-    "image": "example/web",
-    "ports": [{"containerPort": 80}],
-    "readinessProbe": {"httpGet": {"path": "/", "port": 80}, "periodSeconds": 1},
-    "lifecycle": {"preStop": {"sleep": {"seconds": 3}}},
-}
-HASTY = {name: each for name, each in CAREFUL.items() if name != "lifecycle"}
-DATA = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
-
-
-def claim(**spec):
-    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}, **spec}
-    return {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}, "spec": spec}
 
 
 def test_a_cause_that_another_hides_is_found_and_both_patches_are_proved(tmp_path):
@@ -108,12 +98,3 @@ def test_a_sidecar_does_not_answer_in_the_place_of_the_server(tmp_path):
     (finding,) = survive(application(web, service()), tmp_path, "delete").flaws
     assert (finding.cause, finding.proof.helped) == ("no-graceful-shutdown", True)
     assert "containers[1]" in finding.field
-
-
-def test_a_disk_that_one_node_attaches_blocks_a_rolling_update(tmp_path):
-    mounting = CAREFUL | {"volumeMounts": [{"name": "data", "mountPath": "/data"}]}
-    web = deployment(replicas=1, container=mounting, pod={"volumes": [DATA]})
-    survival = survive(application(web, service(), claim(storageClassName="gp3")), tmp_path, "rollout")
-    assert survival.table["rollout"]["web"].harm.blocks == "rollout"
-    assert proofs(survival) == {"attached-volume": True}
-    assert verdict_of(tmp_path / survival.flaws[0].incidents[0].scenario).outcome == "violated"

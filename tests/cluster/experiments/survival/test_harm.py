@@ -3,15 +3,19 @@
 import pytest
 
 from cluster._experiments.history.run import Contact
-from cluster._experiments.survival import wording
+from cluster._experiments.survival import layout, wording
 from cluster._experiments.survival.application import Ref
+from cluster._experiments.survival.causes import CAUSES
+from cluster._experiments.survival.causes.kind import Cause
+from cluster._experiments.survival.causes.subject import Subject
 from cluster._experiments.survival.diagnosis import Diagnosis
-from cluster._experiments.survival.harm import Harm, measure, stretches
-from cluster._experiments.survival.mends import account_of
+from cluster._experiments.survival.harm import Harm, Yardstick, measure, stretches
 from cluster._experiments.survival.observation import Observation, PodLife, Request
+from cluster._experiments.survival.options import Options
+from cluster._experiments.survival.proofs import verdict
 from cluster._experiments.survival.questions import Question
-from cluster._experiments.survival.result import Cell, Survival
-from cluster._experiments.survival.setup import Options, Setup
+from cluster._experiments.survival.result import Cell, Finding, Survival
+from cluster._experiments.survival.setup import Setup
 from cluster._experiments.survival.staging import stage_for
 from cluster._experiments.survival.trials import Trial
 from tests.cluster.experiments.survival.applications import application, deployment, service
@@ -26,7 +30,7 @@ def requests(failure_at, seconds=40):
 def harm(failure_at, *, withheld=False, has_pods=False, **facts):
     seen = Observation(requests={"web": requests(failure_at)}, since=1.0, **facts)
     waits = stretches(seen, default_toleration=True)
-    return wording.harm_text(measure("web", seen, waits, 10.0, withheld=withheld, has_pods=has_pods))
+    return wording.harm_text(measure("web", seen, Yardstick(10.0, waits, withheld, has_pods)))
 
 
 def between(first, last, kind="connection", every=1):
@@ -85,21 +89,20 @@ def test_the_status_is_zero_only_for_what_was_seen(cells, strict, status):
 WEB, DB = Ref("Deployment", "default", "web"), Ref("Deployment", "default", "db")
 
 
-def causes_in_web(fault, failure_at, web=None, db=None, **facts):
+def causes_in_web(fault, failure_at, web=None, db=None, harm=Harm("down"), **facts):  # noqa: B008
     """Returns the causes when something happens to db, which web calls, with the patches for each."""
-    probe = {"livenessProbe": {"httpGet": {"path": "/health", "port": 80}}}
+    probe = dict.fromkeys(("livenessProbe", "readinessProbe"), {"httpGet": {"path": "/health", "port": 80}})
     app = application(deployment(container=probe), deployment("db"), service(), service("db", clusterIP="None"))
     asked = dict.fromkeys(app.services, Question("http", 80, {"path": "/"}))
-    setup = Setup(app, stage_for(app, "a"), Options("proc"), asked, {WEB: frozenset({DB})})
+    setup = Setup(app, stage_for(app, Options("proc"), "a"), Options("proc"), asked, {WEB: frozenset({DB})})
     pods = (PodLife("default/web-1", WEB, 0.0, **(web or {})), PodLife("default/db-1", DB, 0.0, **(db or {})))
     answers = {"web": requests(failure_at), "db": requests(lambda _: "")}
     seen = Observation(requests=answers, pods=pods, since=1.0, until=14.0, **facts)
-    found = Diagnosis(setup, Trial("t", fault, "", (DB,), {}), seen).causes(
-        Ref("Service", "default", "web"), Harm("down")
-    )
-    for cause in found:
-        app.patched(account_of(setup, cause).patches)  # it refuses a patch that makes an object invalid
-    return {cause.kind: len(account_of(setup, cause).patches) for cause in found}
+    found = Diagnosis(setup, Trial("t", fault, "", (DB,), {}), seen).causes(Ref("Service", "default", "web"), harm)
+    mends = {cause.kind: CAUSES[cause.kind].mend(Subject(setup, cause.workload, cause.other)) for cause in found}
+    for mend in mends.values():
+        app.patched(mend.patches)  # it refuses a patch that makes an object invalid
+    return {kind: len(mend.patches) for kind, mend in mends.items()}
 
 
 def test_requests_that_hang_show_a_call_without_a_timeout():
@@ -113,9 +116,47 @@ def test_a_restart_is_blamed_on_the_liveness_probe_only_if_the_kubelet_has_kille
     assert causes_in_web("away", failing, {"restarts": [6.0]}) == {"ends-without-dependency": 0}
 
 
-@pytest.mark.parametrize(("until", "cause"), [(39.0, {"address-resolved-once": 1}), (3.0, {"no-reconnect": 0})])
+@pytest.mark.parametrize(("until", "cause"), [(39.0, {"address-resolved-once": 0}), (3.0, {"no-reconnect": 0})])
 def test_an_old_address_is_the_cause_only_while_it_is_dialled(until, cause):
     dialled = (Contact("default/web-1", "", "", "", "127.1.1.1:80", 2.0, until),)
     broken = {"given_up": frozenset({"web"}), "left_broken": frozenset({"web"}), "contacts": dialled}
     gone = {"ip": "127.1.1.1", "deleted": 1.0, "ended": 2.0}
     assert causes_in_web("rollout", between(20, 400, "status"), db=gone, **broken) == cause
+
+
+def test_a_wait_that_ends_never_explains_a_service_that_stays_down():
+    for_good = Harm("down", recovered=False)
+    assert causes_in_web("away", between(10, 400, "status"), harm=for_good) == {"unexplained": 0}
+
+
+def test_harm_without_a_known_cause_is_never_called_no_flaw():
+    finding = Finding("unexplained", False, "Requests failed.", "", (), category="unexplained")
+    survival = Survival("sim", 10.0, False, {"web": ""}, {"kill": {"web": Cell(Harm("down"))}}, (finding,), {}, ())
+    assert wording.headline(survival) == "web went down under the one fault tried. Some harm has no known cause."
+    assert "Harm without a known cause:" in layout.text(survival, str, str)
+
+
+def test_the_worst_phase_of_a_timer_lengthens_an_outage_but_makes_none():
+    seen = Observation(requests={"web": requests(between(10, 60))}, since=1.0)
+    assert measure("web", seen, Yardstick(10.0, luck=6.0)).outcome == "down"
+    assert measure("web", seen, Yardstick(10.0, has_pods=True, luck=6.0)).outcome == "degraded"
+
+
+ALONE, PROBE, SHUTDOWN = (Cause(kind, WEB) for kind in ("one-replica", "no-readiness-probe", "no-graceful-shutdown"))
+LONG, SHORT = Harm("degraded", 9, 1.0, 8.0), Harm("degraded", 9, 1.0, 7.0)
+
+
+@pytest.mark.parametrize(
+    ("cause", "after", "left", "helped"),
+    [
+        (ALONE, Harm(), [], True),
+        (ALONE, Harm(), [ALONE], False),
+        (ALONE, SHORT, [PROBE], False),
+        (SHUTDOWN, SHORT, [PROBE], True),
+        (SHUTDOWN, SHORT, [Cause("unexplained", WEB)], False),
+        (SHUTDOWN, Harm("down"), [PROBE], False),
+        (Cause("blocking-budget", WEB), Harm(blocks="drain"), [], False),
+    ],
+)
+def test_a_patch_has_helped_only_if_its_cause_is_gone_and_the_harm_is_less(cause, after, left, helped):
+    assert verdict(cause, LONG, after, left)[0] is helped

@@ -1,27 +1,61 @@
-"""A patch changes what is wrong, and keeps the rest of what the user wrote."""
+"""A patch changes what is wrong and keeps the rest, and there is none where it could do harm."""
 
 import pytest
 
 from cluster._experiments.survival.application import Ref
-from cluster._experiments.survival.diagnosis import Cause
-from cluster._experiments.survival.mends import account_of
-from cluster._experiments.survival.setup import Options, Setup
-from cluster._experiments.survival.staging import PREFERRED, REQUIRED, ZONE, stage_for
-from tests.cluster.experiments.survival.applications import application, deployment, service
+from cluster._experiments.survival.causes import CAUSES
+from cluster._experiments.survival.causes.subject import Subject
+from cluster._experiments.survival.options import Options
+from cluster._experiments.survival.placement import HOSTNAME, PREFERRED, REQUIRED, ZONE
+from cluster._experiments.survival.questions import Question
+from cluster._experiments.survival.setup import Setup
+from cluster._experiments.survival.staging import stage_for
+from tests.cluster.experiments.survival.applications import (
+    HASTY,
+    MOUNTING,
+    WITH_CLAIM,
+    apart,
+    application,
+    autoscaler,
+    budget,
+    claim,
+    deployment,
+    job,
+    node,
+    obj,
+    service,
+)
 
 WEB = Ref("Deployment", "default", "web")
 IN_ZONE = {"key": ZONE, "operator": "In", "values": ["a"]}
 ON_ARM = {"key": "kubernetes.io/arch", "operator": "In", "values": ["arm64"]}
+LIVE = {"livenessProbe": {"httpGet": {"path": "/live", "port": 80}}}
+CONNECTS = {"readinessProbe": {"tcpSocket": {"port": 80}}}
+RECREATE = {"type": "Recreate"}
+EAGER = {"rollingUpdate": {"maxUnavailable": "100%"}}
+MYSQL = {"image": "mysql:8"}
 
 
-def account(kind, *objects):
-    app = application(*objects, service())
-    return app, account_of(Setup(app, stage_for(app, "a"), Options()), Cause(kind, WEB))
+def subject(*objects, calls=(), **options):
+    has_service = any(each["kind"] == "Service" for each in objects)
+    app, options = application(*objects, *([] if has_service else [service()])), Options(**options)
+    asked = dict.fromkeys(app.services, Question("http", 80, {"path": "/page"}))
+    setup = Setup(app, stage_for(app, options, "a"), options, asked, dict(calls))
+    return Subject(setup, next(iter(app.workloads)))
 
 
-def mended_pod(kind, web):
-    app, found = account(kind, web)
-    return app.patched(found.patches).workloads[WEB].pod
+def mend(kind, *objects, **options):
+    return CAUSES[kind].mend(subject(*objects, **options))
+
+
+def mended(kind, *objects, **options):
+    it = subject(*objects, **options)
+    return it.application.patched(CAUSES[kind].mend(it).patches)
+
+
+def with_sidecar(web):
+    web["spec"]["template"]["spec"]["containers"].append({"name": "proxy", "image": "example/proxy"})
+    return web
 
 
 def required(*terms):
@@ -30,6 +64,133 @@ def required(*terms):
 
 def preferred(*expressions):
     return {PREFERRED: [{"weight": 1, "preference": {"matchExpressions": [each]}} for each in expressions]}
+
+
+def hook(*command):
+    return {"lifecycle": {"preStop": {"exec": {"command": list(command)}}}}
+
+
+PATCHED = [
+    ("one-replica", [deployment(replicas=1)]),
+    ("one-replica", [deployment(), autoscaler()]),
+    ("one-node", [deployment(pod={"nodeName": "a", "nodeSelector": {HOSTNAME: "a"}})]),
+    ("one-zone", [deployment(pod={"affinity": {"nodeAffinity": required([IN_ZONE])}})]),
+    ("attached-volume", [deployment(replicas=1, container=MOUNTING, pod=WITH_CLAIM), claim()]),
+    ("no-readiness-probe", [deployment(container=LIVE)]),
+    ("shallow-probe", [deployment(container=LIVE | CONNECTS)]),
+    ("liveness-asks-dependency", [deployment(container=HASTY | LIVE)]),
+    ("no-graceful-shutdown", [deployment(pod={"terminationGracePeriodSeconds": 0})]),
+    ("sidecar-ends-first", [with_sidecar(deployment(container=hook("sleep", "10")))]),
+    ("recreate", [deployment(strategy=RECREATE)]),
+    ("max-unavailable", [deployment(strategy=EAGER)]),
+    ("max-unavailable", [deployment(replicas=1, strategy=EAGER)]),
+    ("quota-blocks-surge", [deployment()]),
+    ("anti-affinity-blocks-surge", [deployment(pod=apart(ZONE))]),
+    ("no-disruption-budget", [deployment(), job()]),
+    ("no-disruption-budget", [deployment(), budget(minAvailable=0)]),
+    ("blocking-budget", [deployment(), budget(minAvailable=2)]),
+    ("blocking-budget", [deployment(replicas=1), budget(minAvailable=1)]),
+    ("budget-cannot-count", [deployment(), budget(), job()]),
+    ("publishes-not-ready", [deployment(), service(publishNotReadyAddresses=True)]),
+]
+"""Every way to a patch. tests/differential/test_mends.py sends these to Kubernetes."""
+
+
+@pytest.mark.parametrize(("kind", "objects"), PATCHED)
+def test_a_patch_is_valid_changes_something_and_says_what_it_costs(kind, objects):
+    it = subject(*objects)
+    found = CAUSES[kind].mend(it)
+    before, after = (
+        [each.object for each in app.manifests.values()] for app in (it.application, mended(kind, *objects))
+    )
+    assert found.cost
+    assert after != before
+
+
+ROLLOUT = obj("argoproj.io/v1alpha1", "Rollout", "web", spec=deployment(replicas=1)["spec"])
+SCALED = obj("keda.sh/v1alpha1", "ScaledObject", "web", spec={"scaleTargetRef": {"name": "web"}})
+READ_ONLY = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data", "readOnly": True}}]}
+ON_HOST = {"nodeName": "a", "volumes": [{"name": "data", "hostPath": {"path": "/srv"}}]}
+OLD_NODE = node("a", "a", status={"nodeInfo": {"kubeletVersion": "v1.28.3"}})
+BARE = obj("v1", "Pod", "web", spec=deployment(container=LIVE)["spec"]["template"]["spec"])
+BARE["metadata"]["labels"] = {"app": "web"}
+OTHER = deployment("other", labels={"app": "web", "tier": "x"})
+PRIVILEGED = {"securityContext": {"privileged": True}}
+POOLS = [node("a", "a", {"pool": "gpu"}), node("b", "a")]
+ASTRAY = {"ports": [{"containerPort": 80}], "livenessProbe": {"httpGet": {"port": 9090}}}
+
+
+@pytest.mark.parametrize(
+    ("kind", "objects", "because"),
+    [
+        ("one-replica", [deployment(replicas=1, container=MYSQL)], "it runs mysql"),
+        ("one-replica", [deployment(replicas=1, pod=WITH_CLAIM)], "it can write to the claim data"),
+        ("one-replica", [deployment(replicas=1, pod=READ_ONLY)], "may not be able to mount its claim"),
+        ("one-replica", [deployment(replicas=1, strategy=RECREATE)], "its strategy is Recreate"),
+        ("one-replica", [ROLLOUT], "a Rollout is a custom resource"),
+        ("one-replica", [deployment(), SCALED], "a ScaledObject is a custom resource"),
+        ("recreate", [deployment(container=MYSQL, strategy=RECREATE)], "it runs mysql"),
+        ("max-unavailable", [deployment(replicas=1, pod=WITH_CLAIM, strategy=EAGER)], "the claim data"),
+        ("quota-blocks-surge", [deployment(replicas=1)], "no pod during a rollout"),
+        ("blocking-budget", [deployment(replicas=1, container=MYSQL), budget(minAvailable=1)], "it runs mysql"),
+        ("blocking-budget", [deployment(kind="StatefulSet"), budget(minAvailable=2)], "with one pod less"),
+        ("blocking-budget", [deployment(), OTHER, budget(minAvailable=4)], "covers other pods too"),
+        ("no-disruption-budget", [deployment(), OTHER, budget("other", app="web")], "covers other pods too"),
+        ("no-disruption-budget", [deployment(), BARE], "do not tell its pods from"),
+        ("one-node", [deployment(replicas=1, container=PRIVILEGED, pod={"nodeName": "a"})], "it is privileged"),
+        ("one-node", [deployment(pod={"nodeSelector": {"pool": "gpu"}}), *POOLS], "no manifest can add a node"),
+        ("one-node", [deployment(pod=ON_HOST)], "its volumes may be why"),
+        ("pinned-volume", [deployment(pod=WITH_CLAIM), claim(storageClassName="local")], "cannot be changed"),
+        ("no-readiness-probe", [deployment()], "nothing shows what the program answers"),
+        ("no-readiness-probe", [deployment(container={"livenessProbe": CONNECTS["readinessProbe"]})], "nothing shows"),
+        ("no-readiness-probe", [deployment(container=ASTRAY)], "nothing shows"),
+        ("no-readiness-probe", [BARE], "a pod cannot be changed"),
+        ("shallow-probe", [deployment(container=CONNECTS)], "nothing shows"),
+        ("no-liveness-probe", [deployment(container=HASTY)], "would kill healthy pods"),
+        ("liveness-asks-dependency", [deployment(replicas=1, container=HASTY | LIVE)], "leave a hang unnoticed"),
+        ("no-graceful-shutdown", [deployment(container=MYSQL)], "the patch would restart it"),
+        ("no-graceful-shutdown", [with_sidecar(deployment(container=hook("nginx", "-s", "quit")))], "a hook of yours"),
+        ("no-graceful-shutdown", [deployment(), OLD_NODE], "v1.28.3 has no hook `sleep`"),
+        ("publishes-not-ready", [deployment(kind="StatefulSet"), service(publishNotReadyAddresses=True)], "each other"),
+    ],
+)
+def test_a_mend_that_could_do_harm_is_only_advice(kind, objects, because):
+    found = mend(kind, *objects)
+    assert found.patches == ()
+    assert because in found.advice.partition("There is no patch, because")[2]
+
+
+@pytest.mark.parametrize(
+    ("options", "is_patched"),
+    [
+        ({"world": "proc"}, True),
+        ({"world": "sim"}, False),
+        ({"world": "proc", "imitated": ("nginx",)}, False),
+        ({"world": "proc", "calls": {WEB: frozenset({WEB._replace(name="db")})}}, False),
+    ],
+)
+def test_a_probe_asks_for_a_page_only_if_the_users_container_has_served_it_alone(options, is_patched):
+    container = mended("no-readiness-probe", deployment(), **options).workloads[WEB].containers[0]
+    assert container.get("readinessProbe", {}).get("httpGet", {}).get("path") == ("/page" if is_patched else None)
+
+
+def test_a_second_replica_states_its_condition_and_stays_apart_after_rollouts():
+    assert "Two copies of the program may run at once" in mend("one-replica", deployment(replicas=1)).condition
+    web = mended("one-replica", deployment(replicas=1)).workloads[WEB]
+    rules = {each["topologyKey"]: each for each in web.pod["topologySpreadConstraints"]}
+    assert (web.replicas, list(rules)) == (2, [ZONE, HOSTNAME])
+    for rule in rules.values():
+        assert (rule["whenUnsatisfiable"], rule["matchLabelKeys"]) == ("ScheduleAnyway", ["pod-template-hash"])
+
+
+def test_an_autoscaled_workload_gets_its_second_replica_from_the_autoscaler():
+    app = mended("one-replica", deployment(replicas=1), autoscaler())
+    assert (app.workloads[WEB].replicas, app.workloads[WEB].spec["replicas"]) == (2, 1)
+
+
+def test_recreate_becomes_a_rolling_update_without_a_surge():
+    strategy = mended("recreate", deployment(replicas=3, pod=apart(ZONE), strategy=RECREATE)).workloads[WEB].spec
+    assert strategy["strategy"]["rollingUpdate"] == {"maxSurge": 0, "maxUnavailable": 1}
 
 
 @pytest.mark.parametrize(
@@ -42,26 +203,43 @@ def preferred(*expressions):
     ],
 )
 def test_only_the_demand_for_the_zone_is_removed(given, left):
-    pod = mended_pod("one-zone", deployment(pod={"affinity": {"nodeAffinity": given}}))
+    pod = mended("one-zone", deployment(pod={"affinity": {"nodeAffinity": given}})).workloads[WEB].pod
     assert pod["affinity"].get("nodeAffinity") == left
 
 
-@pytest.mark.parametrize(
-    ("command", "grace", "mended"),
-    [
-        (["sh", "-c", "sleep 20"], 0, (["sh", "-c", "sleep 20"], 40)),
-        (["nginx", "-s", "quit it"], 30, (["sh", "-c", "sleep 5; nginx -s 'quit it'"], 30)),
-    ],
-)
-def test_the_users_hook_is_kept(command, grace, mended):
-    hook = {"lifecycle": {"preStop": {"exec": {"command": command}}}}
-    pod = mended_pod("no-graceful-shutdown", deployment(container=hook, pod={"terminationGracePeriodSeconds": grace}))
-    kept = pod["containers"][0]["lifecycle"]["preStop"]["exec"]["command"]
-    assert (kept, pod["terminationGracePeriodSeconds"]) == mended
+def test_a_hook_that_is_cut_short_is_kept_and_gets_its_time():
+    web = deployment(container=hook("sh", "-c", "sleep 20"), pod={"terminationGracePeriodSeconds": 0})
+    pod = mended("no-graceful-shutdown", web).workloads[WEB].pod
+    assert pod["containers"][0]["lifecycle"]["preStop"]["exec"]["command"] == ["sh", "-c", "sleep 20"]
+    assert pod["terminationGracePeriodSeconds"] == 40
+
+
+def test_the_sleep_is_for_sidecars_too_and_takes_no_time_from_the_program():
+    web = with_sidecar(deployment(pod={"terminationGracePeriodSeconds": 5}))
+    pod = mended("no-graceful-shutdown", web).workloads[WEB].pod
+    assert [each["lifecycle"]["preStop"] for each in pod["containers"]] == [{"sleep": {"seconds": 5}}] * 2
+    assert pod["terminationGracePeriodSeconds"] == 10
+
+
+def test_a_native_sidecar_in_front_is_the_container_that_serves():
+    proxy = {"name": "proxy", "image": "a", "restartPolicy": "Always", "ports": [{"name": "tls", "containerPort": 443}]}
+    it = subject(deployment(pod={"initContainers": [proxy]}), service("web", {"port": 80, "targetPort": "tls"}))
+    assert CAUSES["no-readiness-probe"].account(it).path == "spec.template.spec.initContainers[0].readinessProbe"
+
+
+def test_a_new_budget_leaves_the_pods_of_jobs_out():
+    app = mended("no-disruption-budget", deployment(), job())
+    (new,) = app.objects("PodDisruptionBudget")
+    assert app.selected_by(new["spec"]["selector"], "default") == [WEB]
 
 
 def test_a_budget_that_selects_nothing_is_the_place_of_the_missing_one():
-    spec = {"maxUnavailable": 1, "selector": {"matchLabels": {"app": "wbe"}}}
-    budget = {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": {"name": "web"}, "spec": spec}
-    _, found = account("no-disruption-budget", deployment(), budget)
+    found = CAUSES["no-disruption-budget"].account(subject(deployment(), budget(app="wbe")))
     assert (found.ref, found.path) == (Ref("PodDisruptionBudget", "default", "web"), "spec.selector")
+
+
+@pytest.mark.parametrize(("of_liveness", "expected"), [(10, 2), (30, 6)])
+def test_a_readiness_probe_asks_at_most_five_times_as_often_as_its_model(of_liveness, expected):
+    container = {"livenessProbe": LIVE["livenessProbe"] | {"periodSeconds": of_liveness}}
+    [patched] = mended("no-readiness-probe", deployment(container=container)).workloads[WEB].containers
+    assert patched["readinessProbe"]["periodSeconds"] == expected

@@ -3,7 +3,10 @@
 import pytest
 
 from cluster._experiments.survival.nature import nature_of
-from tests.cluster.experiments.survival.applications import application, deployment, service
+from tests.cluster.experiments.survival.applications import application, autoscaler, deployment, obj, service
+
+PRIVILEGED = "it is privileged, and so may use a device of its node"
+CONTROLLER = "it is named like a controller, and shows no leader election"
 
 
 def sign(workload, *others, **of_service):
@@ -27,17 +30,24 @@ def mounting(path, read_only=False, **source):
         (alone(container={"image": "registry.test:5000/bitnami/postgresql:16"}), ("it runs postgresql", True)),
         (alone(container={"image": "shop/catalog-mongodb@sha256:" + "0" * 64}), ("it runs mongodb", True)),
         (alone(container={"ports": [{"containerPort": 5672}]}), ("port 5672 is usually that of a store", True)),
+        (alone("tracing-jaeger"), ("it is named jaeger", True)),
         (alone("orders-db"), ('its name or role has the word "db"', True)),
         (alone(labels={"app": "web", "role": "primary"}), ('its name or role has the word "primary"', True)),
         (mounting("/a", persistentVolumeClaim={"claimName": "c"}), ("it can write to the claim c", True)),
         (mounting("/a", hostPath={"path": "/srv"}), ("it can write to the volume v", True)),
-        (mounting("/var/lib/shop", emptyDir={}), ("it keeps files in /var/lib/shop", True)),
+        (mounting("/var/lib/shop", emptyDir={}), ("it may keep files in /var/lib/shop", True)),
         (alone(kind="StatefulSet"), ("it is a StatefulSet", True)),
         (alone(container={"args": ["--store=in-memory"]}), ('its settings have the word "in-memory"', True)),
         (alone(strategy={"type": "Recreate"}), ("its strategy is Recreate", False)),
         (alone(strategy={"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}), ("its maxSurge is 0", False)),
         (alone("celery-beat"), ('its name or role has the word "beat"', False)),
-        (alone("dns-operator"), ("it is named like a controller, and shows no leader election", False)),
+        (alone("node-exporter"), ("it seems to serve only metrics", False)),
+        (alone("dns-operator", container={"args": ["--leader-elect=false"]}), (CONTROLLER, False)),
+        (alone("dns-operator", container={"env": [{"name": "LEADER_ELECTION"}]}), (CONTROLLER, False)),
+        (alone(container={"args": ["celery", "-A", "shop", "worker", "-B"]}), ('its settings have "-B"', False)),
+        (alone(container={"env": [{"name": "RUN_CRON", "value": "1"}]}), ('its settings have "CRON"', False)),
+        (alone(container={"securityContext": {"privileged": True}}), (PRIVILEGED, False)),
+        (alone("dns-operator"), (CONTROLLER, False)),
     ],
 )
 def test_a_sign_is_seen(workload, expected):
@@ -48,8 +58,12 @@ def test_a_sign_is_seen(workload, expected):
     "workload",
     [
         alone(),
+        alone(container={"args": ["--heartbeat=5s"]}),
+        alone("cert-manager-api"),
         alone(container={"image": "prometheus/redis-exporter"}),
         alone(container={"image": "grafana/k6"}),
+        alone(container={"image": "kubernetes/prometheus-adapter"}),
+        alone("events-exporter", container={"args": ["--leader-election-namespace=default"]}),
         mounting("/tmp", emptyDir={}),
         mounting("/a", read_only=True, hostPath={"path": "/srv"}),
         alone("dns-operator", container={"args": ["--leader-elect"]}),
@@ -62,6 +76,12 @@ def test_a_plain_server_shows_none(workload):
 
 def test_sessions_and_an_autoscaler_for_one_replica_are_signs():
     assert sign(alone(), sessionAffinity="ClientIP") == ("the Service web keeps each client at one pod", False)
-    spec = {"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}, "maxReplicas": 1}
-    head = {"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": "web"}}
-    assert sign(alone(), head | {"spec": spec}) == ("its autoscaler allows one replica at most", False)
+    assert sign(alone(), autoscaler(maxReplicas=1)) == ("its autoscaler allows one replica at most", False)
+    assert sign(alone(), autoscaler(), sessionAffinity="ClientIP") is None
+
+
+def test_a_webhook_that_may_make_its_own_certificate_is_a_sign():
+    hooks = [{"name": "a.example.test", "clientConfig": {"service": {"namespace": "default", "name": "web"}}}]
+    configuration = obj("admissionregistration.k8s.io/v1", "MutatingWebhookConfiguration", "a", webhooks=hooks)
+    assert sign(alone(), configuration) == ("it answers a webhook, and mounts no certificate", False)
+    assert sign(mounting("/tls", secret={"secretName": "tls"}), configuration) is None

@@ -13,7 +13,9 @@ def seen(*pods):
     return Observation(pods=pods, since=5.0, until=9.0, nodes=frozenset({"worker-0"}))
 
 
-@pytest.mark.parametrize(("kind", "said"), [("Pod", "remove the pod other/a for good"), ("Job", "the Job other/a fail")])
+@pytest.mark.parametrize(
+    ("kind", "said"), [("Pod", "remove the pod other/a for good"), ("Job", "the Job other/a fail")]
+)
 def test_a_pod_that_is_not_ready_keeps_the_faults_on_nodes_away_until_it_has_finished(kind, said):
     owner = Ref(kind, "other", "a")
     assert said in neighbours.irreplaceable_pod(seen(PodLife("other/a", owner, 0.0)))

@@ -1,0 +1,103 @@
+"""Harm that no manifest prevents, and harm of which the cause is not known."""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from cluster._experiments.survival.application import notices_hangs
+from cluster._experiments.survival.causes.evidence import Call, Case
+from cluster._experiments.survival.causes.kind import Account, Kind, Mend
+from cluster._experiments.survival.causes.subject import Subject
+from cluster._experiments.survival.yardsticks import UNTIL_NODE_IS_LOST
+
+_RETRIES = "Only retries in the clients hide that."
+_REPORT = "`capstan run` with its scenario gives a report, which has the failures, the Events and the pods' logs."
+
+
+class _Inherent(Kind):
+    """Such a cause is a wait that ends, so it never explains a Service that has not recovered."""
+
+    category = "inherent"
+    sentence: ClassVar[str]
+    advice: ClassVar[str] = ""
+
+    def account(self, it: Subject) -> Account:
+        return Account(self.sentence.format(name=it.name, called=it.called))
+
+    def mend(self, it: Subject) -> Mend:
+        return Mend(self.advice)
+
+
+class NodeTimeout(_Inherent):
+    key = "node-timeout"
+    sentence = f"Kubernetes needs up to {UNTIL_NODE_IS_LOST:g} s to notice a lost node, and sends requests to its pods "
+    sentence += "until then."
+    advice = _RETRIES
+
+    def harmed(self, case: Case) -> bool:
+        return case.fault.is_slow and not case.had_no_pod
+
+
+class ProbePeriod(_Inherent):
+    key = "probe-period"
+    sentence = "A pod that hangs gets requests until its readiness probe has failed often enough."
+    advice = "A lower periodSeconds or failureThreshold shortens that."
+
+    def harmed(self, case: Case) -> bool:
+        return case.fault_name == "hang" and not case.had_no_pod and notices_hangs(case.server.get("readinessProbe"))
+
+
+class Crash(_Inherent):
+    key = "crash"
+    sentence = "A killed pod gets requests until its kubelet has reported it."
+    advice = _RETRIES
+
+    def harmed(self, case: Case) -> bool:
+        return case.fault_name == "kill" and not case.had_no_pod
+
+
+class NeedsDependency(_Inherent):
+    key = "needs-dependency"
+    sentence = "{name} needs {called} for its answers."
+
+    def misled(self, call: Call) -> bool:
+        return call.is_withheld
+
+
+class NeedsDns(_Inherent):
+    key = "needs-dns"
+    sentence = "Programs look up names while they answer."
+    advice = "Keeping the last address on a failure would hide that."
+
+    def harmed(self, case: Case) -> bool:
+        return case.fault_name == "dns"
+
+
+class NeedsControlPlane(_Inherent):
+    key = "needs-control-plane"
+    sentence = "{name} needs the control plane for its answers."
+
+    def harmed(self, case: Case) -> bool:
+        return case.fault_name == "control-plane"
+
+
+class Unexplained(Kind):
+    """The cause of every harm that no other kind explains."""
+
+    key = "unexplained"
+    category = "unexplained"
+
+    def account(self, it: Subject) -> Account:
+        return Account(f"Requests to {it.title} failed, and no known cause explains that.")
+
+    def mend(self, it: Subject) -> Mend:
+        return Mend(_REPORT)
+
+
+class Stalled(Unexplained):
+    """The cause of every unfinished drain or rollout that no other kind explains."""
+
+    key = "stalled"
+
+    def account(self, it: Subject) -> Account:
+        return Account(f"The pods of {it.title} kept a drain or a rollout from ending.", it.ref)

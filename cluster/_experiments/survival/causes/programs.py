@@ -1,0 +1,73 @@
+"""Causes that lie in how a program calls another. Only real containers show them, and no manifest mends them."""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from cluster._experiments.survival.causes.evidence import Call
+from cluster._experiments.survival.causes.kind import Account, Kind, Mend
+from cluster._experiments.survival.causes.subject import Subject
+
+
+class _InProgram(Kind):
+    deed: ClassVar[str]
+    """The rest of the sentence that begins "The program of X". {} stands for the dependency."""
+    advice: ClassVar[str]
+
+    def account(self, it: Subject) -> Account:
+        return Account(f"The program of {it.title} {self.deed.format(it.called)}.", it.ref, it.path("image"))
+
+    def mend(self, it: Subject) -> Mend:
+        return Mend(self.advice)
+
+
+class CallWithoutTimeout(_InProgram):
+    key = "call-without-timeout"
+    deed = "waits for {} longer than its own clients wait"
+    advice = "Give that call a timeout of a second or two, and answer with an error or without that part."
+
+    def misled(self, call: Call) -> bool:
+        # Later requests may queue behind these, or end when the dependency is back.
+        first = [request for request in call.requests if 0.2 < request.due - call.caller.seen.since < 1.5]
+        hung = [request for request in first if request.failure == "timeout"]
+        return call.caller.fault_name == "away" and 2 * len(hung) > len(first)
+
+
+class EndsWithoutDependency(_InProgram):
+    key = "ends-without-dependency"
+    deed = "ends when it cannot reach {}"
+    advice = "Let it keep running and try again, since each restart waits longer than the last."
+
+    def misled(self, call: Call) -> bool:
+        return call.is_withheld and call.was_restarted and not call.was_killed_by_probe
+
+
+class AddressResolvedOnce(_InProgram):
+    key = "address-resolved-once"
+    deed = "keeps the address of a pod of {} after that pod has gone"
+    advice = (
+        "Look the name up again after a failure, or call a Service that has a cluster IP, which stays. That has to "
+        "be a new Service, because a headless one cannot be given an address."
+    )
+
+    def misled(self, call: Call) -> bool:
+        return call.stayed_behind and call.dials_a_gone_pod
+
+
+class NoReconnect(_InProgram):
+    key = "no-reconnect"
+    deed = "goes on failing after {} is back"
+    advice = "Open a new connection after a failure."
+
+    def misled(self, call: Call) -> bool:
+        return call.stayed_behind and call.is_left_broken and not call.dials_a_gone_pod
+
+
+class NeedsOnePod(_InProgram):
+    key = "needs-one-pod"
+    category = "risk"
+    deed = "stays with a pod of {} that does not answer, although others do"
+    advice = "Give its calls a timeout, and open a new connection after one has failed."
+
+    def misled(self, call: Call) -> bool:
+        return call.stayed_behind and not call.is_left_broken and not call.dials_a_gone_pod

@@ -1,0 +1,92 @@
+"""Turns the causes that the runs and the manifests have shown into the findings of the answer."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from typing import Any, get_args
+
+from cluster._experiments.report.printable import printable
+from cluster._experiments.survival import grounds
+from cluster._experiments.survival.application import Application
+from cluster._experiments.survival.bench import Bench
+from cluster._experiments.survival.causes import CAUSES, mistakes_in
+from cluster._experiments.survival.causes.kind import Account, Category, Kind, Mend
+from cluster._experiments.survival.first_run import FirstRun
+from cluster._experiments.survival.leads import Lead, severity
+from cluster._experiments.survival.proofs import Prover
+from cluster._experiments.survival.result import Finding
+from cluster._experiments.survival.trials import to_yaml
+from cluster._kubernetes.api.meta import name_of
+
+
+def findings_of(first: FirstRun, leads: Iterable[Lead], prover: Prover, bench: Bench) -> tuple[Finding, ...]:
+    """Returns the findings by category, the worst of each first, and keeps their patches."""
+    by_sentence: dict[str, Finding] = {}
+    for finding in (*_of_manifests(first), *(_of_lead(first, lead, prover, bench) for lead in leads)):
+        if same := by_sentence.get(finding.sentence):  # what no manifest can prevent is said once
+            finding = replace(same, incidents=tuple(sorted({*same.incidents, *finding.incidents}, key=severity)))
+        by_sentence[finding.sentence] = finding
+    return tuple(sorted(by_sentence.values(), key=_order))
+
+
+def _order(finding: Finding) -> tuple[Any, ...]:
+    """What is wrong without any fault comes first in its category."""
+    worst = severity(finding.incidents[0]) if finding.incidents else ()
+    return get_args(Category).index(finding.category), worst
+
+
+def _finding(first: FirstRun, kind: Kind, account: Account, advice: str) -> Finding:
+    application, world = first.reading.application, first.setup.options.world
+    ground = grounds.ground_of(world, account.assumes)
+    finding = Finding(kind.key, kind.category == "flaw", account.sentence, advice, ())
+    finding = replace(finding, category=kind.category, ground=ground, assumes=account.assumes, mend_ground=ground)
+    if account.ref is None:
+        return finding
+    place = _place(application, account)
+    return replace(finding, object=application.title_of(account.ref), field=account.path, place=place)
+
+
+def _place(application: Application, account: Account) -> str:
+    manifest = application.manifests.get(account.ref) if account.ref else None
+    return manifest.place_of(account.path) if manifest else "a patch"
+
+
+def _of_manifests(first: FirstRun) -> Iterator[Finding]:
+    for kind, mistake in mistakes_in(first.reading):
+        finding = _finding(first, kind, mistake.account, mistake.advice)
+        yield replace(finding, is_fatal=mistake.is_fatal, event=mistake.event)
+
+
+def _of_lead(first: FirstRun, lead: Lead, prover: Prover, bench: Bench) -> Finding:
+    setup, mend = first.setup, lead.mend
+    imitated = grounds.images_assumed(setup, setup.application.workloads[lead.cause.workload])
+    account = replace(lead.account, assumes=(*lead.account.assumes, *imitated))
+    finding = _finding(first, CAUSES[lead.cause.kind], account, mend.advice)
+    finding = replace(finding, incidents=tuple(sighting.incident for sighting in lead.sightings), event=lead.event)
+    if account.ref is not None:
+        finding = replace(finding, workload=setup.application.name_of(lead.cause.workload))
+    if not mend.patches:
+        # No run has tried advice that comes without a patch.
+        return replace(finding, mend_ground="assumed")
+    names_namespace = setup.application.manifests[lead.cause.workload].names_namespace
+    bench.keep(prover.patch_file(lead), _patch_text(mend, names_namespace=names_namespace))
+    finding = replace(
+        finding, patch=prover.patch_file(lead), proof=lead.proof, condition=mend.condition, cost=mend.cost
+    )
+    return replace(finding, mend_ground="assumed") if mend.condition else finding
+
+
+def _patch_text(mend: Mend, *, names_namespace: bool) -> str:
+    """Returns the patches, below comments with what must be known before they are applied."""
+    comments = [f"Cost: {mend.cost}"]
+    if mend.condition:
+        comments.insert(0, f"Apply this only if the following is true. {mend.condition}")
+    if len(mend.patches) > 1:
+        comments.append("`kubectl patch` reads only one document of a file, so give it each one separately.")
+    patches = mend.patches
+    if not names_namespace:  # the user chooses it when they install, and has to be able to do so for the patch too
+        patches = tuple({**patch, "metadata": {"name": name_of(patch)}} for patch in patches)
+    lines = [line for comment in comments for line in textwrap.wrap(printable(comment), 118)]
+    return "".join(f"# {line}\n" for line in lines) + to_yaml(*patches)

@@ -1,0 +1,73 @@
+"""Reads where the Ingresses, HTTPRoutes and webhooks of an application lead."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from cluster._experiments.survival.application import Application, Ref, Service
+from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty
+
+WEBHOOK_KINDS = ("ValidatingWebhookConfiguration", "MutatingWebhookConfiguration")
+
+
+class Route(NamedTuple):
+    """The `field` of the object `owner` sends requests to a port of a Service. A default backend has no `path`."""
+
+    owner: Ref
+    field: str
+    service: Ref
+    port: int | str
+    host: str = ""
+    path: str = ""
+
+    def port_of(self, service: Service) -> Object | None:
+        return next((port for port in service.ports if self.port in (port["port"], port.get("name"))), None)
+
+
+class Webhook(NamedTuple):
+    """The entry at `field` of the configuration `owner`. It is answered by `service`, unless it has a URL."""
+
+    owner: Ref
+    field: str
+    entry: Object
+    service: Ref | None
+
+
+def webhooks_of(application: Application) -> Iterator[Webhook]:
+    for configuration in (obj for kind in WEBHOOK_KINDS for obj in application.objects(kind)):
+        for number, entry in enumerate(map(dict_or_empty, list_or_empty(configuration.get("webhooks")))):
+            named = dict_or_empty(dict_or_empty(entry.get("clientConfig")).get("service"))
+            service = Ref("Service", str(named.get("namespace")), str(named.get("name"))) if named else None
+            yield Webhook(Ref.of(configuration), f"webhooks[{number}]", entry, service)
+
+
+def routes_of(application: Application, namespace: str | None = None) -> Iterator[Route]:
+    for ingress in application.objects("Ingress", namespace):
+        yield from _of_ingress(Ref.of(ingress), ingress["spec"])
+    for route in application.objects("HTTPRoute", namespace):
+        yield from _of_http_route(Ref.of(route), dict_or_empty(route.get("spec")))
+
+
+def _of_ingress(owner: Ref, spec: Object) -> Iterator[Route]:
+    backends = [("spec.defaultBackend", spec.get("defaultBackend") or {}, "", "")]
+    for rule_number, rule in enumerate(spec.get("rules") or ()):
+        for number, entry in enumerate((rule.get("http") or {}).get("paths") or ()):
+            field = f"spec.rules[{rule_number}].http.paths[{number}].backend"
+            backends.append((field, entry["backend"], rule.get("host", ""), entry.get("path") or "/"))
+    for field, backend, host, path in backends:
+        if service := backend.get("service"):
+            port = service["port"].get("number") or service["port"].get("name")
+            yield Route(owner, field, Ref("Service", owner.namespace, service["name"]), port, host, path)
+
+
+def _of_http_route(owner: Ref, spec: Object) -> Iterator[Route]:
+    """No schema has checked a route, so any field may have any type."""
+    host = str(next(iter(list_or_empty(spec.get("hostnames"))), ""))
+    for number, rule in enumerate(map(dict_or_empty, list_or_empty(spec.get("rules")))):
+        match = dict_or_empty(next(iter(list_or_empty(rule.get("matches"))), None))
+        path = str(dict_or_empty(match.get("path")).get("value", "/"))
+        for backend in map(dict_or_empty, list_or_empty(rule.get("backendRefs"))):
+            if backend.get("kind", "Service") == "Service" and isinstance(backend.get("port"), int):
+                service = Ref("Service", str(backend.get("namespace", owner.namespace)), str(backend.get("name")))
+                yield Route(owner, f"spec.rules[{number}].backendRefs", service, backend["port"], host, path)

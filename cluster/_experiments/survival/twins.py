@@ -1,0 +1,81 @@
+"""Finds the Services that the simulator cannot tell apart. Only chance could give them different results."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+from cluster._experiments.survival.application import Ref, Service, Workload, pre_stop_hook, selects
+from cluster._experiments.survival.disks import disks_of
+from cluster._experiments.survival.nature import nature_of
+from cluster._experiments.survival.setup import Setup
+from cluster._kubernetes.api import views
+from cluster._kubernetes.api.meta import Object
+
+_OF_WORKLOADS = ("strategy", "updateStrategy", "minReadySeconds", "podManagementPolicy", "paused")
+_OF_PODS = (
+    *("terminationGracePeriodSeconds", "tolerations", "priorityClassName"),
+    *("nodeName", "nodeSelector", "affinity", "topologySpreadConstraints"),
+)
+_OF_SERVICES = ("publishNotReadyAddresses", "internalTrafficPolicy", "sessionAffinity", "trafficDistribution")
+_ACTIONS = ("httpGet", "exec", "grpc", "tcpSocket")
+
+
+def twins_in(setup: Setup) -> list[list[Ref]]:
+    """Returns each group of two or more Services that are equal in all that a simulated fault depends on."""
+    if setup.is_real:
+        return []
+    groups: dict[str, list[Ref]] = {}
+    for ref in setup.questions:
+        service = setup.application.services[ref]
+        if len(service.workloads) == 1:
+            groups.setdefault(json.dumps(_traits(setup, service), sort_keys=True, default=repr), []).append(ref)
+    return [group for group in groups.values() if len(group) > 1]
+
+
+def _traits(setup: Setup, service: Service) -> list[Any]:
+    application = setup.application
+    workload = application.workloads[service.workloads[0]]
+    server = setup.server_of(workload).container
+    nature = nature_of(application, workload)
+    traits: list[Any] = [
+        [workload.ref.kind, workload.replicas, setup.options.start_of(workload), nature is None],
+        [setup.questions[service.ref].sees_hangs, *map(service.spec.get, _OF_SERVICES)],
+        [workload.spec.get(name) for name in _OF_WORKLOADS],
+        [_anonymous(workload.pod.get(name), workload) for name in _OF_PODS],
+        [(container is server, _of_container(container)) for container in workload.lasting_containers],
+        [(container.get("command"), container.get("args")) for container in workload.pod.get("initContainers") or ()],
+        [disk for _, disk in disks_of(application, workload)],
+        [_of_budget(setup, workload, budget) for budget in application.budgets(workload)],
+        views.host_ports({"spec": workload.pod}),
+    ]
+    if application.objects("ResourceQuota") or application.objects("Node"):  # then there may be no room for a pod
+        traits += [workload.ref.namespace, views.pod_requests({"spec": workload.pod})]
+        traits.append(views.pod_limits({"spec": workload.pod}))
+    return traits
+
+
+def _of_container(container: Object) -> list[Any]:
+    traits: list[Any] = [pre_stop_hook(container)]
+    for kind in ("startupProbe", "readinessProbe", "livenessProbe"):
+        probe = container.get(kind) or {}
+        timing = {name: value for name, value in probe.items() if name not in _ACTIONS}
+        traits.append([timing, "tcpSocket" in probe, "exec" in probe])
+    return traits
+
+
+def _of_budget(setup: Setup, workload: Workload, budget: Object) -> list[Any]:
+    covered = setup.application.selected_by(budget["spec"].get("selector"), workload.ref.namespace)
+    limits = {name: value for name, value in budget["spec"].items() if name != "selector"}
+    return [limits, [ref for ref in covered if ref != workload.ref]]
+
+
+def _anonymous(value: Any, workload: Workload) -> Any:
+    """Returns a part of a pod's spec, in which each selector for the pod's own labels is the same word."""
+    if isinstance(value, list):
+        return [_anonymous(item, workload) for item in value]
+    if not isinstance(value, dict):
+        return value
+    if "labelSelector" in value and selects(value["labelSelector"], workload):
+        return {**value, "labelSelector": "own"}
+    return {name: _anonymous(item, workload) for name, item in value.items()}

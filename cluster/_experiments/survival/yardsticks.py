@@ -1,0 +1,81 @@
+"""Decides how the requests of one trial are judged, so that chance does not decide whether a Service was down."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+
+from cluster._base.config import PROFILES
+from cluster._experiments.survival.application import Ref, Workload, notices_hangs
+from cluster._experiments.survival.faults import FAULTS, NEW_NODES
+from cluster._experiments.survival.harm import Yardstick, stretches
+from cluster._experiments.survival.observation import Observation
+from cluster._experiments.survival.setup import Setup
+from cluster._experiments.survival.trials import Trial
+
+UNTIL_NODE_IS_LOST = PROFILES["kubernetes"].node_monitor_grace + PROFILES["kubernetes"].node_monitor_period
+"""The seconds until a node counts as lost, if it fails just after a heartbeat."""
+_UNTIL_SCHEDULED = NEW_NODES + 4.0
+"""The seconds until an evicted pod's successor has a node. When the nodes are back, the scheduler may be in the
+back-off after its third attempt."""
+_SAMPLING = 0.5
+"""Kubernetes' timers count whole seconds, so simulated outages last a whole number of them and a little more. Requests
+sample that a little too long or too short. A limit half a second below the whole number is clear of that noise."""
+
+
+def yardstick_for(setup: Setup, trial: Trial, seen: Observation, service: Ref) -> Yardstick:
+    fault, within = FAULTS[trial.fault], setup.options.within
+    needed = [setup.application.workloads[ref] for ref in setup.needs[service]]
+    waits = stretches(seen, default_toleration=not any(map(_states_toleration, needed))) if fault.is_slow else []
+    has_pods = _has_pods(setup, trial, seen, service)
+    if setup.is_real:
+        return Yardstick(within, waits, fault.withholds, has_pods)
+    luck = 0.0
+    if fault.is_slow:
+        luck = UNTIL_NODE_IS_LOST - (seen.noticed - seen.since)
+    elif trial.fault == "hang":
+        luck = max(_luck_of_probes(setup, seen, workload) for workload in needed)
+    elif trial.fault == "upgrade" and not has_pods:
+        luck = _luck_of_scheduling(seen, needed)
+    return Yardstick(within - min(_SAMPLING, within / 2), waits, fault.withholds, has_pods, max(0.0, luck))
+
+
+def _states_toleration(workload: Workload) -> bool:
+    return any("tolerationSeconds" in toleration for toleration in workload.pod.get("tolerations") or ())
+
+
+def _has_pods(setup: Setup, trial: Trial, seen: Observation, service: Ref) -> bool:
+    asked = setup.application.services[service]
+    own = asked.workloads
+    if trial.fault == "hang":
+        return sum(setup.application.workloads[ref].replicas for ref in own) > 1 and not asked.is_local
+    if trial.fault == "upgrade":
+        pods = [pod for pod in seen.pods if pod.owner in own]
+        deletions = (pod.deleted for pod in pods if pod.deleted <= seen.until)
+        return all(any(pod.is_serving(time) for pod in pods) for time in deletions)
+    left = {pod.owner for pod in seen.pods if pod.is_serving(seen.since) and pod.node not in seen.nodes}
+    return not left.isdisjoint(own) and left.issuperset(ref for ref in setup.needs[service] if ref not in own)
+
+
+def _luck_of_scheduling(seen: Observation, workloads: Sequence[Workload]) -> float:
+    """Returns how much longer the clients would have waited, had the first new pod got its node as late as it may."""
+    pods = [pod for pod in seen.pods if pod.owner in {workload.ref for workload in workloads}]
+    last_end = max((pod.ended for pod in pods if pod.ended <= seen.until), default=seen.until)
+    first_bound = min((pod.bound for pod in pods if pod.bound > seen.since), default=math.inf)
+    return _UNTIL_SCHEDULED - (first_bound - last_end)
+
+
+def _luck_of_probes(setup: Setup, seen: Observation, workload: Workload) -> float:
+    """Returns how much later the probe that ended the hang would have done so, had it just passed before."""
+    container = setup.server_of(workload).container
+    pods = [pod for pod in seen.pods if pod.owner == workload.ref and pod.is_serving(seen.since)]
+    probe = container.get("readinessProbe")
+    times = [time for pod in pods for time, is_ready in pod.readiness if not is_ready]
+    if workload.replicas == 1 or not notices_hangs(probe):
+        probe = container.get("livenessProbe")
+        times = [time for pod in pods for time in pod.killed]
+    if probe is None:
+        return 0.0
+    noticed = min((time for time in times if time > seen.since), default=math.inf)
+    worst = probe["failureThreshold"] * max(probe["periodSeconds"], probe["timeoutSeconds"]) + probe["timeoutSeconds"]
+    return float(min(probe["periodSeconds"], worst - (noticed - seen.since)))
