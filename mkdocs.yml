@@ -50,6 +50,8 @@ nav:
       - Commands and interfaces:
           - reference/cli.md
           - reference/survive.md
+          - reference/survive-inputs.md
+          - reference/survive-causes.md
           - reference/python.md
           - reference/ui.md
       - Scenarios:
