@@ -76,7 +76,7 @@ class Workload:
 
     @property
     def selector(self) -> Object:
-        """Its selector in the form of a Deployment's."""
+        """Returns its selector in the form of a Deployment's."""
         if self.ref.kind == "Pod":
             return {"matchLabels": dict(self.labels)}
         if self.ref.kind == "ReplicationController":

@@ -41,7 +41,9 @@ class Outcome:
 
 
 class Explorer:
-    """`first` is the run without faults. It and those before it were `runs` in all."""
+    """Runs the trials of an application, and judges them.
+
+    `first` is the run without faults. It and those before it were `runs` in all."""
 
     def __init__(self, bench: Bench, first: Observation, runs: int) -> None:
         self.runs = runs

@@ -29,7 +29,9 @@ _IN_A_ROW = 5
 
 @dataclass(frozen=True, slots=True)
 class FirstRun:
-    """`setup` has the part of the application that works, and `reading` all of it, with what does not."""
+    """Holds what the run without faults has shown.
+
+    `setup` has the part of the application that works, and `reading` all of it, with what does not."""
 
     setup: Setup
     seen: Observation

@@ -24,7 +24,9 @@ _NEARLY_ALL = 0.9
 
 @dataclass(frozen=True, slots=True)
 class Assumption:
-    """`claim` is a clause such as "a program needs 3 s to start". `remedy` says how the user can state the truth."""
+    """States something that a result rests on, and that no run has shown.
+
+    `claim` is a clause such as "a program needs 3 s to start". `remedy` says how the user can state the truth."""
 
     claim: str
     remedy: str

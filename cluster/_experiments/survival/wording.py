@@ -23,7 +23,7 @@ HEADINGS = {
     "inherent": "Harm that is no flaw of the manifests",
 }
 MARK = "*"
-"""It follows a result that rests on an assumption."""
+"""This sign follows a result that rests on an assumption."""
 _MOST_IN_A_STEP = 3
 
 

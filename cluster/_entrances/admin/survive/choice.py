@@ -45,7 +45,9 @@ class Piece:
 
 @dataclass(frozen=True, slots=True)
 class Chosen:
-    """`failures` are the errors of the charts that were left out because of them."""
+    """Holds the pieces of a repository that are tried together.
+
+    `failures` are the errors of the charts that were left out because of them."""
 
     pieces: list[Piece]
     failures: list[UsageError]

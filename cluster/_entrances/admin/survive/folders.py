@@ -24,7 +24,7 @@ class Contents:
 
     files: list[Path] = field(default_factory=list)
     charts: list[Path] = field(default_factory=list)
-    """They are not entered, because their templates and subcharts are helm's to read."""
+    """Charts are not entered, because their templates and subcharts are helm's to read."""
     packaged: list[Path] = field(default_factory=list)
     """Archives that are named as `helm package` names them."""
     not_entered: list[Path] = field(default_factory=list)

@@ -70,7 +70,9 @@ class Installation:
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """`undecodable` has the manifests whose bytes are no text, and `components` what only others can install."""
+    """Holds what a folder offers to install.
+
+    `undecodable` has the manifests whose bytes are no text, and `components` what only others can install."""
 
     installations: list[Installation] = field(default_factory=list)
     undecodable: dict[Path, UsageError] = field(default_factory=dict)

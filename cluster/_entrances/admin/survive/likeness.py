@@ -38,7 +38,9 @@ def is_workload(obj: Object) -> bool:
 
 
 def program_of(workload: Object, release: str = "") -> Program:
-    """`release` is taken off the name, because another installation of the same chart has another."""
+    """Returns what identifies the program of a workload across installations.
+
+    `release` is taken off the name, because another installation of the same chart has another."""
     spec = dict_or_empty(workload.get("spec"))
     pod = dict_or_empty(dict_or_empty(spec.get("template")).get("spec")) or spec
     images = set()

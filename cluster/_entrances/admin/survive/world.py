@@ -23,7 +23,9 @@ from cluster._world.proc.platform import require_linux
 
 
 class World(NamedTuple):
-    """`notes` say what the choice costs. Small built-in programs run in the place of the images `imitated`."""
+    """Says where the application runs.
+
+    `notes` say what the choice costs. Small built-in programs run in the place of the images `imitated`."""
 
     name: str
     notes: tuple[str, ...] = ()

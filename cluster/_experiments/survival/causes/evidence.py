@@ -42,7 +42,7 @@ class Case:
 
     @cached_property
     def _backends(self) -> list[PodLife]:
-        """Its pods, and those of other workloads behind the same Service, such as a canary."""
+        """Returns its pods, and those of other workloads behind the same Service, such as a canary."""
         owners = self.service.workloads if self.service else (self.workload.ref,)
         return [pod for pod in self.seen.pods if pod.owner in owners]
 

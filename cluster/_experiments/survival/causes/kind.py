@@ -18,7 +18,9 @@ Category = Literal["flaw", "risk", "unexplained", "inherent"]
 
 
 class Cause(NamedTuple):
-    """`kind` is the `key` of a `Kind`. `other` is the dependency, if the cause lies in how `workload` calls it."""
+    """Identifies one cause in one workload.
+
+    `kind` is the `key` of a `Kind`. `other` is the dependency, if the cause lies in how `workload` calls it."""
 
     kind: str
     workload: Ref

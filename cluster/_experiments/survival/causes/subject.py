@@ -15,7 +15,9 @@ ROLLS_OUT = "Applying it rolls the pods out once."
 
 
 class Subject:
-    """`container` is the one that gets the clients' requests, at `port`. `other` is the dependency, if there is one."""
+    """Gives a cause the facts about its workload, and builds patches for that.
+
+    `container` is the one that gets the clients' requests, at `port`. `other` is the dependency, if there is one."""
 
     def __init__(self, setup: Setup, ref: Ref, other: Ref | None = None) -> None:
         self.setup = setup
