@@ -308,7 +308,8 @@ def test_survive_ends_with_a_table_and_a_patch_that_was_tried_elsewhere(tab, ui)
         tab.sees("#runs .card .survival tbody", "a pod is deleted")
         tab.sees("#runs .card .survival .list", "the cluster cli")
         tab.sees("#runs .card .survival .text", "kind: Deployment")
-        tab.sees("#runs .card .survival .list", "The patch ")
+        tab.sees("#runs .card .survival .list", "Only ifTwo copies of the program may run at once")
+        tab.sees("#runs .card .survival .list", "If what is assumed above is true, the patch helps")
         assert ui.broken() == []
         assert "replicas: 1" in ui.ask("manifest", id="Deployment/default/lone")["result"]["text"]
         assert "preStop" not in ui.ask("manifest", id="Deployment/default/lone")["result"]["text"]
