@@ -161,6 +161,10 @@ class Call:
         return any(time > self.caller.seen.since for pod in self._kept_pods for time in pod.restarts)
 
     @property
+    def was_replaced(self) -> bool:
+        return all(pod.born >= self.caller.seen.since for pod in self._kept_pods)
+
+    @property
     def dials_a_gone_pod(self) -> bool:
         seen, own = self.caller.seen, {pod.name for pod in self.caller.pods}
         gone = {pod.ip: pod.ended for pod in seen.pods if pod.owner == self.other}

@@ -51,7 +51,8 @@ class AddressResolvedOnce(_InProgram):
     )
 
     def misled(self, call: Call) -> bool:
-        return call.stayed_behind and call.dials_a_gone_pod
+        # A caller that the fault replaces too recovers only because its new pods look the name up.
+        return call.dials_a_gone_pod and (call.stayed_behind or call.was_replaced)
 
 
 class NoReconnect(_InProgram):

@@ -1,0 +1,32 @@
+"""What a caller's connections show about its program."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from cluster._experiments.survival.application import Ref
+from cluster._experiments.survival.causes import CAUSES
+from cluster._experiments.survival.causes.evidence import Call, Case
+from cluster._experiments.survival.observation import Observation, PodLife
+from tests.cluster.experiments.survival.applications import application, deployment
+
+WEB, STOCK = (Ref("Deployment", "default", name) for name in ("web", "stock"))
+KEPT = [PodLife("web-1", WEB, 0.0)]
+REPLACED = [PodLife("web-1", WEB, 0.0, deleted=30.0), PodLife("web-2", WEB, 30.0)]
+
+
+@pytest.mark.parametrize(
+    ("callers", "last_dial", "stayed_behind", "is_blamed"),
+    [
+        (KEPT, 30.0, True, True),
+        (KEPT, 30.0, False, False),  # it has looked the name up again by itself
+        (REPLACED, 30.0, False, True),
+        (REPLACED, 16.0, False, False),
+    ],
+)
+def test_a_caller_keeps_an_address_unless_it_recovers_by_itself(callers, last_dial, stayed_behind, is_blamed):
+    gone = PodLife("stock-1", STOCK, 0.0, ip="127.1.0.2", deleted=10.0, ended=15.0)
+    dial = SimpleNamespace(source="web-1", address="127.1.0.2:80", pod="", until=last_dial)
+    seen = Observation(pods=(gone, *callers), contacts=(dial,), since=10.0, until=60.0)
+    caller = Case(None, seen, "upgrade", application(deployment()).workloads[WEB])
+    assert CAUSES["address-resolved-once"].misled(Call(caller, STOCK, [], stayed_behind, False)) is is_blamed
