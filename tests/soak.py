@@ -119,6 +119,7 @@ proc/test_private_network.py a_restarted_kubelet
 
 # Benchmarks are no part of the product. The tests of their arithmetic and the cheap benchmarks stay.
 bench/test_commands.py a_benchmark_gives_rows api federation containers volumes traffic failover soak
+bench/test_commands.py a_benchmark_gives_rows commands store idle
 bench/test_table.py a_part_is_measured_by_the_real_command
 bench/test_smoke.py loads_and_failovers
 bench/test_smoke.py raftos
@@ -128,6 +129,15 @@ bench/test_sim.py failing_seeds_repeat
 bench/test_sim.py the_memory_of_a_whole_command
 bench/test_hunt.py the_command_measures_a_named_bug
 bench/test_api_comparison.py kubernetes_takes_the_same_load
+bench/test_api_comparison.py without_kubernetes_programs
+
+# The examples of the Python page stay as scripts. The installed package still runs, and `.ci/run` makes the tour.
+proc/test_python_page.py the_examples_work_inside
+proc/test_installed.py the_tour_passes
+
+# The Secrets in the records of a run stay, which a hunt and a campaign keep in the same way.
+proc/test_secrets_in_records.py a_hunt_writes
+proc/test_secrets_in_records.py a_campaign_keeps
 
 # Labs 1 to 12 are graded whole, and the search and the mutants are tried on the cheaper labs.
 cluster/course/labs/test_course.py the_lab_grades_fairly 13 14 15
