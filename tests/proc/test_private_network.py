@@ -543,13 +543,10 @@ def test_a_machine_without_power_is_silent_and_its_pods_get_new_networks(cluster
     own = "os.readlink('/proc/self/ns/net')"
     with cluster.socket_at(cluster.ip["c"]):  # this keeps the number of the old namespace from being used again
         old = cluster.evaluate("c", own)
-        cluster.do("a", "connect", cluster.ip["c"])
-        cluster.do("a", "say")
         cluster.control("poweroff", machine="worker-1")
-        assert cluster.do("a", "say", "") == "ConnectionResetError", "an orderly end would make an answer look whole"
         for ip in (NODES[1], cluster.ip["c"]):
             assert not cluster.do("a", "ping", ip, timeout=NEVER).startswith("echo"), ip
-        assert cluster.do("a", "connect", cluster.ip["c"], timeout=NEVER) != "open"
+            assert cluster.do("a", "connect", ip, 81, timeout=NEVER) == "TimeoutError", ip
         cluster.control("poweron", machine="worker-1")
         until(lambda: cluster.learn_addresses() and cluster.do("a", "ask", cluster.ip["far"], timeout=1)[:2] == "c ")
         assert cluster.evaluate("c", own) != old

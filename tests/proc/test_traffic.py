@@ -14,9 +14,12 @@ import pytest
 
 from cluster._base.addresses import machine_ip
 from cluster._world import faults
+from cluster._world.proc.journal import read_all
+from cluster._world.proc.layout import Layout
 from cluster._world.proc.network import seccomp
 from cluster._world.protocol_rules import DnsFault, HttpFault
 from nodes._network.ports import local_port
+from tests.proc import silent_peers
 from tests.proc.harness import until
 from tests.proc.own_network import ELSEWHERE
 from tests.proc.traffic import NEVER, Cluster, from_outside, pod, service
@@ -376,6 +379,25 @@ def test_a_data_path_that_is_back_waits_for_the_policies_of_each_node(cluster):
     assert cluster.do("a", "connect", cluster.ip["c"], timeout=NEVER) == "TimeoutError"
     cluster.control("restart", name="proxy-1")
     assert cluster.do("a", "ask", cluster.ip["c"]).startswith("c ")
+
+
+def test_a_peer_behind_a_cut_is_silent(cluster):
+    silent_peers.check_a_cut(silent_peers.ClusterLink(cluster))
+
+
+def test_no_acknowledgement_crosses_a_cut_of_one_direction_or_the_fault_says_so(cluster, pod_network):
+    link = silent_peers.ClusterLink(cluster)
+    if pod_network.private:
+        silent_peers.check_a_cut_of_the_way_back(link)
+        return
+    cluster.do("a", "connect", cluster.ip["c"])
+    link.cut_the_way_back()
+    assert cluster.do("a", "say", timeout=NEVER) == "TimeoutError"
+    until(lambda: any(record[4] == "acknowledged" for record in read_all(Layout.of(cluster.home))))
+
+
+def test_a_peer_without_power_is_silent_and_resets_once_it_is_back(cluster):
+    silent_peers.check_a_power_cut(silent_peers.ClusterLink(cluster))
 
 
 def test_node_ports_end_with_their_machine(cluster):

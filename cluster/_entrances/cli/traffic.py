@@ -133,7 +133,8 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
     if way["outcome"] == "open":
         hosts, powered = call_blocking(layout.control, "hosts"), await data_path.ask(layout.network, "status")
         if off := worker_that_is_off(plan.as_shell_reaches(way["server"][0]), hosts, powered.get("nodes", ())):
-            _end_at_server(way, f"{off} is off", "dropped" if plan.private and source != OUTSIDE else "refused")
+            is_past_the_data_path = source == OUTSIDE and way["server"] == [ip, port]
+            _end_at_server(way, f"{off} is off", "refused" if is_past_the_data_path else "dropped")
     unserved = plan.private and source == OUTSIDE and way["server"] == [ip, port]
     if way["outcome"] == "open" and not udp and not await _listens(layout, plan, *way["server"], unserved=unserved):
         _end_at_server(way, "it is no NodePort or hostPort" if unserved else "nothing listens there", "refused")

@@ -92,7 +92,7 @@ def confirm_faults(
     records: Sequence[Record],
 ) -> list[InjectedFault]:
     """The faults with their links, proof and effect filled in. Times of `records`: seconds since the run began."""
-    rare = JOURNAL_SPOOLING.select(records, {*ENDS, "pause", "boot", "unreached", DROP})
+    rare = JOURNAL_SPOOLING.select(records, {*ENDS, "pause", "boot", "unreached", "acknowledged", DROP})
     host_events = [r for r in rare if r[4] != DROP]
     drops = [r for r in rare if r[4] == DROP and r[8] in UNDELIVERED]
     stops = [fault for number, fault in enumerate(faults) if number in results and results[number].evidence == "stops"]
@@ -133,7 +133,16 @@ def confirm_faults(
                 effect = describe_changes(links)
         found.append(_with_containers(replace(fault, links=tuple(links), effect=effect), result, evidence))
     unreached = {rule: r[5]["why"] for r in host_events if r[4] == "unreached" for rule in r[5]["rules"]}
-    return [_with_unreached(fault, unreached) for fault in found]
+    acknowledged = {r[5]["rule"] for r in host_events if r[4] == "acknowledged"}
+    return [_with_acknowledgements(_with_unreached(fault, unreached), acknowledged) for fault in found]
+
+
+def _with_acknowledgements(fault: InjectedFault, rules: set[str]) -> InjectedFault:
+    """These `rules` have cut one direction of a connection on `loopback`."""
+    if rules.isdisjoint(fault.rules):
+        return fault
+    limit = "TCP's acknowledgements still crossed the cut, which only the pod network private prevents"
+    return replace(fault, effect=f"{fault.effect}; {limit}")
 
 
 def _with_containers(

@@ -2,5 +2,6 @@
 
 `routing.py` and `shaping.py` decide; `streams.py`, `relay.py` and `datagrams.py` carry that out.
 Traffic comes in by `listeners.py` and goes out by `wire.py`, or on the pod network `private` by that package.
+`silence.py` keeps the relay from answering for a peer that is cut off or lost.
 `contacts.py` remembers the ways that connections took.
 """

@@ -2,7 +2,8 @@
 
     program {node, mode, revision, whole, set, removed, objects, lab?, cluster?}    from a proxy (programmer.py)
     balancers {balancers}                                           from the cloud (nodes/_cloud/balancers.py)
-    pods {pods: [origin]}   poweroff {machine}   unreached {why}    from the interceptor
+    pods {pods: [origin]}   unreached {why}                         from the interceptor
+    poweroff {machine}   off {machines}                             from it too; `off` has all that lack power now
     open {protocol, from: ip, to: [ip, port], port?, workload?} -> {port, handshake, ip?} to connect to, or {errno}
     dials {protocol, from, to, workload}    says, on a private network, that a workload's client is about to connect
     expect {protocol, from, to, port, host, confined}    says the same of a host; on loopback `open` takes the last two
@@ -45,7 +46,7 @@ from nodes._network.datapath.private.handshakes import Handshakes
 from nodes._network.datapath.private.wire import PrivateWire
 from nodes._network.datapath.relay import Readers
 from nodes._network.datapath.routing import End, LoadBalancer, Route, Router
-from nodes._network.datapath.shaping import TrafficFaults
+from nodes._network.datapath.shaping import BACK, FORTH, Flow, TrafficFaults
 from nodes._network.datapath.streams import Streams
 from nodes._network.datapath.trace import describe, trace
 from nodes._network.datapath.wire import Wire
@@ -116,6 +117,7 @@ class DataPath:
             "balancers": self._balancers,
             "pods": self._pods,
             "poweroff": self._poweroff,
+            "off": self._off,
             "unreached": lambda message: self._note_unreached(message["why"]),
             "open": self._open,
             "dials": self._dials,
@@ -177,8 +179,15 @@ class DataPath:
         if len(noted) < PATHS_PER_RULE and route.hops not in noted:
             noted.add(route.hops)
             self._host.note("path", describe(self._router, self._faults, route.hops[0], route, route.protocol))
+            if self._fabric is None and route.protocol == "TCP" and self._is_cut_one_way(route):
+                self._host.note("acknowledged", {"rule": rule.id})
+
+    def _is_cut_one_way(self, route: Route) -> bool:
+        flow = Flow(self._faults, route.links, "TCP")
+        return flow.is_cut(FORTH, count=False) != flow.is_cut(BACK, count=False)
 
     def _rules_changed(self) -> None:
+        self._streams.silence.poll()
         self._noted = {rule.id: self._noted.get(rule.id, set()) for rule in self._network.rules.rules}
         self._faults.rules_changed()
         self._streams.rules_changed()
@@ -288,6 +297,11 @@ class DataPath:
         node = self._router.nodes.pop(message["machine"], None)
         if node is not None:
             self._publish(node.rules)
+
+    def _off(self, message: Message) -> None:
+        self._streams.silence.poll()
+        self._router.off = set(message["machines"])
+        self._streams.rules_changed()
 
     def _publish(self, addresses: Iterable[ServiceAddress]) -> None:
         for address in addresses:

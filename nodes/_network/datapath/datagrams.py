@@ -117,13 +117,13 @@ class Datagrams:
 
     def _still_holds(self, route: Route, ip: str) -> bool:
         """A new socket may have the port of an old one, so policies are asked each time."""
-        return route.hops[0].ip == ip and self._router.is_current(route) and self._router.allows(route)
+        return route.hops[0].ip == ip and self._router.is_current(route) and self._router.passes(route)
 
     def _open(self, entry: Entry, client: SocketAddress, ip: str) -> _Session | None:
         route = self._router.route(self._router.end(ip), entry.address, self._loop.time())
         if not isinstance(route, Route) and route.refused and len(route.hops) == 1:
             entry.refuse(client)
-        if not isinstance(route, Route) or not self._router.allows(route):
+        if not isinstance(route, Route) or not self._router.passes(route):
             return None
         if len(self._sessions) >= MAX_SESSIONS:
             self._close(self._sessions.pop(next(iter(self._sessions))))

@@ -6,26 +6,23 @@ import asyncio
 import math
 import select
 import socket
-import struct
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
+from functools import partial
 
 from cluster._world.faults import HalfOpen
 from nodes._network.datapath.http_faults import Aborted, HttpFilter
 from nodes._network.datapath.shaping import BACK, FORTH, Flow, Stream
+from nodes._network.datapath.silence import Silence, reset, set_probing
 
 CHUNK = 64 * 1024
 WINDOW = 512 * 1024
 """Bytes of one direction that faults hold back before the sender has to wait."""
+_UNTIL_KILLED = 1.0
+"""Seconds for which the programs of a machine may outlive the news of its power cut."""
+_PROBING_SECONDS = 1.5
 _now = time.monotonic
 """uvloop's own clock counts whole milliseconds, by which a delay would end up to one of them too soon."""
-
-
-def reset(sock: socket.socket) -> None:
-    """Close it so that its peer gets a RST."""
-    if sock.fileno() >= 0:
-        sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-        sock.close()
 
 
 class Readers:
@@ -60,6 +57,7 @@ class Relay:
     def __init__(
         self,
         readers: Readers,
+        silence: Silence,
         client: socket.socket,
         server: socket.socket,
         flow: Flow,
@@ -67,6 +65,7 @@ class Relay:
         on_close: Callable[[Relay], None],
     ) -> None:
         self.readers = readers
+        self.silence = silence
         self.flow = flow
         self._on_close = on_close
         start = _now() + handshake
@@ -75,8 +74,6 @@ class Relay:
             _Pipe(self, server, client, Stream(flow, BACK, start)),
         ]
         self._pipes[BACK].reverse, self._pipes[FORTH].reverse = self._pipes
-        self._half_open: HalfOpen | None = None
-        self._unanswered = False
         self.reads_http = False
 
     def read_http(self, filters: Sequence[HttpFilter]) -> None:
@@ -88,59 +85,66 @@ class Relay:
     def follow_rules(self) -> None:
         """At the start, and whenever the rules have changed."""
         self.flow.rules_changed()
-        if self._half_open is not None:
-            self._reset_if_noticed()
-        elif (broken := self.flow.broken_by()) is None:
+        if (broken := self.flow.broken_by()) is None:
+            self._follow_cuts()
             for pipe in self._pipes:
                 pipe.follow_rules()
         elif isinstance(broken[0], HalfOpen):
-            self._leave_half_open(broken[0], self._pipes[broken[1]])
+            self.abandon(self._pipes[broken[1]], partial(self._is_without, broken[0]))
         else:
             self.close(abort=True)
 
-    def lose_power(self, direction: int) -> None:
-        """The sender of this direction is about to be killed by a power cut. Its kernel closes the connection as usual,
-        which would make a part of an answer look whole. So the other side gets a reset in place of that end."""
-        if self._pipes and not self._pipes[direction].ended:
-            self._pipes[direction].was_reset = True
+    def _follow_cuts(self) -> None:
+        for direction, pipe in enumerate(self._pipes):
+            if self.flow.is_cut(direction, count=False):
+                pipe.cut(partial(self._count_hit, direction))
+            else:
+                pipe.mend()
+
+    def _count_hit(self, direction: int) -> None:
+        self.flow.is_cut(direction)
+
+    def _is_without(self, rule: HalfOpen) -> bool:
+        return self._is_open() and all(each != rule for effects in self.flow.effects for each, _ in effects)
+
+    def _is_open(self) -> bool:
+        self.flow.rules_changed()
+        return not self.flow.is_cut(FORTH) and not self.flow.is_cut(BACK)
+
+    def lose_power(self, senders: Collection[int], has_power: Callable[[], bool]) -> None:
+        """A machine on the way is about to lose power, and with it the senders of these directions. The kernel closes
+        their sockets as usual, of which the others must learn nothing."""
+        for direction, pipe in enumerate(self._take_pipes()):
+            if direction in senders:
+                self.readers.loop.call_later(_UNTIL_KILLED, reset, pipe.source)
+            else:
+                self.silence.abandon(pipe.source, lambda: has_power() and self._is_open())
+
+    def abandon(self, left: _Pipe, is_answered: Callable[[], bool] | None = None) -> None:
+        """Ends the connection for the receiver of this direction, without a word to its sender."""
+        self._take_pipes()
+        reset(left.sink)
+        self.silence.abandon(left.source, is_answered or self._is_open)
 
     def pipe_ended(self) -> None:
         if all(pipe.done for pipe in self._pipes):
             self.close(abort=False)
 
     def close(self, *, abort: bool) -> None:
-        pipes, self._pipes = self._pipes, []
-        for pipe in pipes:
-            pipe.stop()
-        for pipe in pipes:
+        for pipe in self._take_pipes():
             if abort:
                 reset(pipe.source)
             pipe.source.close()
+
+    def _take_pipes(self) -> list[_Pipe]:
+        """Ends the relay, and returns its pipes, whose sockets are still open."""
+        pipes, self._pipes = self._pipes, []
+        for pipe in pipes:
+            pipe.stop()
+            pipe.release()
         if pipes:
             self._on_close(self)
-
-    def _leave_half_open(self, rule: HalfOpen, left: _Pipe) -> None:
-        self._half_open = rule
-        for pipe in self._pipes:
-            pipe.stop()
-        reset(left.sink)
-        self.readers.add(left.source, lambda: self._discard(left.source))
-
-    def _discard(self, sock: socket.socket) -> None:
-        try:
-            self._unanswered = bool(sock.recv(CHUNK))
-        except BlockingIOError:
-            return
-        except OSError:
-            self._unanswered = False
-        if self._unanswered:
-            self._reset_if_noticed()
-        else:
-            self.close(abort=True)
-
-    def _reset_if_noticed(self) -> None:
-        if self._unanswered and all(rule != self._half_open for found in self.flow.effects for rule, _ in found):
-            self.close(abort=True)
+        return pipes
 
 
 class _Pipe:
@@ -162,6 +166,38 @@ class _Pipe:
         self.was_reset = False
         self._waits_to_write = False
         self._timer: asyncio.TimerHandle | None = None
+        self._is_cut = False
+        self.has_carried = False
+        """Whether it has read anything since its last cut."""
+        self._probing: asyncio.TimerHandle | None = None
+
+    def cut(self, on_segment: Callable[[], None]) -> None:
+        if not self._is_cut:
+            self._is_cut = True
+            self._stop_probing()
+            self._relay.silence.deafen(self.source, on_segment)
+            self._relay.silence.mute(self.sink, True)
+
+    def mend(self) -> None:
+        """The sender may have given up during the cut. Then the data path must not answer keepalives in its name."""
+        if self._is_cut:
+            self.release()
+            self.has_carried = not self.stream.is_empty
+            set_probing(self.source, True)
+            self._probing = self._loop.call_later(_PROBING_SECONDS, self._stop_probing)
+
+    def release(self) -> None:
+        self._stop_probing()
+        if self._is_cut:
+            self._is_cut = False
+            self._relay.silence.let_hear(self.source)
+            self._relay.silence.mute(self.sink, False)
+
+    def _stop_probing(self) -> None:
+        if self._probing is not None:
+            self._probing.cancel()
+            self._probing = None
+            set_probing(self.source, False)
 
     def follow_rules(self) -> None:
         if self._straight:  # nothing waits
@@ -177,6 +213,10 @@ class _Pipe:
             return
         except OSError:
             data, self.was_reset = b"", True
+            if self._probing is not None and not self.has_carried and not self.reverse.has_carried:
+                self._relay.abandon(self.reverse)  # only the probe has drawn this reset
+                return
+        self.has_carried = True
         if data and self._straight:
             sent = self._write(data)
             if sent == len(data):

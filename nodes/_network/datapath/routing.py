@@ -126,6 +126,8 @@ class Router:
         self.balancers: dict[ServiceAddress, LoadBalancer] = {}
         self.awaited: set[str] = set()
         """Nodes whose proxies have yet to tell this process their policies. Nothing reaches or leaves their pods."""
+        self.off: set[str] = set()
+        """The machines that have lost their power."""
         self.contacts = ContactBook()
         self._rng = rng
         self.bus: Bus | None = None
@@ -344,6 +346,13 @@ class Router:
         # The name of another cluster's pod is the key of no pod here, so only an ipBlock can match it.
         client, server = (Peer(end.ip, seen_from(cluster_of(node.name), end.pod)) for end in (source, target))
         return node.policies.decide(direction, client, server, route.port, route.protocol)
+
+    def has_power(self, route: Route) -> bool:
+        return not self.off or self.off.isdisjoint(hop.machine for hop in route.hops)
+
+    def passes(self, route: Route) -> bool:
+        """Returns whether a packet gets along this route, as far as no fault drops it."""
+        return self.has_power(route) and self.allows(route)
 
     def allows(self, route: Route) -> bool:
         return self.decide(route, "Egress").allowed and self.decide(route, "Ingress").allowed

@@ -196,6 +196,8 @@ class Stream:
         self._unacknowledged = 0
         self._send_at = start
         self._losses = 0
+        self._cut_at: float | None = None
+        """When a cut first held something back."""
 
     @property
     def is_empty(self) -> bool:
@@ -206,18 +208,31 @@ class Stream:
         self._unsent.extend(data[at : at + SEGMENT] for at in range(0, len(data) or 1, SEGMENT))
 
     def rules_changed(self, now: float) -> None:
-        """After a heal it goes on at once, where a kernel would wait for its next retransmission."""
-        if self._losses or not any(self._flow.effects):
-            self._send_at, self._losses = now, 0
+        """What a cut or a loss has held back waits for its next retransmission, also after a heal."""
+        if self._cut_at is not None and not self._flow.is_cut(self._direction, count=False):
+            self._lose_until(now, self._cut_at)
+        if not self._losses and not any(self._flow.effects):
+            self._send_at = now
         if not self._flow.effects[self._direction]:
             self._under_way = deque((now, segment) for _, segment in self._under_way)
         if not self._flow.is_cut(1 - self._direction, count=False):
             self._unacknowledged = 0
 
+    def _lose_until(self, now: float, since: float) -> None:
+        self._unsent.extendleft(segment for _, segment in reversed(self._under_way))
+        self._under_way.clear()
+        self._in_flight, self._cut_at, self._send_at = 0, None, max(self._send_at, since)
+        while self._send_at < now:
+            self._losses += 1
+            self._send_at += RETRANSMISSION.delay(self._losses)
+
     def take(self, now: float) -> list[bytes]:
         """The segments that have arrived."""
         self.wake_at = math.inf
-        if self.is_empty or self._flow.is_cut(self._direction):
+        if self.is_empty:
+            return []
+        if self._flow.is_cut(self._direction):
+            self._cut_at = now if self._cut_at is None else self._cut_at
             return []
         arrived = self._arrived(now)
         self._transmit(now)

@@ -21,7 +21,7 @@ from cluster._world.host import Bus, Links
 from cluster._world.journal import Record
 from cluster._world.ruleset import RuleSet
 from nodes._network.datapath.routing import End, NoRoute, Route, Router
-from nodes._network.datapath.shaping import BACK, FORTH, Flow, Stream, TrafficFaults
+from nodes._network.datapath.shaping import BACK, FORTH, RETRANSMISSION, Flow, Stream, TrafficFaults
 from nodes._network.datapath.streams import SYN_RETRIES
 from nodes.proxy.table import ServiceAddress
 
@@ -131,18 +131,26 @@ class SimulatedDataPath:
                 await self._wait_for_rules(None)
             self._follow_journal()
             if server.id not in self._running:
+                await self._retransmit_while_off(route)
                 raise ConnectionResetError
             await self._carry(flow, BACK, sizes[1])
         finally:
             route.count_open(-1)
+
+    async def _retransmit_while_off(self, route: Route) -> None:
+        losses = 0
+        while not self._router.has_power(route):
+            losses += 1
+            await asyncio.sleep(RETRANSMISSION.delay(losses))
 
     def contacts(self) -> dict[str, Any]:
         """Returns the contacts between clients and servers, as the real data path does."""
         return self._router.contacts.to_data(asyncio.get_running_loop().time())
 
     def power_off(self, machines: Collection[str]) -> None:
-        """Forgets the rules and containers of these machines."""
+        """Takes all machines that lack power now, and forgets their rules and containers."""
         self._follow_journal()
+        self._router.off = set(machines)
         self._router.nodes = {name: node for name, node in self._router.nodes.items() if name not in machines}
         self._running = {id: each for id, each in self._running.items() if each.end.machine not in machines}
 
@@ -155,7 +163,7 @@ class SimulatedDataPath:
             self._follow_journal()
             if not isinstance(route, Route):
                 route, flow = self._router.route(source, to, loop.time()), None
-            if self._router.allows(route) if isinstance(route, Route) else route.refused:
+            if self._router.passes(route) if isinstance(route, Route) else route.refused:
                 flow = flow or Flow(self._faults, route.hops, "TCP")
                 flow.rules_changed()
                 if (handshake := flow.handshake(loop.time())) is not None:

@@ -21,9 +21,10 @@ from cluster._base.cluster_names import split
 from cluster._world.proc.network.ports import is_taken, local_port
 from nodes._network.datapath.http_faults import filters, rules_on
 from nodes._network.datapath.listeners import Listener, Listeners, listen, open_socket
-from nodes._network.datapath.relay import Readers, Relay, reset
+from nodes._network.datapath.relay import Readers, Relay
 from nodes._network.datapath.routing import End, NoRoute, Route, Router
 from nodes._network.datapath.shaping import BACK, FORTH, Flow, TrafficFaults
+from nodes._network.datapath.silence import Silence, reset
 from nodes._network.datapath.wire import Wire
 from nodes.proxy.table import ServiceAddress
 
@@ -69,6 +70,7 @@ class Streams:
         self._router = router
         self._faults = faults
         self._wire = wire or Wire(readers)
+        self.silence = Silence(self._wire.mute)
         self._waiting: dict[Attempt, None] = {}
         self._expected: dict[tuple[ServiceAddress, str], deque[Attempt]] = {}
         self.members: OrderedDict[tuple[str, int, str], str] = OrderedDict()
@@ -105,10 +107,11 @@ class Streams:
             self._retry(attempt)
 
     def poweroff(self, machine: str) -> None:
-        for relay, route in self.relays.items():
-            for direction, sender in ((FORTH, route.hops[0]), (BACK, route.hops[-1])):
-                if sender.machine == machine:
-                    relay.lose_power(direction)
+        for relay, route in list(self.relays.items()):
+            if any(hop.machine == machine for hop in route.hops):
+                senders = {FORTH: route.hops[0], BACK: route.hops[-1]}
+                lost = [direction for direction, sender in senders.items() if sender.machine == machine]
+                relay.lose_power(lost, partial(self._router.has_power, route))
 
     def expire(self) -> None:
         now = self._loop.time()
@@ -132,7 +135,7 @@ class Streams:
                 route = self._router.route(attempt.source, attempt.to, now)
             attempt.route = route
             attempt.flow = None if isinstance(route, Route) else attempt.flow
-        if not (self._router.allows(route) if isinstance(route, Route) else route.refused):
+        if not (self._router.passes(route) if isinstance(route, Route) else route.refused):
             return False
         if attempt.flow is None:
             attempt.flow = Flow(self._faults, route.links, "TCP", route if isinstance(route, Route) else None)
@@ -233,10 +236,12 @@ class Streams:
         client.setblocking(False)
         if member := split(route.hops[-1].machine)[0]:
             self._remember(client, attempt.to, member)
-        relay = Relay(self._readers, client, server, flow, attempt.handshake or 0.0, self._on_close)
+        relay = Relay(self._readers, self.silence, client, server, flow, attempt.handshake or 0.0, self._on_close)
         self.relays[relay] = route
         route.count_open(1)
         self._follow_rules(relay)
+        for machine in {hop.machine for hop in route.hops} & self._router.off:  # since the SYN has passed
+            self.poweroff(machine)
 
     def _remember(self, client: socket.socket, to: ServiceAddress, member: str) -> None:
         with suppress(OSError):  # the client has gone

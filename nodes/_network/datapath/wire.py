@@ -44,6 +44,9 @@ class Wire:
         """Raises OSError."""
         return self._channel_on_machine(route.seen_as.ip, (route.hops[-1].ip, local_port(route.port)), on_reply)
 
+    def mute(self, sock: socket.socket, is_mute: bool) -> None:
+        """Has all that a TCP socket sends get lost. On the machine's own network an ordinary account cannot do that."""
+
     def exposed_at(self, address: ServiceAddress, service: str) -> str:
         """Returns the address at which the programs of the machine reach this port of a Service, or "" for none."""
         return address.ip if address.ip.startswith("127.") else ""

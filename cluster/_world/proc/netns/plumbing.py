@@ -26,9 +26,13 @@ from cluster._world.proc.sandbox.namespaces import enter_user, map_ids
 
 ADMITTED = 1
 """The mark of a SYN that the data path has let pass, and sends to its own listener."""
+MUTED = 2
+"""The mark of a socket of the data path whose packets have no route."""
 NODE_PORTS = (30000, 32767)
 _LO, _ALL, _DETOUR = 1, "0.0.0.0/0", 100
 """The index of lo, every address, and the routing table that leads to the data path."""
+_NOWHERE = 101
+"""The routing table of muted sockets."""
 _NS_GET_USERNS, _SIOCETHTOOL = 0xB701, 0x8946
 _NO_IPV6 = {"net.ipv6.conf.default.disable_ipv6": "1"}
 _CHECK_SOURCES = {"net.ipv4.conf.all.rp_filter": "0", "net.ipv4.conf.default.rp_filter": "1"}
@@ -63,6 +67,8 @@ class Fabric:
             self._netlink.set_route(_ALL, _LO, table=_DETOUR, kind=TO_HERE)
             self._netlink.add_rule(PolicyRule(10, _DETOUR, came_in="lo", inverted=True))
             self._netlink.add_rule(PolicyRule(20, _DETOUR, mark=ADMITTED))
+            self._netlink.set_route(_ALL, table=_NOWHERE, kind=UNREACHABLE)
+            self._netlink.add_rule(PolicyRule(30, _NOWHERE, mark=MUTED))
 
     def node(self, ip: str) -> Node:
         """Returns the namespace that has this address, and makes it at the first call."""

@@ -100,6 +100,7 @@ class Interceptor:
         """By the pod's address, so the pods of a node that have `hostNetwork` share one."""
         self._announces = False
         self._unreached: set[str] = set()
+        self._off: set[str] = set()
         self._link = Link(selector, path, self._greeting)
 
     def add(
@@ -121,6 +122,13 @@ class Interceptor:
 
     def poweroff(self, machine: str) -> None:
         self._link.tell_and_wait({"op": "poweroff", "machine": machine})
+
+    def set_power(self, machine: str, *, is_on: bool) -> None:
+        self._off = self._off - {machine} if is_on else self._off | {machine}
+        self._link.tell(self._machines_off())
+
+    def _machines_off(self) -> Message:
+        return {"op": "off", "machines": sorted(self._off)}
 
     def close(self) -> None:
         """Closes only descriptors, so a forked child may call it."""
@@ -145,7 +153,8 @@ class Interceptor:
 
     def _greeting(self) -> list[Message]:
         pods = {"op": "pods", "pods": [asdict(origin) for origin in self._pods.values()]}
-        return [*([pods] if self._announces else []), *({"op": "unreached", "why": why} for why in self._unreached)]
+        unreached = ({"op": "unreached", "why": why} for why in self._unreached)
+        return [self._machines_off(), *([pods] if self._announces else []), *unreached]
 
     def _forget(self, listener: int) -> None:
         caller = self._callers.pop(listener)

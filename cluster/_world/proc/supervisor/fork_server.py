@@ -131,6 +131,7 @@ class ForkServer:
         verbs: dict[str, Callable[[Message], Any]] = {
             "spawn": self._spawn,
             "signal": self._signal,
+            "poweron": lambda message: self._interceptor.set_power(message["machine"], is_on=True),
             "crash-points": lambda _: {id: asdict(each) for id, each in self._containers.volumes.progress.items()},
             "container-faults": self._containers.faults.update,
             "shutdown": self._shutdown,
@@ -196,6 +197,8 @@ class ForkServer:
 
     def _poweroff(self, message: Message) -> None:
         """Answers when the volumes have lost what they lose."""
+        # The addresses of a machine that is forgotten may be another's next.
+        self._interceptor.set_power(message["machine"], is_on=message["forget"])
         self._interceptor.poweroff(message["machine"])
         self._containers.kill(message["machine"], forget=message["forget"])
         self._containers.empty_shared_memory(message["machine"])

@@ -72,6 +72,7 @@ class Supervisor:
         self._containers: dict[str, int] = {}
         self._by_pid: dict[int, HostRecord] = {}
         self._standing: set[str] = set()
+        self._off: set[str] = set()
         self.last_ends: dict[str, Message] = {}
         """For each host, {time, how} of its last process that ended by itself. It outlasts a restart."""
         self._early_exits: dict[int, Message] = {}
@@ -206,6 +207,9 @@ class Supervisor:
         await self._kill(record)
         if wipe:
             await self.wipe(name)
+        if record.machine in self._off:
+            self._off.remove(record.machine)
+            await self.fork.call("poweron", machine=record.machine)
         await self.boot(record)
         if record.failure:
             raise UsageError(record.failure, place=name, remedy=f"see {self.layout.log(name)}", status=1)
@@ -252,6 +256,7 @@ class Supervisor:
         """Kills every host of the machine and its containers, and returns what the `PowerCut` did to its volumes."""
         records = self.registry.on_machine(machine)
         self.event_log.add("poweroff", {"machine": machine})
+        self._off.add(machine)
         cutting = asyncio.ensure_future(self.fork.call("poweroff", machine=machine, forget=False, cut=cut or {}))
         await asyncio.gather(cutting, *(self.crash(r.name) for r in records))
         for record in records:

@@ -23,6 +23,7 @@ from cluster._base.address_plan import (
 )
 from cluster._base.addresses import API_PORT, on_users_machine
 from cluster._base.cluster_names import split
+from cluster._world.proc.netns.plumbing import MUTED
 from cluster._world.proc.network.sockets import SocketAddress
 from nodes._network.datapath.listeners import Listener
 from nodes._network.datapath.private.accounts import account_of
@@ -77,6 +78,10 @@ class PrivateWire(Wire):
         key = next(key for key in keys if key not in self.channels)
         self.channels[key] = RawChannel(self._fabric, self.channels, key, route, on_reply)
         return self.channels[key]
+
+    def mute(self, sock: socket.socket, is_mute: bool) -> None:
+        if sock.getsockopt(socket.IPPROTO_IP, socket.IP_TRANSPARENT):  # as only those in the fabric are
+            sock.setsockopt(socket.SOL_SOCKET, socket.SO_MARK, MUTED if is_mute else 0)
 
     def exposed_at(self, address: ServiceAddress, service: str) -> str:
         if not is_private(address.ip):

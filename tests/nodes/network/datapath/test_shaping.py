@@ -79,6 +79,20 @@ def test_with_the_way_back_cut_one_window_arrives_and_no_connection_opens():
     assert Flow(faults, (A, C), "TCP").handshake(0) is None
 
 
+@pytest.mark.parametrize(("healed", "arrives"), [(0.1, 0.2), (2, 3.0), (30, 51.0), (400, 444.6)])
+def test_what_a_cut_has_held_arrives_with_the_next_retransmission(healed, arrives):
+    faults = network(f.Partition(**ACROSS))
+    flow = Flow(faults, (A, C), "TCP")
+    stream = Stream(flow, FORTH)
+    stream.put(b"x")
+    assert stream.take(0) == []
+    faults.rules.heal()
+    flow.rules_changed()
+    stream.rules_changed(healed)
+    assert (stream.take(healed), stream.wake_at) == ([], pytest.approx(arrives))
+    assert stream.take(stream.wake_at) == [b"x"]
+
+
 @pytest.mark.parametrize(
     ("rule", "hops", "cut"),
     [
