@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 import cluster._kubernetes.api.core.kinds  # noqa: F401 - declares the pod's schema
+from cluster._kubernetes.api import views
 from cluster._kubernetes.api.core.sysctls import is_of_network
 from cluster._kubernetes.api.schema import REGISTRY, ListOf, Struct, Type
 from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
@@ -130,6 +131,17 @@ def _opens_host_port(value: object, spec: Object) -> bool:
     """Returns whether the port would need forwarding. With hostNetwork the container listens on the node's address
     itself."""
     return bool(value) and not spec.get("hostNetwork")
+
+
+def _shares_limited_memory(spec: Object) -> bool:
+    lasting = [*spec["containers"], *filter(views.is_sidecar, spec.get("initContainers") or ())]
+    in_memory = (each["name"] for each in spec["volumes"] if (each.get("emptyDir") or {}).get("medium") == "Memory")
+    for name in in_memory:
+        users = [each for each in lasting if any(mount["name"] == name for mount in each.get("volumeMounts") or ())]
+        limits = ((each.get("resources") or {}).get("limits") or () for each in users)
+        if len(users) > 1 and any("memory" in each for each in limits):
+            return True
+    return False
 
 
 def _root_of_own_network(spec: Object) -> bool:
@@ -271,9 +283,9 @@ GAPS = (
     Gap(
         "EmptyDirVolumeSource.medium",
         CONTAINER,
-        "there are no huge pages",
-        _other_than("Memory"),
-        "unless it is Memory",
+        "there are no huge pages, and the files of a volume in memory count towards no limit if containers share it",
+        lambda medium, spec: medium not in ("", "Memory") or (medium == "Memory" and _shares_limited_memory(spec)),
+        "for huge pages, and for a volume that a container with a memory limit shares with another",
     ),
     Gap("VolumeProjection.podCertificate VolumeProjection.clusterTrustBundle", BOTH, "no certificate file appears"),
     Gap(

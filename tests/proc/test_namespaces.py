@@ -181,6 +181,24 @@ def test_run_as_non_root(play, prints):
     play(scenario)
 
 
+def test_shared_memory_is_full_at_64_mib(prints):
+    script = "for n in 60 70; do head -c ${n}m /dev/zero >/dev/shm/f 2>/dev/null; echo $?; done"
+    assert prints(REAL, script).split() == ["0", "1"]
+
+
+@pytest.mark.parametrize(
+    ("folder", "reason"), [("/dev/shm", "OOMKilled"), ("/memory", "OOMKilled"), ("/tmp", "Completed")]
+)
+def test_files_in_memory_count_towards_the_limit(play, folder, reason):
+    async def scenario(bench):
+        script = f"head -c 40m /dev/zero >{folder}/f; sleep {0.2 if reason == 'Completed' else 1000}"
+        volume = {"volumes": (Volume("m", in_memory=True),), "mounts": (Mount("m", "/memory"),)}
+        ended, _ = await bench.run("writer", REAL, "sh", "-c", script, limits={"memory": 30 << 20}, **volume)
+        assert ended.reason == reason
+
+    play(scenario)
+
+
 def test_a_container_above_its_memory_limit_is_killed(play):
     async def scenario(bench):
         hog = "import sys, time; x = b'x' * (int(sys.argv[1]) << 20); time.sleep(float(sys.argv[2]))"

@@ -14,7 +14,7 @@ import os
 import re
 import signal
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, field, replace
 from functools import partial
@@ -51,7 +51,8 @@ from cluster._world.proc.supervisor.control_protocol import Message, SelectorCon
 from cluster._world.proc.supervisor.log_timestamps import LogTimestamps
 from cluster._world.proc.supervisor.os_process import descendants
 from cluster._world.proc.supervisor.strays import MARK, end_strays_of_container
-from cluster._world.proc.volumes.memory import empty
+from cluster._world.proc.volumes.memory import empty, files_of
+from cluster._world.proc.volumes.mounted import MountedVolume
 
 _HANDLED_SIGNALS = re.compile(rb"^Sig(?:Blk|Ign|Cgt):\s+(\w+)", re.MULTILINE)
 
@@ -156,7 +157,10 @@ class Containers:
         timestamps: LogTimestamps,
         interceptor: Interceptor | None = None,
         tracks_volumes: bool = False,
+        scratch: str = "",
     ) -> None:
+        """`scratch` is a folder for the server of every pod's /dev/shm. Without it that is a plain folder."""
+        self._scratch = scratch
         self._in_child = in_child
         self._timestamps = timestamps
         self._changed = changed
@@ -236,7 +240,7 @@ class Containers:
         try:
             self._launch(peer, message, self._with_volumes(start))
         except OSError:
-            self.volumes.detach(start.id, start.volumes)
+            self._detach(start.id, start.volumes)
             raise
         return None
 
@@ -245,10 +249,20 @@ class Containers:
         pod, name = start.names
         volumes = tuple(replace(each, pod=pod, container=name, machine=start.machine) for each in start.volumes)
         served = self.volumes.attach(start.id, volumes, has_namespaces=start.sandbox is not None)
-        if start.sandbox is None or not served:
+        if start.sandbox is None:
             return start
-        binds = tuple(replace(each, served=served.get(each.target)) for each in start.sandbox.binds)
-        return replace(start, volumes=volumes, sandbox=replace(start.sandbox, binds=binds))
+        binds = [replace(each, served=served.get(each.target)) for each in start.sandbox.binds]
+        at = next((at for at, each in enumerate(binds) if each.target == SHARED_MEMORY), None)
+        if at is not None and self._scratch:
+            shared = self.volumes.shared_memory(os.path.realpath(binds[at].source), self._scratch, pod, name)
+            binds[at] = replace(binds[at], served=shared)
+        in_memory = (each.served.tmpfs.volume for each in binds if each.served and each.served.tmpfs)
+        self._memory.files.begin(start.id, in_memory)
+        return replace(start, volumes=volumes, sandbox=replace(start.sandbox, binds=tuple(binds)))
+
+    def _detach(self, id: str, volumes: Iterable[MountedVolume]) -> None:
+        self.volumes.detach(id, volumes)
+        self._memory.files.end(id)
 
     def _launch(self, peer: SelectorConnection, message: Message, start: StartRequest) -> None:
         place = self._place(start)
@@ -325,7 +339,7 @@ class Containers:
         container = starting.container
         if error or container is None:
             starting.log.finish()
-            self.volumes.detach(start.id, start.volumes)
+            self._detach(start.id, start.volumes)
             if container is not None:
                 del self._by_pid[container.pid]
                 self.faults.ended(container)
@@ -511,7 +525,7 @@ class Containers:
         sandboxes = (each.sandbox for each in self._by_id.values() if each.machine == machine and each.sandbox)
         firsts = (next((b.source for b in each.binds if b.target == SHARED_MEMORY), "") for each in sandboxes)
         for folder in set(filter(None, firsts)):
-            empty(folder)
+            empty(files_of(folder))
 
     def reaped(self, pid: int, code: int, number: int, hosts: Collection[int] = ()) -> None:
         """Its leader has ended and its group is killed: report it to the machine's kubelet and to the supervisor.
@@ -525,7 +539,7 @@ class Containers:
             return
         self._set_limit(container, 0)
         self.faults.ended(container, out_of_memory=container.oom)
-        self.volumes.detach(container.id, container.request.volumes if container.request else ())
+        self._detach(container.id, container.request.volumes if container.request else ())
         for command in container.commands:
             kill_group(command)
         if container.mark:

@@ -70,7 +70,12 @@ class ForkServer:
         self._timestamps = LogTimestamps(self._selector)
         self._interceptor = Interceptor(self._selector, context.layout.network)
         self._containers = Containers(
-            self._in_child, self._report, self._timestamps, self._interceptor, context.tracks_volumes
+            self._in_child,
+            self._report,
+            self._timestamps,
+            self._interceptor,
+            context.tracks_volumes,
+            os.path.realpath(context.layout.root / "run" / "shared-memory"),
         )
         self._supervisor = SelectorConnection(self._selector, context.link, self._handle, self._on_supervisor_end)
 

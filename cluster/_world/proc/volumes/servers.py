@@ -21,7 +21,7 @@ from cluster._world.faults import POD, Rule, to_data
 from cluster._world.power import CrashProgress, FileLoss, PowerCut, Spared, VolumeLoss
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.sandbox.served import listen_in
-from cluster._world.proc.sandbox.spec import Served, Tmpfs
+from cluster._world.proc.sandbox.spec import SHARED_MEMORY_BYTES, Served, Tmpfs
 from cluster._world.proc.supervisor.control_protocol import Message, SelectorConnection
 from cluster._world.proc.supervisor.os_process import default_signals, set_process_name
 from cluster._world.proc.syscalls import close_all_but
@@ -153,6 +153,10 @@ class VolumeServers:
                 served[volume.target] = Served(self._memory_server(disk.scratch).folder, *asked, tmpfs)
             self._note_unreached(disk, [volume], self._rules)
         return served
+
+    def shared_memory(self, folder: str, scratch: str, pod: str, container: str) -> Served:
+        """Returns the way to the tmpfs that takes the place of a pod's folder for /dev/shm. Raises OSError."""
+        return Served(self._memory_server(scratch).folder, b".", pod, container, Tmpfs(folder, SHARED_MEMORY_BYTES))
 
     def detach(self, id: str, volumes: Iterable[MountedVolume]) -> None:
         for disk in filter(None, (self._disks.get(each.disk) for each in volumes)):
