@@ -157,6 +157,9 @@ class Timing:
     volumes_in_use_update: float = 0.0
     """The kubelet reports this often which disks it uses, and attaching and detaching wait for that. With 0 it reports
     each change at once."""
+    scheduler_idle_backoff: float = 0.0
+    """A scheduler that has nothing else to do ends a pod's back-off after this time. Kubernetes' own does so at once,
+    but its queueing hints ignore most changes of the cluster, and ours tries again at each. With 0 it never does."""
 
     def scaled(self, factor: float) -> Timing:
         """All intervals divided by `factor`, but not below what the machine's own speed allows."""
@@ -193,6 +196,7 @@ _KUBERNETES = Timing(
     simulated_stop=0.34,
     volume_poll=0.3,
     volumes_in_use_update=10.0,
+    scheduler_idle_backoff=0.1,
 )
 PROFILES: Mapping[str, Timing] = {"kubernetes": _KUBERNETES, "fast": Timing().scaled(_FAST)}
 MAX_MEMBERS, _MAX_WORKERS = 10, 5000

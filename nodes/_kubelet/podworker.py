@@ -119,7 +119,9 @@ class PodWorker:
         facts = self.facts.of(name)
         if facts.attempt != container.key.attempt:
             return
-        if facts.phase == "starting":  # before the start has returned
+        # For Kubernetes' kubelet the hook is a part of the start, during which it looks at nothing else of the pod.
+        waits_for_hook = self._timers is not None and facts.in_hook and facts.stop_by == NEVER
+        if facts.phase == "starting" or waits_for_hook:
             self._early[container.key] = container
         elif facts.phase == "running":
             self._set(name, container)
@@ -283,13 +285,14 @@ class PodWorker:
             )
             self.schedule_sync()
             return
-        if self._timers is not None:
+        has_hook = bool((container.get("lifecycle") or {}).get("postStart"))
+        if self._timers is not None and not (has_hook and started.state == "running"):
             await asyncio.sleep(self._timers.until_relist())
         self._set(name, started)
         early = self._early.pop(started.key, None)
         if early is not None and started.state == "running":
             self._set(name, early)
-        if (container.get("lifecycle") or {}).get("postStart") and self.facts.of(name).phase == "running":
+        if has_hook and self.facts.of(name).phase == "running":
             self.facts = self.facts.put(name, replace(self.facts.of(name), in_hook=True))
             self._hooks[name] = self._context.spawn(self._post_start(started.key, container))
         self.idling.follow_rules()  # they may have changed during the start
@@ -311,9 +314,15 @@ class PodWorker:
     async def _post_start(self, key: ContainerKey, container: Object) -> None:
         name, hook = key.name, container["lifecycle"]["postStart"]
         why = await run_hook(self._context, key, container, hook, (self.facts.ip, HOOK_TIMEOUT))
+        if self._timers is not None:
+            await asyncio.sleep(self._timers.until_relist())
         self.facts = self.facts.put(name, replace(self.facts.of(name), in_hook=False))
-        if why and self.facts.of(name).stop_by == NEVER:
+        has_failed = bool(why) and self.facts.of(name).stop_by == NEVER
+        if has_failed:
             self._context.emit(self.pod, "Warning", "FailedPostStartHook", f"PostStartHook failed: {why}")
+        if (ended := self._early.pop(key, None)) is not None:
+            self._set(name, ended)
+        elif has_failed:
             by = self._context.host.clock.monotonic() + grace_seconds(self.pod)
             self._order_stop(StopContainer(name, by, f"Container {name} failed its postStart hook"))
         self.schedule_sync()

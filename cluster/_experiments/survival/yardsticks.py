@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
 
 from cluster._base.config import PROFILES
 from cluster._experiments.survival.application import Ref, Workload, notices_hangs
 from cluster._experiments.survival.disks import disks_of
-from cluster._experiments.survival.faults import FAULTS, NEW_NODES
+from cluster._experiments.survival.faults import FAULTS
 from cluster._experiments.survival.harm import Yardstick, stretches
 from cluster._experiments.survival.observation import Observation
 from cluster._experiments.survival.setup import Setup
@@ -17,9 +16,6 @@ from cluster._experiments.survival.trials import Trial
 _TIMING = PROFILES["kubernetes"]
 UNTIL_NODE_IS_LOST = _TIMING.node_monitor_grace + _TIMING.node_monitor_period
 """The seconds until a node counts as lost, if it fails just after a heartbeat."""
-_UNTIL_SCHEDULED = NEW_NODES + 4.0
-"""The seconds until an evicted pod's successor has a node. When the nodes are back, the scheduler may be in the
-back-off after its third attempt."""
 _SAMPLING = 0.5
 """Kubernetes' timers count whole seconds, so simulated outages last a whole number of them and a little more. Requests
 sample that a little too long or too short. A limit half a second below the whole number is clear of that noise."""
@@ -39,8 +35,6 @@ def yardstick_for(setup: Setup, trial: Trial, seen: Observation, service: Ref) -
         luck = max(_luck_of_probes(setup, seen, workload) for workload in needed)
     elif trial.fault == "kill":
         luck = max(_luck_of_a_restart(setup, seen, workload) for workload in needed)
-    elif trial.fault == "upgrade" and not has_pods:
-        luck = _luck_of_scheduling(seen, needed)
     elif fault.replaces_pods:
         luck = max(_luck_of_disks(setup, seen, workload) for workload in needed)
     return Yardstick(within - min(_SAMPLING, within / 2), waits, fault.withholds, has_pods, max(0.0, luck))
@@ -61,14 +55,6 @@ def _has_pods(setup: Setup, trial: Trial, seen: Observation, service: Ref) -> bo
         return all(any(pod.is_serving(time) for pod in pods) for time in deletions)
     left = {pod.owner for pod in seen.pods if pod.is_serving(seen.since) and pod.node not in seen.nodes}
     return not left.isdisjoint(own) and left.issuperset(ref for ref in setup.needs[service] if ref not in own)
-
-
-def _luck_of_scheduling(seen: Observation, workloads: Sequence[Workload]) -> float:
-    """Returns how much longer the clients would have waited, had the first new pod got its node as late as it may."""
-    pods = [pod for pod in seen.pods if pod.owner in {workload.ref for workload in workloads}]
-    last_end = max((pod.ended for pod in pods if pod.ended <= seen.until), default=seen.until)
-    first_bound = min((pod.bound for pod in pods if pod.bound > seen.since), default=math.inf)
-    return _UNTIL_SCHEDULED - (first_bound - last_end)
 
 
 def _luck_of_a_restart(setup: Setup, seen: Observation, workload: Workload) -> float:

@@ -178,6 +178,7 @@ class LeaderSession:
             backoff_start=timing.scheduler_backoff_start,
             backoff_max=timing.scheduler_backoff_max,
             retry=timing.unschedulable_retry,
+            idle_backoff=timing.scheduler_idle_backoff,
         )
         self._deciding = TimeSlice(host.clock.monotonic)
         self._wake = asyncio.Event()

@@ -4,6 +4,7 @@ Times are the caller's, in seconds on one monotonic clock.
 
     active          by priority, then by when it came in
     backoff         failed a moment ago; 1, 2, 4 ... seconds, at most `backoff_max`
+                    one that fit nowhere is also tried after `idle_backoff`, if no pod is active and that is not 0
     unschedulable   fits nowhere; woken by `cluster_changed`, or after `retry` seconds at the latest
 """
 
@@ -32,9 +33,12 @@ class _Entry:
 
 
 class SchedulingQueue:
-    def __init__(self, *, backoff_start: float, backoff_max: float, retry: float) -> None:
+    def __init__(self, *, backoff_start: float, backoff_max: float, retry: float, idle_backoff: float = 0.0) -> None:
         self._backoff = Backoff(backoff_start, backoff_max)
         self._retry = retry
+        self._idle_backoff = idle_backoff
+        self._when_idle: list[tuple[float, int, float, _Entry]] = []
+        """Each has the time from which it may be tried, and the end of the back-off for which that holds."""
         self._entries: dict[str, _Entry] = {}
         self._active: list[tuple[int, float, int, _Entry]] = []
         self._held: list[tuple[float, int, _Entry]] = []
@@ -79,12 +83,25 @@ class SchedulingQueue:
     def pop(self, now: float) -> str | None:
         """The next pod to try, None if none is ready. It stays known until it is removed or has failed."""
         self._release(now)
+        entry = self._pop_active() or self._pop_early(now)
+        if entry is None:
+            return None
+        entry.state, entry.changes = "trying", self._changes
+        entry.attempts += 1
+        return entry.key
+
+    def _pop_active(self) -> _Entry | None:
         while self._active:
             _, _, _, entry = heappop(self._active)
             if entry.state == "active":
-                entry.state, entry.changes = "trying", self._changes
-                entry.attempts += 1
-                return entry.key
+                return entry
+        return None
+
+    def _pop_early(self, now: float) -> _Entry | None:
+        while self._when_idle and self._when_idle[0][0] <= now:
+            _, order, deadline, entry = heappop(self._when_idle)
+            if _is_due((deadline, order, entry)):
+                return entry
         return None
 
     def add_unschedulable(self, key: str, now: float) -> None:
@@ -94,7 +111,7 @@ class SchedulingQueue:
             return
         entry.failed_at = now
         if entry.changes != self._changes:
-            self._hold(entry, now)
+            self._wake(entry, now)
             return
         entry.state = "unschedulable"
         entry.deadline = now + self._retry
@@ -119,7 +136,7 @@ class SchedulingQueue:
         """When `pop` may first give something, if it gives nothing now."""
         while self._held and not _is_due(self._held[0]):
             heappop(self._held)
-        return self._held[0][0] if self._held else None
+        return min((queue[0][0] for queue in (self._held, self._when_idle) if queue), default=None)
 
     def _release(self, now: float) -> None:
         while self._held and self._held[0][0] <= now:
@@ -131,6 +148,8 @@ class SchedulingQueue:
     def _wake(self, entry: _Entry, now: float) -> None:
         self.unschedulable.pop(entry.key, None)
         self._hold(entry, now)
+        if self._idle_backoff and entry.state == "backoff":
+            heappush(self._when_idle, (entry.failed_at + self._idle_backoff, self._next(), entry.deadline, entry))
 
     def _hold(self, entry: _Entry, now: float) -> None:
         until = entry.failed_at + self._backoff.delay(entry.attempts)

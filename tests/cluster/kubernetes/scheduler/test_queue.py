@@ -52,6 +52,18 @@ def test_a_change_of_the_cluster_wakes_it_after_its_backoff() -> None:
     assert q.pop(30) == "a", "its backoff is long over"
 
 
+def test_an_idle_scheduler_ends_a_back_off_early_but_not_that_of_an_error() -> None:
+    queue = SchedulingQueue(backoff_start=5, backoff_max=10, retry=60, idle_backoff=0.1)
+    for key, fail in (("unfit", queue.add_unschedulable), ("refused", queue.add_backoff)):
+        queue.add(key, 9, 0)
+        fail(queue.pop(0), 0)
+    queue.cluster_changed(0)
+    assert (queue.pop(0), queue.next_deadline()) == (None, 0.1)
+    queue.add("new", 0, 1)
+    assert [queue.pop(1) for _ in range(3)] == ["new", "unfit", None]
+    assert [queue.pop(5) for _ in range(2)] == ["refused", None]
+
+
 def test_a_change_while_it_is_tried_is_not_missed() -> None:
     q = queue()
     q.add("a", 0, 0)
