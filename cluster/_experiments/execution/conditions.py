@@ -47,6 +47,7 @@ from cluster._kubernetes.api.meta import (
 )
 from cluster._kubernetes.api.pod_selectors import parse_pods
 from cluster._kubernetes.api.selectors import from_label_selector
+from cluster._kubernetes.api.views import node_zone
 
 Object = Mapping[str, Any]
 ConditionValue = bool | float | str | None
@@ -391,13 +392,19 @@ class ConditionEvaluator:
             seen = [pod for pod in seen if node in ("", _spec(pod).get("nodeName")) and not deleting(pod)]
             self.unready[c.text] = unready(seen, self.observer.objects)
             return not self.unready[c.text] if seen else None
-        return await self._count_printing(c, c.query, pods) if c.query else float(POD_COUNTS[c.predicate](pods))
+        return await self._count_printing(c, c.query, pods) if c.query else float(self._pod_count(c.predicate)(pods))
+
+    def _pod_count(self, predicate: str) -> Callable[[Sequence[Object]], int]:
+        if predicate != "zones":
+            return POD_COUNTS[predicate]
+        zones = {name_of(node): node_zone(node) for node in self.observer.objects("Node")}
+        return lambda pods: len({zones.get(_spec(pod).get("nodeName", ""), "") for pod in pods} - {""})
 
     async def _count_printing(self, c: Condition, query: PodQuery, pods: Sequence[Object]) -> float | None:
         """Counts the pods that print the line. Returns None if those without an answer could change the comparison."""
         if (answers := await self._ask(c, query, pods)) is None:
             return None
-        count = POD_COUNTS[c.predicate]
+        count = self._pod_count(c.predicate)
         least = count([each.pod for each in answers if each.prints])
         most = count([each.pod for each in answers if each.prints is not False])
         outcomes = {COMPARE[c.operator](possible, c.value) for possible in range(least, most + 1)}

@@ -98,6 +98,7 @@ SUBJECTS: Mapping[str, Subject] = {
             "terminating": _count("those with a deletionTimestamp", "pods app=nginx terminating = 1"),
             "restarts": _count("the restarts of all their containers", "pods app=nginx restarts >= 1"),
             "nodes": _count("on how many different nodes they are", "pods app=nginx nodes >= 2"),
+            "zones": _count("in how many different zones they are", "pods app=nginx zones >= 2"),
             "are Ready": Predicate(
                 "each that the run has seen is Ready or has succeeded, or its workload has all its replicas Ready",
                 "",

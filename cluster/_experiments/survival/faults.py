@@ -10,6 +10,7 @@ from cluster._base.config import PROFILES
 from cluster._base.units import format_duration
 from cluster._experiments.survival.application import Ref, Workload, patience, pre_stop_sleep
 from cluster._experiments.survival.options import STARTUP
+from cluster._experiments.survival.placement import drifts_in_rollouts, exclusive_keys
 from cluster._experiments.survival.setup import LAG, Setup
 from cluster._kubernetes.api import views
 
@@ -25,6 +26,7 @@ NEW_NODES = 5.0
 _BRIEF = 5.0
 _MARGIN = 8.0
 _MOST_SAMPLED = 12
+_MOST_ROLLOUTS, _MOST_REAL_ROLLOUTS = 12, 4
 _LONGEST_REAL_DELAY = 60
 _LONGEST = 900.0
 """No wait is longer, whatever the manifests say."""
@@ -188,12 +190,16 @@ def _delete(course: Course) -> list[Entry]:
     return [course.lag(), course.each("delete"), *course.replaced(), "heal"]
 
 
+def _restart(workload: Workload, stamp: str) -> Entry:
+    kind, where, name = workload.ref
+    template = {"metadata": {"annotations": {"capstan.io/rollout": stamp}}}
+    return {
+        "patch": {"object": f"{kind.lower()}/{name}", "namespace": where, "patch": {"spec": {"template": template}}}
+    }
+
+
 def _rollout(course: Course) -> list[Entry]:
-    template = {"metadata": {"annotations": {"capstan.io/rollout": course.setup.options.stamp}}}
-    patches: list[Entry] = [
-        {"patch": {"object": f"{kind.lower()}/{name}", "namespace": where, "patch": {"spec": {"template": template}}}}
-        for kind, where, name in (workload.ref for workload in course.workloads)
-    ]
+    patches = [_restart(workload, course.setup.options.stamp) for workload in course.workloads]
     rounds = max(map(course.pods_of, course.workloads))
     return [course.lag(), course.together(patches), *course.replaced(rounds), "heal"]
 
@@ -232,15 +238,36 @@ def _is_ready_blindly(workload: Workload) -> bool:
     return has_successors and not workload.probes("readinessProbe") and not workload.probes("startupProbe")
 
 
-def _lose(action: str, role: str) -> Callable[[Course], list[Entry]]:
+def _roll_until_together(course: Course, places: str) -> list[Entry]:
+    """Returns rollouts that go on until the pods have only one of these places, as they may have in production.
+
+    Other workloads get the places of their first start from a rollout too, or may not get through one."""
+    setup = course.setup
+    series: list[Entry] = []
+    for workload in filter(drifts_in_rollouts, () if setup.is_running else course.workloads):
+        if not workload.has_claims and not exclusive_keys(workload) and setup.room_of(workload.ref) is None:
+            series.append({"sequence": _rollouts_while_apart(course, workload, places)})
+    return [course.together(series), course.answering()] if series else []
+
+
+def _rollouts_while_apart(course: Course, workload: Workload, places: str) -> list[Entry]:
+    limit = 20.0 + workload.replicas * (course.start_time([workload]) + course.grace())
+    done = course.all_hold([is_ready(workload), f"pods {workload.pods} terminating = 0"], limit)
+    if_apart = {"when": f"pods {workload.pods} {places} > 1", "within": "100ms", "mayMiss": True}
+    most = _MOST_REAL_ROLLOUTS if course.setup.is_real else _MOST_ROLLOUTS
+    return [{"sequence": [_restart(workload, f"before-{number}"), done], **if_apart} for number in range(most)]
+
+
+def _lose(action: str, role: str, places: str) -> Callable[[Course], list[Entry]]:
     def entries(course: Course) -> list[Entry]:
         timing = course.timing
         noticed = course.all_hold(["nodes notready >= 1"], 2 * timing.node_monitor_grace + 10.0)
         replaced = course.toleration() + 2 * timing.eviction_interval
         lost = {action: f"{role}:{course.workloads[0].pods}"}
+        first = [*_roll_until_together(course, places), lost, noticed]
         if any(map(_is_ready_blindly, course.setup.workloads)):  # its new pods can fail requests long after it answers
-            return [lost, noticed, course.wait(replaced + course.timeout), course.answering(), "heal"]
-        return [lost, noticed, course.wait(course.timeout), course.answering(replaced), "heal"]
+            return [*first, course.wait(replaced + course.timeout), course.answering(), "heal"]
+        return [*first, course.wait(course.timeout), course.answering(replaced), "heal"]
 
     return entries
 
@@ -382,10 +409,20 @@ FAULTS: Mapping[str, Fault] = {
         progress="drain",
     ),
     "power": Fault(
-        "a node loses power", "a node of {} loses power", "nodes", _lose("poweroff", "node-of"), is_slow=True, rate=2.0
+        "a node loses power",
+        "a node of {} loses power",
+        "nodes",
+        _lose("poweroff", "node-of", "nodes"),
+        is_slow=True,
+        rate=2.0,
     ),
     "zone": Fault(
-        "a zone is cut off", "a zone of {} is cut off", "zones", _lose("isolate", "zone-of"), is_slow=True, rate=2.0
+        "a zone is cut off",
+        "a zone of {} is cut off",
+        "zones",
+        _lose("isolate", "zone-of", "zones"),
+        is_slow=True,
+        rate=2.0,
     ),
     "slow": Fault(
         "a dependency is slow", "calls to {} are slow", "layers", _slow, _is_called, _NO_CALLS, withholds=True

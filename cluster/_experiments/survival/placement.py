@@ -13,6 +13,7 @@ HOSTNAME, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
 ZONE_KEYS = (ZONE, "failure-domain.beta.kubernetes.io/zone")
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
+REVISION = "pod-template-hash"
 
 
 class Demand(NamedTuple):
@@ -65,6 +66,20 @@ def is_free_to_move(workload: Workload) -> bool:
     is_hard = any(rule["whenUnsatisfiable"] == "DoNotSchedule" for rule in pod.get("topologySpreadConstraints") or ())
     is_tied = any(pod.get(field) for field in ("nodeName", "nodeSelector", "affinity"))
     return not (is_hard or is_tied or workload.has_claims or exclusive_keys(workload))
+
+
+def counts_old_pods(rule: Object, workload: Workload) -> bool:
+    """Returns whether a rule that keeps a Deployment's pods apart also counts those that a rollout is about to end."""
+    is_own = workload.ref.kind == "Deployment" and selects(rule.get("labelSelector"), workload)
+    return is_own and REVISION not in (rule.get("matchLabelKeys") or ())
+
+
+def drifts_in_rollouts(workload: Workload) -> bool:
+    """Returns whether a rollout can leave its pods closer together than their first start does."""
+    rolling = (workload.spec.get("strategy") or {}).get("rollingUpdate") or {}
+    surges = rolling.get("maxSurge", 0) not in (0, "0%") and not workload.spec.get("paused")
+    rules = (*(workload.pod.get("topologySpreadConstraints") or ()), *pod_terms(workload.pod, "podAntiAffinity"))
+    return surges and workload.replicas > 1 and any(counts_old_pods(rule, workload) for rule in rules)
 
 
 def exclusive_keys(workload: Workload) -> set[str]:

@@ -38,12 +38,25 @@ class _Together(Kind):
             sentence = f"All pods of {it.title} run {self.where}, because no other has the labels that they ask for."
             return Account(sentence, it.ref, it.workload.pod_path)
         ties = _ties(it.workload.pod, self.keys)
+        if not ties and placement.drifts_in_rollouts(it.workload):
+            return self._account_of_drift(it)
         if not ties:
             sentence = f"All pods of {it.title} ran {self.where}, because nothing requires them to stay apart."
             return Account(sentence, it.ref, it.workload.pod_path, grounds.cluster_assumed(it.setup, grounds.ZONES))
         field = next(iter(ties))
         sentence = f"All pods of {it.title} run {self.where}, because its {field.rpartition('.')[2]} ties them there."
         return Account(sentence, it.ref, f"{it.workload.pod_path}.{field}")
+
+    def _account_of_drift(self, it: Subject) -> Account:
+        constraints = it.workload.pod.get("topologySpreadConstraints") or ()
+        is_of_spread = any(placement.counts_old_pods(rule, it.workload) for rule in constraints)
+        field = "topologySpreadConstraints" if is_of_spread else "affinity.podAntiAffinity"
+        sentence = (
+            f"All pods of {it.title} ran {self.where}. Its rules for keeping them apart lack matchLabelKeys, so in a "
+            "rollout they count the old pods too, and let the new ones end up together."
+        )
+        assumes = grounds.cluster_assumed(it.setup, grounds.ZONES)
+        return Account(sentence, it.ref, f"{it.workload.pod_path}.{field}", assumes)
 
     def mend(self, it: Subject) -> Mend:
         if self._has_one_place(it):

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import Any
 
 from cluster._experiments.survival.application import Ref
 from cluster._experiments.survival.nature import nature_of
-from cluster._experiments.survival.placement import HOSTNAME, ZONE
+from cluster._experiments.survival.placement import HOSTNAME, REVISION, ZONE, counts_old_pods
 from cluster._experiments.survival.setup import Setup
 from cluster._kubernetes.api.meta import Object
 
@@ -89,14 +90,21 @@ class Subject:
         return self.pod_patch({where: [{"name": container["name"], **fields}]})
 
     def spread(self) -> Object:
-        """Returns the fields of a pod that keep the replicas apart, except those that it has.
+        """Returns the fields of a pod that keep the replicas apart, also through rollouts, except those that it has.
 
-        They are soft, so that they never keep a pod from starting."""
+        New constraints are soft, so that they never keep a pod from starting."""
         rule = {"maxSkew": 1, "whenUnsatisfiable": "ScheduleAnyway", "labelSelector": self.workload.selector}
         if self.ref.kind == "Deployment":
             # Otherwise the pods of the old revision count, and a rollout can leave all new ones in one zone.
-            rule["matchLabelKeys"] = ["pod-template-hash"]
-        stated = {given["topologyKey"] for given in self.workload.pod.get("topologySpreadConstraints") or ()}
+            rule["matchLabelKeys"] = [REVISION]
+        given = self.workload.pod.get("topologySpreadConstraints") or ()
+        stated = Counter(each["topologyKey"] for each in given)
         keys = (ZONE, HOSTNAME) if len(self.setup.stage.zones) > 1 else (HOSTNAME,)
-        rules = [{"topologyKey": key, **rule} for key in keys if key not in stated]
+        rules = [
+            {"topologyKey": each["topologyKey"], "matchLabelKeys": [*(each.get("matchLabelKeys") or ()), REVISION]}
+            for each in given
+            # A patch names a constraint by its topologyKey.
+            if counts_old_pods(each, self.workload) and stated[each["topologyKey"]] == 1
+        ]
+        rules += [{"topologyKey": key, **rule} for key in keys if key not in stated]
         return {"topologySpreadConstraints": rules} if rules else {}

@@ -83,6 +83,15 @@ def test_a_patch_that_does_not_help_is_reported_so(tmp_path):
     assert "patch helped" not in wording.headline(survival)
 
 
+def test_a_spread_that_counts_old_pods_is_tried_after_rollouts_and_mended(tmp_path):
+    rule = {"topologyKey": "topology.kubernetes.io/zone", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}
+    pod = {"topologySpreadConstraints": [rule | {"labelSelector": {"matchLabels": {"app": "web"}}}]}
+    survival = survive(application(deployment(container=CAREFUL, pod=pod), service()), tmp_path, "zone", zones=2)
+    (finding,) = survival.flaws
+    assert survival.table["zone"]["web"].harm.outcome == "down"
+    assert (finding.field, finding.proof.helped) == ("spec.template.spec.topologySpreadConstraints", True)
+
+
 def test_a_cause_that_another_hides_is_found_and_both_patches_are_proved(tmp_path):
     hasty = deployment(container=HASTY, strategy={"rollingUpdate": {"maxUnavailable": "100%"}})
     survival = survive(application(hasty, service()), tmp_path, "rollout")

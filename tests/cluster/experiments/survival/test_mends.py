@@ -32,6 +32,8 @@ IN_ZONE = {"key": ZONE, "operator": "In", "values": ["a"]}
 ON_ARM = {"key": "kubernetes.io/arch", "operator": "In", "values": ["arm64"]}
 LIVE = {"livenessProbe": {"httpGet": {"path": "/live", "port": 80}}}
 CONNECTS = {"readinessProbe": {"tcpSocket": {"port": 80}}}
+OVER_ZONES = {"topologyKey": ZONE, "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}
+OVER_ZONES["labelSelector"] = {"matchLabels": {"app": "web"}}
 RECREATE = {"type": "Recreate"}
 EAGER = {"rollingUpdate": {"maxUnavailable": "100%"}}
 MYSQL = {"image": "mysql:8"}
@@ -76,6 +78,7 @@ PATCHED = [
     ("one-replica", [deployment(), autoscaler()]),
     ("one-node", [deployment(pod={"nodeName": "a", "nodeSelector": {HOSTNAME: "a"}})]),
     ("one-zone", [deployment(pod={"affinity": {"nodeAffinity": required([IN_ZONE])}})]),
+    ("one-zone", [deployment(pod={"topologySpreadConstraints": [OVER_ZONES]})]),
     ("attached-volume", [deployment(replicas=1, container=MOUNTING, pod=WITH_CLAIM), claim()]),
     ("no-readiness-probe", [deployment(container=LIVE)]),
     ("shallow-probe", [deployment(container=LIVE | CONNECTS)]),
