@@ -72,6 +72,7 @@ class PodTimers:
         self._has_begun = False
         self._sync: asyncio.TimerHandle | None = None
         self._tickers: dict[tuple[str, str], Ticker] = {}
+        self._awake_at: dict[str, float] = {}
 
     async def prepare_start(self) -> None:
         """Await it before each start of a container. A pod may have waited long for its volumes before the first."""
@@ -84,6 +85,14 @@ class PodTimers:
 
     def until_stopped(self) -> float:
         return self._runtime_times.simulated_stop
+
+    def fall_asleep(self, container: str, seconds: float) -> None:
+        """Kubernetes' kubelet sits out a hook of the kind `sleep`, even if the container ends meanwhile."""
+        self._awake_at[container] = self._clock.monotonic() + seconds
+
+    def until_awake(self, container: str) -> float:
+        left = self._awake_at.get(container, -math.inf) - self._clock.monotonic()
+        return left if left > _EARLY else 0.0
 
     def until_relist(self) -> float:
         now = self._clock.monotonic()

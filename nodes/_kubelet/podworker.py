@@ -119,9 +119,9 @@ class PodWorker:
         facts = self.facts.of(name)
         if facts.attempt != container.key.attempt:
             return
-        # For Kubernetes' kubelet the hook is a part of the start, during which it looks at nothing else of the pod.
-        waits_for_hook = self._timers is not None and facts.in_hook and facts.stop_by == NEVER
-        if facts.phase == "starting" or waits_for_hook:
+        if self._timers is not None and (asleep := self._timers.until_awake(name)):
+            asyncio.get_running_loop().call_later(asleep, self.on_container_exit, container)
+        elif facts.phase == "starting":  # before the start has returned
             self._early[container.key] = container
         elif facts.phase == "running":
             self._set(name, container)
@@ -313,19 +313,20 @@ class PodWorker:
 
     async def _post_start(self, key: ContainerKey, container: Object) -> None:
         name, hook = key.name, container["lifecycle"]["postStart"]
+        self._note_sleep(name, hook, HOOK_TIMEOUT)
         why = await run_hook(self._context, key, container, hook, (self.facts.ip, HOOK_TIMEOUT))
-        if self._timers is not None:
-            await asyncio.sleep(self._timers.until_relist())
-        self.facts = self.facts.put(name, replace(self.facts.of(name), in_hook=False))
-        has_failed = bool(why) and self.facts.of(name).stop_by == NEVER
-        if has_failed:
+        if why and self.facts.of(name).stop_by == NEVER:
             self._context.emit(self.pod, "Warning", "FailedPostStartHook", f"PostStartHook failed: {why}")
-        if (ended := self._early.pop(key, None)) is not None:
-            self._set(name, ended)
-        elif has_failed:
             by = self._context.host.clock.monotonic() + grace_seconds(self.pod)
             self._order_stop(StopContainer(name, by, f"Container {name} failed its postStart hook"))
+        elif self._timers is not None:
+            await asyncio.sleep(self._timers.until_relist())
+        self.facts = self.facts.put(name, replace(self.facts.of(name), in_hook=False))
         self.schedule_sync()
+
+    def _note_sleep(self, name: str, hook: Object, longest: float) -> None:
+        if self._timers is not None:
+            self._timers.fall_asleep(name, min(float((hook.get("sleep") or {}).get("seconds") or 0), longest))
 
     def _set(self, name: str, container: Container) -> None:
         """The runtime's state of the newest incarnation."""
@@ -347,6 +348,8 @@ class PodWorker:
         self.facts = self.facts.put(stop.container, replace(facts, stop_by=stop.by))
         if self._stopper.stop(stop.container, facts.attempt):
             self._context.emit(self.pod, "Normal", "Killing", stop.message)
+            hook = ((self.container(stop.container) or {}).get("lifecycle") or {}).get("preStop") or {}
+            self._note_sleep(stop.container, hook, stop.by - self._context.host.clock.monotonic())
 
     async def _finish(self, finish: Finish) -> None:
         """No container runs: free everything, then delete the pod in the apiserver."""

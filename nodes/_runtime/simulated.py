@@ -9,6 +9,7 @@ ended by itself survives both, or a Job that has succeeded would run again.
 from __future__ import annotations
 
 import asyncio
+import signal
 from collections.abc import AsyncIterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -226,14 +227,22 @@ class SimulatedRuntime:
 
     async def execute(self, key: ContainerKey, argv: tuple[str, ...], timeout: float) -> ExecResult:
         record = self._awake(key)
-        return await self._carry_out(record.program.execute(argv, record.env, self._host.clock.now()), timeout)
+        return await self._carry_out(record, record.program.execute(argv, record.env, self._host.clock.now()), timeout)
 
-    async def _carry_out(self, answer: ExecAnswer, timeout: float) -> ExecResult:
+    async def _carry_out(self, record: _Record, answer: ExecAnswer, timeout: float) -> ExecResult:
         if answer.seconds:
-            await asyncio.sleep(min(answer.seconds, timeout))
+            if await self._ends_within(record, min(answer.seconds, timeout)):
+                return ExecResult(b"", b"", 128 + signal.SIGKILL)
             if answer.seconds > timeout:
                 raise RuntimeFailure("DeadlineExceeded", f"no end within {timeout:g} s")
         return ExecResult(answer.stdout.encode(), answer.stderr.encode(), answer.exit_code)
+
+    async def _ends_within(self, record: _Record, seconds: float) -> bool:
+        loop = asyncio.get_running_loop()
+        end = loop.time() + seconds
+        while record.ended is None and await self._is_woken(record, end - loop.time()):
+            pass
+        return record.ended is not None
 
     async def session(self, key: ContainerKey, argv: tuple[str, ...], *, stdin: bool, tty: bool) -> Session:
         return CannedSession(await self.execute(key, argv, LONGEST_ANSWER))
@@ -247,12 +256,14 @@ class SimulatedRuntime:
         record = self._records.get(key)
         if record is None or record.ended is not None:
             return ProbeResult(False, "the container does not run")
-        if (needed := record.program.manifest.start_seconds) and self._host.clock.now() < record.started_at + needed:
+        manifest = record.program.manifest
+        needed = manifest.start_seconds
+        if needed and self._host.clock.now() < record.started_at + needed and not manifest.is_post_start(action):
             return ProbeResult(False, f"the program is still starting, which takes {needed:g} s")
         if "exec" in action:
             try:
                 command = tuple(action["exec"].get("command") or ())
-                done = await self._carry_out(self._awake(key).program.probe(command), timeout)
+                done = await self._carry_out(record, self._awake(key).program.probe(command), timeout)
             except RuntimeFailure as failure:
                 return ProbeResult(False, failure.message)
             return ProbeResult(done.exit_code == 0, (done.stdout + done.stderr).decode(errors="replace"))
@@ -456,13 +467,17 @@ class SimulatedRuntime:
 
     async def _next_line(self, record: _Record) -> None:
         """Wait until the container may have written more, or has ended."""
+        await self._is_woken(record, record.log.wait if record.log else record.run.log_every or None)
+
+    async def _is_woken(self, record: _Record, within: float | None) -> bool:
         waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         record.waiters.append(waiter)
-        every = record.log.wait if record.log else record.run.log_every or None
         try:
-            await asyncio.wait_for(waiter, every)
+            await asyncio.wait_for(waiter, within)
         except TimeoutError:
-            record.waiters.remove(waiter)
+            record.waiters = [each for each in record.waiters if each is not waiter]
+            return False
+        return True
 
     def _wake(self, record: _Record) -> None:
         for waiter in record.waiters:

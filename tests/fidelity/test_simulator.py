@@ -6,14 +6,18 @@ from tests.fidelity import cells, ours
 from tests.fidelity.applications import draw
 
 
-def compared(seed, count, faults):
-    applications = draw(seed, count)
+def compared(seed, applications, faults):
     real = cells.load(cells.file_of(cells.RELEASE, seed), applications)
     return cells.compare(ours.simulated(applications, faults), real)
 
 
 @pytest.mark.parametrize("fault", ["kill", "delete"])
 def test_a_few_applications_have_the_class_and_the_duration_of_kubernetes(fault):
-    comparisons = compared(1, 8, [fault])
+    comparisons = compared(1, draw(1, 8), [fault])
     assert len(comparisons) == 8
     assert [str(each) for each in comparisons if not each.has_duration] == []
+
+
+def test_a_program_that_crashes_during_its_post_start_hook_is_down_as_on_kubernetes():
+    (comparison,) = compared(2, draw(2, 19)[18:], ["delete"])
+    assert (comparison.ours.outcome, comparison.has_duration) == ("down", True)

@@ -75,6 +75,11 @@ class Manifest:
         given = self.variables.get(START_SECONDS, "")
         return float(given) if re.fullmatch(r"[0-9]{1,9}(\.[0-9]{1,9})?", given) else 0.0
 
+    def is_post_start(self, action: Object) -> bool:
+        """Returns whether the action is the command of its postStart hook, which runs while the program starts."""
+        command = tuple((action.get("exec") or {}).get("command") or ())
+        return bool(command) and any(each.field == "postStart" and each.command == command for each in self.handlers)
+
 
 def manifest_of(spec: Object, container: Object, of_job: bool, env: Mapping[str, str] | None = None) -> Manifest:
     """Reads one container of a pod's spec. `env` is its environment. Without it, a variable is unknown if its value

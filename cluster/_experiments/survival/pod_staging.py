@@ -22,7 +22,6 @@ _FOR_OTHER_CONTROLLERS = {
 }
 """The fields that wait for a program of the user's cluster, each with what it means to leave the field out."""
 _LEADING_SLEEP = re.compile(r"(\S*sh -\w*c )?\s*\S*sleep (?P<seconds>\d{1,4})\b")
-_USUAL_GRACE = 30
 _OF_EVERY_NODE = ("kubernetes.io/os", "kubernetes.io/arch")
 
 
@@ -30,9 +29,9 @@ def _let_commands_succeed(pod: Object) -> None:
     """The simulator knows only a small shell, in which a command that is meant for a real image could fail."""
     for container in (*pod["containers"], *(pod.get("initContainers") or ())):
         hooks = container.get("lifecycle") or {}
-        if seconds := hook_sleep(hooks.pop("postStart", None) or {}):
-            longest = pod.get("terminationGracePeriodSeconds", _USUAL_GRACE)  # Kubernetes refuses a longer sleep
-            hooks["postStart"] = {"sleep": {"seconds": min(seconds, longest)}}
+        hook = hooks.pop("postStart", None) or {}
+        if seconds := hook_sleep(hook):
+            hooks["postStart"] = hook if hook.get("sleep") else {"exec": {"command": ["sleep", str(seconds)]}}
         for kind in ("startupProbe", "readinessProbe", "livenessProbe"):
             if (container.get(kind) or {}).get("exec"):
                 container[kind]["exec"] = {"command": ["true"]}

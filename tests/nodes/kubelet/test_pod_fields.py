@@ -14,6 +14,8 @@ from tests.nodes.kubelet.fakes import pod
 
 MANUAL = Path(__file__).resolve().parents[3] / "docs/reference/pod-fields.md"
 
+IN_MEMORY = [{"name": "v", "emptyDir": {"medium": "Memory"}}]
+
 
 def names(table):
     return {f"{struct}.{name}" for struct, text in table.items() for name in text.split()}
@@ -125,7 +127,7 @@ def test_defaults_and_what_admission_adds_are_no_reason_to_warn(runtime):
         ({}, {"hostUsers": False}, "hostUsers", "process"),
         ({}, {"hostPID": True}, "hostPID", "container"),
         ({"volumeMounts": [{"name": "v", "mountPath": "/v"}]}, {}, "containers[0].volumeMounts", "process"),
-        ({}, {"volumes": [{"emptyDir": {"medium": "Memory"}}]}, "volumes[0].emptyDir.medium", "process"),
+        ({}, {"volumes": IN_MEMORY}, "volumes[0].emptyDir.medium", "process"),
         ({}, {"volumes": [{"emptyDir": {"medium": "HugePages"}}]}, "volumes[0].emptyDir.medium", "container process"),
         ({}, {"securityContext": {"sysctls": [{"name": "kernel.sem"}]}}, "securityContext.sysctls", "process"),
         ({}, {"dnsPolicy": "None", "dnsConfig": {"nameservers": ["127.0.0.9"]}}, "", ""),
@@ -136,6 +138,14 @@ def test_what_is_named(container, spec, path, runtimes):
     for runtime in ("container", "process", "simulated"):
         expected = [f"spec.{path}"] if runtime in runtimes else []
         assert list(not_applied(pod({"name": "c", **container}, **spec), runtime)) == expected
+
+
+@pytest.mark.parametrize(("limits", "is_named"), [({"memory": "64Mi"}, True), ({}, False)])
+def test_a_shared_volume_in_memory_is_named_if_a_limit_misses_its_files(limits, is_named):
+    mounting = {"volumeMounts": [{"name": "v", "mountPath": "/v"}]}
+    shared = pod({"name": "c", "resources": {"limits": limits}, **mounting}, volumes=IN_MEMORY)
+    shared["spec"]["containers"].append({"name": "other", **mounting})
+    assert ("spec.volumes[0].emptyDir.medium" in not_applied(shared, "container")) is is_named
 
 
 NET_ADMIN = {"capabilities": {"add": ["NET_ADMIN", "CAP_NET_RAW"]}}

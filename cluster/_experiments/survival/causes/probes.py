@@ -73,7 +73,8 @@ def _failed_at_a_new_pod(case: Case) -> bool:
             explained |= set(case.failures_between(pod.deleted - 0.1, pod.deleted + LAG + SLACK))
     for pod in case.pods:
         joined = pod.ready_since + LAG
-        if pod.born >= case.seen.since and set(case.failures_between(joined + 0.2, joined + 2.0)) - explained:
+        first = pod.ready_since if case.fault.is_slow else joined + 0.2  # those faults do not delay the proxies
+        if pod.born >= case.seen.since and set(case.failures_between(first, joined + 2.0)) - explained:
             return True
     return False
 

@@ -501,8 +501,9 @@ Volume
   storageos                      StorageOSVolumeSource  A StorageOS volume. Not supported by this cluster.
 EmptyDirVolumeSource
   medium                         text                  Memory keeps the files in memory instead of on disk. Has no
-                                                       effect with the runtime `container` unless it is Memory. Has no
-                                                       effect with the runtime `process`.
+                                                       effect with the runtime `container` for huge pages, and for a
+                                                       volume that a container with a memory limit shares with another.
+                                                       Has no effect with the runtime `process`.
   sizeLimit                      signed-quantity       The most that the directory may hold.
   mode                           int32(0..1023)        Permissions of the directory, by default 0777.
 HostPathVolumeSource

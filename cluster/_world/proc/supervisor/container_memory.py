@@ -32,7 +32,7 @@ C = TypeVar("C", bound=Limited)
 
 
 class FileCharges:
-    """Knows the bytes that each container has put into file systems in memory. Nothing tells who has written a file,
+    """Knows the bytes that each container has put into file systems in memory. The writer of a file is unknown,
     so a tmpfs counts only for a container that has had it to itself since its start."""
 
     def __init__(self) -> None:

@@ -113,8 +113,8 @@ def test_a_client_on_a_machine_that_is_off_sees_nothing():
 
 
 def test_a_server_on_a_machine_that_is_off_does_not_answer():
-    run, _ = play("wait: 1s, {poweroff: worker-1, for: 1s}", seconds=2)
-    assert seen(run, run.strikes[0].since + 0.01, run.strikes[0].until).keys() == {"connection reset"}
+    run, _ = play("wait: 1s, {poweroff: worker-1, for: 1500ms}", seconds=3)
+    assert seen(run, run.strikes[0].since + 0.01, run.strikes[0].until).keys() == {"no answer within 1 s"}
 
 
 @pytest.mark.parametrize(("image", "options"), [("nginx", "path: /cart"), ("nginx", "text: hello"), ("python", "")])

@@ -69,13 +69,13 @@ def test_a_paused_server_accepts_connections_and_probes_but_does_not_reply():
     assert (verdict.outcome, "x connected" in summary(run, verdict)) == ("violated", True)
 
 
-def test_the_endpoints_of_a_node_without_power_refuse_until_they_are_removed():
+def test_the_endpoints_of_a_node_without_power_are_silent_until_they_are_removed():
     run = play("poweroff: 'node-of:app=db', await: endpoints db = 1, wait: 1s", replicas=2, seconds=1)
     removed = next(m.time for m in run.moments if m.text.startswith("await"))
     during = seen(run, "open", run.strikes[0].since, removed)
-    assert set(during) == {"connected", "connection refused"}
-    assert during["connection refused"] / during.total() == pytest.approx(0.5, abs=0.25)
-    assert "connection refused" not in seen(run, "open", removed + 0.1, 1e9)
+    assert set(during) == {"connected", "no answer within 0.2 s"}
+    assert during["no answer within 0.2 s"] / during.total() == pytest.approx(0.5, abs=0.25)
+    assert set(seen(run, "open", removed + 0.3, 1e9)) == {"connected"}
 
 
 @pytest.mark.parametrize(

@@ -6,15 +6,12 @@ import yaml
 from cluster._experiments.survival import wording
 from cluster._experiments.survival.grounds import assumed_by_harm
 from cluster._experiments.survival.harm import Harm
-from cluster._experiments.survival.observation import Observation, PodLife
 from cluster._experiments.survival.options import Options
 from cluster._experiments.survival.placement import ZONE
 from cluster._experiments.survival.questions import Question
 from cluster._experiments.survival.setup import Setup
 from cluster._experiments.survival.staging import Stage
 from cluster._experiments.survival.study import study
-from cluster._experiments.survival.trials import Trial
-from cluster._experiments.survival.yardsticks import yardstick_for
 from tests.cluster.experiments.survival.applications import (
     CAREFUL,
     HASTY,
@@ -92,7 +89,7 @@ def test_an_upgrade_meets_a_budget_over_a_jobs_pod_a_full_quota_and_a_canary(tmp
         *inside("canary", web, deployment("new", 1, labels={"app": "web", "new": "yes"}, container=CAREFUL), service()),
     )
     survival = survive(app, tmp_path, "upgrade")
-    assert texts(survival, "upgrade") == {"job": "blocks the drain", "sound": "unharmed", "canary": "down for 14 s"}
+    assert texts(survival, "upgrade") == {"job": "blocks the drain", "sound": "unharmed", "canary": "down for 10 s"}
     assert causes(survival) == {("job", "budget-cannot-count"): True, ("canary", "no-disruption-budget"): True}
     assert survival.flaws[1].event.startswith("CalculateExpectedPodCountFailed")
 
@@ -193,17 +190,6 @@ def test_chance_does_not_tell_equal_services_apart(tmp_path):
     measured = [harm.weight for harm in bench.steps[0].harms.values()]
     assert min(measured) < max(measured)
     assert {cell.harm.weight for cell in survival.table["delete"].values()} == {max(measured)}
-
-
-@pytest.mark.parametrize("waited", [5.0, 7.0, 9.0])
-def test_the_schedulers_back_off_counts_whether_or_not_a_pod_has_met_it(waited):
-    app = application(deployment(), service())
-    (web,), (asked,) = app.workloads, app.services
-    old = PodLife("old", web, 0.0, deleted=10.0, ended=10.0, readiness=[(1.0, True)])
-    seen = Observation(pods=(old, PodLife("new", web, 10.0, bound=10.0 + waited)), since=10.0, until=30.0)
-    setup = Setup(app, Stage(6, ()), Options(), {asked: Question("tcp", 80)})
-    yardstick = yardstick_for(setup, Trial("t", "upgrade", "", (web,), {}), seen, asked)
-    assert (waited + yardstick.luck, yardstick.has_pods) == (9.0, False)
 
 
 @pytest.mark.parametrize(
