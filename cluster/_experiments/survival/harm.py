@@ -71,13 +71,16 @@ class Yardstick:
 
     With `withheld`, a prompt error during the fault ends a silence. With `has_pods`, each workload that the clients
     need has kept a pod. The few requests until a lost node is noticed may then all fail by chance, which those of the
-    true wait would not. `luck` is the time by which the worst phase of a timer would have made the harm longer."""
+    true wait would not. `luck` is the time by which the worst phase of a timer would have made the harm longer.
+
+    Until the time `by_lot`, chance alone decides which requests fail, so that a run of failures is no silence."""
 
     within: float
     waits: Sequence[Stretch] = ()
     withheld: bool = False
     has_pods: bool = False
     luck: float = 0.0
+    by_lot: float = -math.inf
 
 
 def measure(name: str, seen: Observation, yardstick: Yardstick) -> Harm:
@@ -99,7 +102,8 @@ def _measure(requests: Sequence[Request], seen: Observation, yardstick: Yardstic
     failed = [request for request in requests if request.failure]
     errors_count_until = seen.until if yardstick.withheld else -math.inf
     if yardstick.has_pods:
-        silence = _longest_silence(requests, yardstick.waits[1:], errors_count_until)
+        later = [request for request in requests if request.due > yardstick.by_lot]
+        silence = _longest_silence(later, yardstick.waits[1:], errors_count_until)
     else:
         silence = _longest_silence(requests, yardstick.waits, errors_count_until) + yardstick.luck
     since = until = seen.until

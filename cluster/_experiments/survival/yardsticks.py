@@ -28,16 +28,17 @@ def yardstick_for(setup: Setup, trial: Trial, seen: Observation, service: Ref) -
     has_pods = _has_pods(setup, trial, seen, service)
     if setup.is_real:
         return Yardstick(within, waits, fault.withholds, has_pods)
-    luck = 0.0
+    luck, by_lot = 0.0, -math.inf
     if fault.is_slow:
         luck = UNTIL_NODE_IS_LOST - (seen.noticed - seen.since)
+        by_lot = min(seen.noticed, seen.since + UNTIL_NODE_IS_LOST)  # a simulated pod that is left answers all it gets
     elif trial.fault == "hang":
         luck = max(_luck_of_probes(setup, seen, workload) for workload in needed)
     elif trial.fault == "kill":
         luck = max(_luck_of_a_restart(setup, seen, workload) for workload in needed)
     elif fault.replaces_pods:
         luck = max(_luck_of_disks(setup, seen, workload) for workload in needed)
-    return Yardstick(within - min(_SAMPLING, within / 2), waits, fault.withholds, has_pods, max(0.0, luck))
+    return Yardstick(within - min(_SAMPLING, within / 2), waits, fault.withholds, has_pods, max(0.0, luck), by_lot)
 
 
 def _states_toleration(workload: Workload) -> bool:

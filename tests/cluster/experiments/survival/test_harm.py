@@ -142,6 +142,13 @@ def test_the_worst_phase_of_a_timer_lengthens_an_outage_but_makes_none():
     assert measure("web", seen, Yardstick(10.0, has_pods=True, luck=6.0)).outcome == "degraded"
 
 
+def test_a_run_of_failures_by_chance_is_no_outage_while_a_pod_is_left():
+    seen = Observation(requests={"web": requests(between(10, 150))}, since=1.0)
+    assert measure("web", seen, Yardstick(10.0, has_pods=True, by_lot=15.0)).outcome == "degraded"
+    assert measure("web", seen, Yardstick(10.0, has_pods=True, by_lot=3.0)).outcome == "down"
+    assert measure("web", seen, Yardstick(10.0, by_lot=15.0)).outcome == "down"
+
+
 ALONE, PROBE, SHUTDOWN = (Cause(kind, WEB) for kind in ("one-replica", "no-readiness-probe", "no-graceful-shutdown"))
 LONG, SHORT = Harm("degraded", 9, 1.0, 8.0), Harm("degraded", 9, 1.0, 7.0)
 
