@@ -1,22 +1,20 @@
 """Compares the cells of `survive` with those of a real Kubernetes. The exit status is 1 if a bar is missed."""
 
 import argparse
-import os
 import sys
 import time
 from collections import Counter
-from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
-from itertools import chain, repeat
+from concurrent.futures import ThreadPoolExecutor
+from itertools import chain
 from pathlib import Path
 
 from tests.fidelity import cells, kubernetes, measuring, ours
 from tests.fidelity.applications import draw
+from tests.fidelity.flaws import FLAWS
 from tests.fidelity.orders import reversed_pairs
 
-WORLDS = {"sim": ours.simulated, "containers": ours.on_containers}
+WORLDS = {"sim": ours.in_the_simulator, "containers": ours.on_containers}
 CLASS_BAR, DURATION_BAR = 0.97, 0.9
-_IN_ONE_CLUSTER = 8
-"""Capstan strikes all applications of a cluster at once, and two cores start no more of their pods without delay."""
 _SIDE_BY_SIDE = ("power", "zone")
 _UNTIL_INSTALLED = 60.0
 """These sections wait nearly all the time. The second begins after so many seconds."""
@@ -32,8 +30,9 @@ def parse_arguments():
     add("--rounds", type=int, default=1, help="runs on Kubernetes; with 0 only the kept ones count (default: 1)")
     add("--keep", action="store_true", help="adds the runs on Kubernetes to those in tests/fidelity/measured")
     add("--logs", type=Path, metavar="FOLDER", help="keeps the logs of Kubernetes' programs there")
+    add("--patches", action="store_true", help="proves each kind of patch on Kubernetes, in place of the comparison")
     options = parser.parse_args()
-    if options.rounds and (reason := measuring.obstacle()):
+    if (options.rounds or options.patches) and (reason := measuring.obstacle()):
         parser.error(reason)
     options.release = kubernetes.release() if options.rounds else cells.RELEASE
     if not options.rounds and not cells.file_of(options.release, options.seed).exists():
@@ -53,12 +52,6 @@ def measure(applications, options):
     waiting = [name for name in options.sections if name in _SIDE_BY_SIDE]
     with ThreadPoolExecutor() as threads:
         yield from chain.from_iterable(threads.map(section_of, waiting, (0.0, _UNTIL_INSTALLED)))
-
-
-def predict(world, applications, faults):
-    batches = [applications[at : at + _IN_ONE_CLUSTER] for at in range(0, len(applications), _IN_ONE_CLUSTER)]
-    with ProcessPoolExecutor(os.cpu_count()) as processes:
-        return list(chain.from_iterable(processes.map(WORLDS[world], batches, repeat(faults))))
 
 
 def report(world, comparisons):
@@ -82,8 +75,17 @@ def report(world, comparisons):
     return classes >= CLASS_BAR * total and durations >= DURATION_BAR * total and not missed
 
 
+def prove_patches(logs):
+    proofs = measuring.measure(FLAWS, measuring.PATCHES, logs)
+    for proof in proofs:
+        print(f"{'holds ' if proof.holds else 'BROKEN'}  {proof}")
+    return all(proof.holds for proof in proofs)
+
+
 def main():
     options = parse_arguments()
+    if options.patches:
+        sys.exit(0 if prove_patches(options.logs) else 1)
     applications = draw(options.seed, options.applications)
     file = cells.file_of(options.release, options.seed)
     real = cells.load(file, applications) if file.exists() else []
@@ -96,7 +98,7 @@ def main():
     faults = [fault for fault in faults if any(cell.fault == fault for cell in real)]
     if not faults:
         sys.exit(f"{file} has no runs of these sections; measure them with --rounds 1")
-    verdicts = [report(world, cells.compare(predict(world, applications, faults), real)) for world in options.worlds]
+    verdicts = [report(world, cells.compare(WORLDS[world](applications, faults), real)) for world in options.worlds]
     sys.exit(0 if all(verdicts) else 1)
 
 

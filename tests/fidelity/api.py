@@ -58,8 +58,8 @@ class Api:
     async def create(self, obj):
         return _checked(await self._http.post(_path(obj["kind"]), json=obj))
 
-    async def patch(self, kind, name, patch):
-        headers = {"Content-Type": "application/merge-patch+json"}
+    async def patch(self, kind, name, patch, how="merge"):
+        headers = {"Content-Type": f"application/{how}-patch+json"}
         return _checked(await self._http.patch(_path(kind, name), content=json.dumps(patch), headers=headers))
 
     async def delete(self, kind, name):

@@ -2,16 +2,21 @@
 
 import asyncio
 import socket
+from itertools import cycle
 
 from cluster._experiments.survival.harm import Yardstick, measure
 from cluster._experiments.survival.observation import Observation, Request
 from cluster._experiments.survival.options import Options
 from tests.fidelity.api import now
+from tests.fidelity.machines import GATEWAY
 
 _CALM_RATE, _EAGER_RATE, _EAGER_FOR = 3.0, 25.0, 1.5
 """Requests a second. Many applications share the machine, so a client is eager only just after a pod has changed."""
 _STEADY_FOR = 5.0
 _OPTIONS = Options()
+_PORTS = cycle(range(11_000, 32_000))
+"""No port is used again soon. For 120 s, conntrack would send such a connection to the pod that an unanswered one from
+that port was sent to. How often that happens depends on the rate of the clients, and not on the application."""
 
 
 class Client:
@@ -20,6 +25,7 @@ class Client:
         self._requests = []
         self._open = set()
         self._eager_until = 0.0
+        self._has_given_up = False
 
     def be_eager(self):
         self._eager_until = now() + _EAGER_FOR
@@ -39,6 +45,8 @@ class Client:
         loop, failure = asyncio.get_running_loop(), ""
         with socket.socket() as connection:
             connection.setblocking(False)
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            connection.bind((GATEWAY, next(_PORTS)))
             try:
                 async with asyncio.timeout(_OPTIONS.timeout):
                     await loop.sock_connect(connection, (self._address, 80))
@@ -57,8 +65,13 @@ class Client:
         recent = [request for request in self._requests[-400:] if request.due >= since]
         return bool(recent) and not any(request.failure for request in recent)
 
+    def demand_recovery(self):
+        """Kubernetes has had its time. If the Service fails now, it has not recovered, whatever it does later."""
+        self._has_given_up |= not self.is_steady()
+
     def harm(self, since):
         """Returns what the requests have suffered until now, by the arithmetic of `survive`."""
-        given_up = frozenset() if self.is_steady() else frozenset({""})
+        self.demand_recovery()
+        given_up = frozenset({""} if self._has_given_up else ())
         seen = Observation(requests={"": sorted(self._requests)}, since=since, until=now(), given_up=given_up)
         return measure("", seen, Yardstick(_OPTIONS.within))

@@ -17,6 +17,7 @@ from cluster._kubernetes.api import views
 from tests.fidelity import kubernetes, machines
 from tests.fidelity.api import WATCHED, Api, until
 from tests.fidelity.images import build_images
+from tests.fidelity.proofs import Proofs
 from tests.fidelity.trials import Trials
 
 SECTIONS = {
@@ -26,6 +27,8 @@ SECTIONS = {
     "zone": ("zone",),
 }
 """The faults that share one cluster."""
+PATCHES = "patches"
+"""The section that takes flaws in place of applications, and returns their proofs."""
 _STEPS = {"drains": ("drain", "upgrade", "control_plane")}
 _CONFINED = ("setpriv", "--pdeathsig=KILL", "unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc")
 
@@ -74,7 +77,7 @@ async def _measure(folder, applications, section, cgroup):
     await api.wait_until_served()
     await api.create(kubernetes.node_of_the_clients())
     cluster.start_others()
-    trials = Trials(cluster, api, applications)
+    trials = (Proofs if section == PATCHES else Trials)(cluster, api, applications)
     async with asyncio.TaskGroup() as group:
         watches = [group.create_task(api.watch(kind)) for kind in WATCHED]
         try:
@@ -87,7 +90,7 @@ async def _measure(folder, applications, section, cgroup):
             (folder / "events").write_bytes(pickle.dumps(api.events))
         for watch in watches:
             watch.cancel()
-    return trials.cells
+    return trials.results()
 
 
 def main():

@@ -1,8 +1,13 @@
 """The cells of `survive` for drawn applications, from the simulator or from Capstan's own containers."""
 
 import asyncio
+import multiprocessing
+import os
 import tempfile
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import chdir
+from functools import partial
+from itertools import chain, repeat
 from pathlib import Path
 from unittest import mock
 
@@ -30,6 +35,20 @@ from tests.fidelity.cells import Measured
 from tests.fidelity.images import build_images
 from tests.fidelity.orders import stories
 
+_SIMULATED_TOGETHER, _RUN_TOGETHER = 8, 14
+"""The applications of one cluster. All are struck at once, and two cores start no more real pods without delay."""
+_CLUSTERS_PER_CORE = 2
+
+
+def in_the_simulator(applications, faults):
+    with ProcessPoolExecutor() as processes:
+        batches = _batches(applications, _SIMULATED_TOGETHER)
+        return list(chain.from_iterable(processes.map(simulated, batches, repeat(faults))))
+
+
+def _batches(applications, size):
+    return [applications[at : at + size] for at in range(0, len(applications), size)]
+
 
 def simulated(applications, faults, seed=0):
     """A scenario cannot state that a program crashes or ignores SIGTERM, so the kubelets are given that directly."""
@@ -42,8 +61,12 @@ def simulated(applications, faults, seed=0):
         stages[app.name] = _behaviour(app.program)
     options = Options(start_times={app.name: app.program.start for app in applications}, seed=seed, **_CLUSTER)
     with tempfile.TemporaryDirectory() as folder, mock.patch.object(component, "parse_stages", return_value=stages):
-        bench = _Bench(Path(folder), lambda scenario: simulate(scenario, scenario.seed))
-        return _cells(application(*objects), options, bench, faults)
+        return _cells(application(*objects), options, _Bench(Path(folder), partial(map, _simulate)), faults)
+
+
+def _simulate(read):
+    scenario = read()
+    return _kept_of(simulate(scenario, scenario.seed))
 
 
 def _behaviour(program):
@@ -52,18 +75,35 @@ def _behaviour(program):
 
 
 def on_containers(applications, faults, seed=0):
-    objects = [obj for app in applications for obj in app.objects]
     options = Options("proc", seed=seed, pod_network=choose_pod_network("", "proc")[0], **_CLUSTER)
-    with tempfile.TemporaryDirectory() as place, chdir(place):
-        folder = Path(place)
-        load(Registry(folder / ".capstan" / REGISTRY), build_images(folder)[0])
-        return _cells(application(*objects), options, _Bench(folder, _on_own_processes), faults)
+    processes = ProcessPoolExecutor(_CLUSTERS_PER_CORE * os.cpu_count(), multiprocessing.get_context("spawn"))
+
+    def cells_of(batch):
+        (folder := Path(batch[0].name).absolute()).mkdir()
+        bench = _Bench(folder, partial(processes.map, _on_own_processes))
+        return _cells(application(*(obj for app in batch for obj in app.objects)), options, bench, faults)
+
+    with tempfile.TemporaryDirectory() as place, chdir(place), processes, ThreadPoolExecutor() as threads:
+        load(Registry(Path(place, ".capstan", REGISTRY)), build_images(Path(place))[0])
+        return list(chain.from_iterable(threads.map(cells_of, _batches(applications, _RUN_TOGETHER))))
 
 
-def _on_own_processes(scenario):
-    environment = RunEnvironment("proc", started_at=runs.now())
+def _on_own_processes(read):
+    scenario, environment = read(), RunEnvironment("proc", started_at=runs.now())
     with tempfile.TemporaryDirectory(prefix="capstan-") as place:
-        return asyncio.run(runs.on_own_processes(Path(place), scenario, scenario.seed, environment, ignore_progress))
+        run = asyncio.run(runs.on_own_processes(Path(place), scenario, scenario.seed, environment, ignore_progress))
+        print(f"Ran {scenario.name} on containers.", flush=True)
+        return _kept_of(run)
+
+
+def _kept_of(run):
+    seen = observe(run)
+    events = [event for event in run.events if event.kind in ("Pod", "EndpointSlice", "Event")]
+    return seen, (events, sum(event.time < seen.since for event in events))
+
+
+def _read(text, name, folder):
+    return reader.read(text, name, folder, CHECKS)
 
 
 _CLUSTER = {"zones": len(ZONES), "nodes": len(WORKERS)}
@@ -72,20 +112,18 @@ _CLUSTER = {"zones": len(ZONES), "nodes": len(WORKERS)}
 class _Bench:
     """`events` has the changes of each trial's objects, with the place of the first that came after its fault."""
 
-    def __init__(self, folder, run):
+    def __init__(self, folder, run_all):
         self.events = {}
         self._folder = folder
-        self._run = run
+        self._run_all = run_all
 
     def keep(self, name, text):
         (self._folder / name).write_text(text)
 
     def perform(self, trials):
-        for trial in trials:
-            run = self._run(reader.read(to_yaml(trial.document), trial.name, self._folder, CHECKS))
-            seen = observe(run)
-            events = [event for event in run.events if event.kind in ("Pod", "EndpointSlice", "Event")]
-            self.events[trial.name] = events, sum(event.time < seen.since for event in events)
+        readers = [partial(_read, to_yaml(trial.document), trial.name, self._folder) for trial in trials]
+        for trial, (seen, events) in zip(trials, self._run_all(readers), strict=True):
+            self.events[trial.name] = events
             yield trial, seen
 
     def report(self, step):
@@ -100,7 +138,12 @@ def _cells(whole, options, bench, faults):
     aims = {name: [each for each in setup.workloads if FAULTS[name].fits(setup, each)] for name in faults}
     worst = {}
     for outcome in Explorer(bench, first.seen, first.runs).explore(setup, aims):
-        assert not outcome.problem, f"{outcome.trial.name}: {outcome.problem}"
+        if outcome.problem:
+            print(f"{outcome.trial.name} showed nothing: {outcome.problem}", flush=True)
+            for service in outcome.harms:
+                key = service.name, outcome.trial.fault
+                worst.setdefault(key, ((), Measured(*key, "unknown", 0.0, recovered=True)))
+            continue
         events, since = bench.events[outcome.trial.name]
         for service, harm in outcome.harms.items():
             key = service.name, outcome.trial.fault

@@ -1,4 +1,5 @@
-/* program PORT START CRASHES CRASH_AFTER IGNORES_SIGTERM: the web server of the drawn applications (applications.py). */
+/* program PORT START CRASHES CRASH_AFTER IGNORES_SIGTERM [NEEDED_PORT]
+   This is the web server of the drawn applications (applications.py). */
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <poll.h>
@@ -30,14 +31,24 @@ static int listen_at(int port) {
     return listener;
 }
 
-static void answer(int connection) {
+static int is_served_on_localhost(int port) {
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    int connection = socket(AF_INET, SOCK_STREAM, 0);
+    int is_served = connect(connection, (struct sockaddr *)&address, sizeof address) == 0;
+    close(connection);
+    return is_served;
+}
+
+static void answer(int connection, int needed_port) {
     char request[2048];
-    if (recv(connection, request, sizeof request, 0) > 0) send(connection, ANSWER, sizeof ANSWER - 1, MSG_NOSIGNAL);
+    if (recv(connection, request, sizeof request, 0) > 0 && (!needed_port || is_served_on_localhost(needed_port)))
+        send(connection, ANSWER, sizeof ANSWER - 1, MSG_NOSIGNAL);
     close(connection);
 }
 
 int main(int count, char **words) {
-    if (count != 6) return 2;
+    if (count < 6) return 2;
+    int needed_port = count > 6 ? atoi(words[6]) : 0;
     signal(SIGTERM, atoi(words[5]) ? SIG_IGN : end_at_once);
     if (atoi(words[3]) > 0 && number_of_this_start() <= atoi(words[3])) {
         wait_for(words[4]);
@@ -49,7 +60,7 @@ int main(int count, char **words) {
         if (poll(sockets, used, -1) < 0) continue;
         for (int at = used - 1; at > 0; at--) {
             if (!sockets[at].revents) continue;
-            answer(sockets[at].fd);
+            answer(sockets[at].fd, needed_port);
             sockets[at] = sockets[--used];
         }
         int connection = used < MOST_CONNECTIONS ? accept(sockets[0].fd, NULL, NULL) : -1;

@@ -4,9 +4,11 @@ import pytest
 
 from cluster._experiments.history.run import ObjectEvent
 from tests.cluster.experiments.survival.applications import application
+from tests.cluster.experiments.survival.test_mends import PATCHED
 from tests.fidelity import cells
 from tests.fidelity.applications import draw
 from tests.fidelity.cells import Comparison, Measured
+from tests.fidelity.flaws import FLAWS
 from tests.fidelity.orders import reversed_pairs, stories
 
 
@@ -58,3 +60,7 @@ def test_runs_of_other_applications_are_refused(tmp_path):
     assert cells.load(file, draw(1, 1)) == [cell("down", 12)]
     with pytest.raises(AssertionError, match="measure again"):
         cells.load(file, draw(2, 1))
+
+
+def test_each_kind_of_patch_has_an_application_for_the_real_cluster():
+    assert {flaw.cause for flaw in FLAWS if flaw.patches()} == {kind for kind, _ in PATCHED}

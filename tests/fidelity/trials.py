@@ -45,6 +45,9 @@ class Trials:
         self._stamps = count()
         api.on_change = self._on_change
 
+    def results(self):
+        return self.cells
+
     def _on_change(self, event):
         if event.kind == "Pod" and (client := self._clients.get(meta.labels_of(event.object)["app"])):
             client.be_eager()
@@ -114,7 +117,7 @@ class Trials:
             del self._clients[app.name]
 
     async def _try(self, fault, app, strike, *, in_turn=True):
-        """Measures one cell. `strike` returns when the fault has had its time."""
+        """Measures one cell, and returns it. `strike` returns when the fault has had its time."""
         async with self._asked(app) as client:
             if in_turn:
                 await self._wait_for_turn()
@@ -123,6 +126,7 @@ class Trials:
             await strike(app)
             by_age = stories(self._api.events, app.name, seen)
             self.cells.append(Measured.of(app.name, fault, client.harm(since), by_age, busy_since(times)))
+            return self.cells[-1]
 
     async def _recovered(self, app):
         await asyncio.sleep(3)  # until then the pods may look as if nothing had happened
@@ -131,10 +135,10 @@ class Trials:
         with suppress(AssertionError):  # the cell then says that it has not recovered
             await until(self._clients[app.name].is_steady, "", app.program.start + 60)
 
-    def _signal(self, pod, number):
+    def _signal(self, pod, number, only=None):
         status, machine = pod["status"], self._cluster.workers[views.pod_node(pod)]
         for container in (*status["containerStatuses"], *status.get("initContainerStatuses", ())):
-            if "running" in container["state"]:
+            if "running" in container["state"] and only in (None, container["name"]):
                 machine.signal_container(container["containerID"].rpartition("/")[2], number)
 
     # ── faults on pods ───────────────────────────────────────────────────────────────────────────────────────
@@ -150,8 +154,7 @@ class Trials:
         await asyncio.sleep(liveness.get("initialDelaySeconds", 0))
         hung = self._pods(app)[0]
         await self._try("hang", app, lambda app: self._hang(app, hung))
-        with suppress(FileNotFoundError):  # its probe has ended it
-            self._signal(hung, signal.SIGCONT)
+        self._signal(self._api.objects["Pod"][meta.name_of(hung)], signal.SIGCONT)  # its sidecar is paused too
         await until(lambda: self._is_whole(app), f"{app.name} has its pods")
         await self._try("delete", app, lambda app: self._delete(app, hung))
         await self._try("kill", app, self._kill)
@@ -176,9 +179,13 @@ class Trials:
         self._signal(self._pods(app)[-1], signal.SIGKILL)
         await self._recovered(app)
 
-    async def _roll_out(self, app):
+    async def _restart(self, app):
+        """Begins a rollout, and returns its generation."""
         template = {"metadata": {"annotations": {"rollout": str(next(self._stamps))}}}
-        await self._api.patch(app.kind, app.name, {"spec": {"template": template}})
+        return (await self._api.patch(app.kind, app.name, {"spec": {"template": template}}))["metadata"]["generation"]
+
+    async def _roll_out(self, app):
+        await self._restart(app)
         await self._recovered(app)
 
     # ── drains ───────────────────────────────────────────────────────────────────────────────────────────────
@@ -202,46 +209,63 @@ class Trials:
 
     async def upgrade(self):
         evicted = [app for app in self._applications if app.kind != "DaemonSet" and app.replicas > 1]
-        pause = max((pre_stop_sleep(app.server) for app in evicted), default=0) + NEW_NODES
         for at in range(0, len(evicted), _UPGRADED_AT_ONCE):
             await self._cordon(WORKERS)
             async with asyncio.TaskGroup() as group:
                 for app in evicted[at : at + _UPGRADED_AT_ONCE]:
                     evict_all = lambda app: self._evict_all(app, self._pods(app))  # noqa: E731
                     group.create_task(self._try("upgrade", app, evict_all, in_turn=False))
-                await asyncio.sleep(pause)
-                await self._cordon(())
+                await self._uncordon_for(evicted)
+
+    async def _uncordon_for(self, evicted):
+        await asyncio.sleep(max(pre_stop_sleep(app.server) for app in evicted) + NEW_NODES)
+        await self._cordon(())
 
     # ── faults on machines ───────────────────────────────────────────────────────────────────────────────────
 
-    async def _try_on_all(self, fault, strike):
-        begun, ended = asyncio.Barrier(len(self._applications) + 1), asyncio.Event()
+    async def _try_on(self, fault, applications, strike):
+        begun, ended = asyncio.Barrier(len(applications) + 1), asyncio.Event()
 
-        async def take_part(_):
+        async def take_part(app):
             await begun.wait()
             await ended.wait()
+            await self._recovered(app)
 
         async with asyncio.TaskGroup() as group:
-            for app in self._applications:
-                group.create_task(self._try(fault, app, take_part, in_turn=False))
+            tasks = [group.create_task(self._try(fault, app, take_part, in_turn=False)) for app in applications]
             await begun.wait()
             await strike()
             ended.set()
+        return [task.result() for task in tasks]
+
+    async def _demand_recovery_after(self, seconds):
+        await asyncio.sleep(seconds)
+        for client in self._clients.values():
+            client.demand_recovery()
+
+    async def _wait_for_nodes(self):
+        workers = self._api.objects["Node"]
+        await until(lambda: all(views.node_ready(workers[name]) for name in WORKERS), "the lost nodes are back")
 
     async def power(self):
         async def strike():
             self._cluster.workers[_STRUCK].power_off()
-            await asyncio.sleep(_UNTIL_REPLACED)
+            await self._demand_recovery_after(_UNTIL_REPLACED)
+            self._cluster.workers[_STRUCK].power_on()
+            await self._wait_for_nodes()
 
-        await self._try_on_all("power", strike)
+        await self._try_on("power", self._applications, strike)
 
     async def zone(self):
-        async def strike():
-            for name in self._struck_zone():
-                self._cluster.workers[name].unplug()
-            await asyncio.sleep(_UNTIL_REPLACED)
+        await self._try_on("zone", self._applications, lambda: self._cut_zone(_UNTIL_REPLACED))
 
-        await self._try_on_all("zone", strike)
+    async def _cut_zone(self, seconds):
+        for name in self._struck_zone():
+            self._cluster.workers[name].unplug()
+        await self._demand_recovery_after(seconds)
+        for name in self._struck_zone():
+            self._cluster.workers[name].plug_in()
+        await self._wait_for_nodes()
 
     async def control_plane(self):
         async def strike():
@@ -251,4 +275,4 @@ class Trials:
             await self._api.wait_until_served()
             await asyncio.sleep(20)
 
-        await self._try_on_all("control-plane", strike)
+        await self._try_on("control-plane", self._applications, strike)
