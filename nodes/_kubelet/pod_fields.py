@@ -133,11 +133,15 @@ def _opens_host_port(value: object, spec: Object) -> bool:
     return bool(value) and not spec.get("hostNetwork")
 
 
+def _may_write(container: Object, volume: str) -> bool:
+    return any(mount["name"] == volume and not mount.get("readOnly") for mount in container.get("volumeMounts") or ())
+
+
 def _shares_limited_memory(spec: Object) -> bool:
     lasting = [*spec["containers"], *filter(views.is_sidecar, spec.get("initContainers") or ())]
     in_memory = (each["name"] for each in spec["volumes"] if (each.get("emptyDir") or {}).get("medium") == "Memory")
     for name in in_memory:
-        users = [each for each in lasting if any(mount["name"] == name for mount in each.get("volumeMounts") or ())]
+        users = [each for each in lasting if _may_write(each, name)]
         limits = ((each.get("resources") or {}).get("limits") or () for each in users)
         if len(users) > 1 and any("memory" in each for each in limits):
             return True

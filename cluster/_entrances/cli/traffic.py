@@ -7,6 +7,7 @@ import sys
 from collections.abc import AsyncIterator, Collection, Mapping
 from contextlib import asynccontextmanager, suppress
 from dataclasses import asdict
+from functools import partial
 from ipaddress import IPv4Address, IPv4Network
 from typing import Any
 
@@ -130,11 +131,13 @@ async def trace_command(source: str, target: str, namespace: str, udp: bool, out
             remedy = f"{suggest(session.folder, 'up --runtime container')}, with a worker"
             raise UsageError("this cluster has no data path", remedy=remedy, status=1)
         await warn_of_unreached(session)
-    if way["outcome"] == "open":
-        hosts, powered = call_blocking(layout.control, "hosts"), await data_path.ask(layout.network, "status")
-        if off := worker_that_is_off(plan.as_shell_reaches(way["server"][0]), hosts, powered.get("nodes", ())):
-            is_past_the_data_path = source == OUTSIDE and way["server"] == [ip, port]
-            _end_at_server(way, f"{off} is off", "refused" if is_past_the_data_path else "dropped")
+    hosts, powered = call_blocking(layout.control, "hosts"), await data_path.ask(layout.network, "status")
+    off_at = partial(worker_that_is_off, hosts=hosts, powered=powered.get("nodes", ()))
+    if off := off_at(plan.as_shell_reaches(from_ip)):
+        raise UsageError(f"{off} is off", place=source, remedy=suggest(session.folder, f"poweron {off}"), status=1)
+    if way["outcome"] == "open" and (off := off_at(plan.as_shell_reaches(way["server"][0]))):
+        is_past_the_data_path = source == OUTSIDE and way["server"] == [ip, port]
+        _end_at_server(way, f"{off} is off", "refused" if is_past_the_data_path else "dropped")
     unserved = plan.private and source == OUTSIDE and way["server"] == [ip, port]
     if way["outcome"] == "open" and not udp and not await _listens(layout, plan, *way["server"], unserved=unserved):
         _end_at_server(way, "it is no NodePort or hostPort" if unserved else "nothing listens there", "refused")

@@ -7,12 +7,13 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from cluster._base.units import format_duration
+from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.survival import neighbours, trials, twins
 from cluster._experiments.survival.application import Ref, Workload
 from cluster._experiments.survival.bench import Bench, Step
 from cluster._experiments.survival.causes.kind import Cause
 from cluster._experiments.survival.diagnosis import Diagnosis
-from cluster._experiments.survival.faults import FAULTS
+from cluster._experiments.survival.faults import FAULTS, is_rolled_out_first
 from cluster._experiments.survival.harm import Harm, measure
 from cluster._experiments.survival.observation import Observation
 from cluster._experiments.survival.setup import Setup
@@ -105,6 +106,7 @@ class Explorer:
             aimed = set(trial.workloads)
             harms = dict.fromkeys(_concerned(setup, trial, aimed), Harm())
             return Outcome(trial, aimed, harms, problem=seen.problem, unsteady=seen.unsteady)
+        self.notes |= dict.fromkeys(_rollouts_before(setup, trial, seen))
         diagnosis = Diagnosis(setup, trial, seen)
         concerned = [] if seen.missed else _concerned(setup, trial, diagnosis.struck)
         harms = {}
@@ -125,6 +127,16 @@ class Explorer:
 
 def scenario_file(trial: Trial) -> str:
     return f"{trial.name}.yaml"
+
+
+def _rollouts_before(setup: Setup, trial: Trial, seen: Observation) -> Iterable[str]:
+    for ref in trial.workloads if FAULTS[trial.fault].is_slow else ():
+        workload = setup.application.workloads[ref]
+        if is_rolled_out_first(setup, workload):
+            replaced = sum(pod.owner == ref and pod.deleted < seen.since for pod in seen.pods)
+            rollouts = counted(replaced // workload.replicas, "rollout")
+            title = setup.application.title_of(ref)
+            yield f"Before the fault {trial.fault}, {title} had {rollouts}, to see if its pods end up together."
 
 
 def _dealt_with(trial: Trial, seen: Observation) -> set[Ref]:

@@ -238,15 +238,16 @@ def _is_ready_blindly(workload: Workload) -> bool:
     return has_successors and not workload.probes("readinessProbe") and not workload.probes("startupProbe")
 
 
-def _roll_until_together(course: Course, places: str) -> list[Entry]:
-    """Returns rollouts that go on until the pods have only one of these places, as they may have in production.
+def is_rolled_out_first(setup: Setup, workload: Workload) -> bool:
+    """Other workloads get the places of their first start from a rollout too, or may not get through one."""
+    may_stall = workload.has_claims or exclusive_keys(workload) or setup.room_of(workload.ref)
+    return drifts_in_rollouts(workload) and not may_stall and not setup.is_running
 
-    Other workloads get the places of their first start from a rollout too, or may not get through one."""
-    setup = course.setup
-    series: list[Entry] = []
-    for workload in filter(drifts_in_rollouts, () if setup.is_running else course.workloads):
-        if not workload.has_claims and not exclusive_keys(workload) and setup.room_of(workload.ref) is None:
-            series.append({"sequence": _rollouts_while_apart(course, workload, places)})
+
+def _roll_until_together(course: Course, places: str) -> list[Entry]:
+    """Returns rollouts that go on until the pods have only one of these places, as they may have in production."""
+    drifting = (workload for workload in course.workloads if is_rolled_out_first(course.setup, workload))
+    series: list[Entry] = [{"sequence": _rollouts_while_apart(course, workload, places)} for workload in drifting]
     return [course.together(series), course.answering()] if series else []
 
 

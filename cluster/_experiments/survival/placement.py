@@ -68,18 +68,22 @@ def is_free_to_move(workload: Workload) -> bool:
     return not (is_hard or is_tied or workload.has_claims or exclusive_keys(workload))
 
 
-def counts_old_pods(rule: Object, workload: Workload) -> bool:
-    """Returns whether a rule that keeps a Deployment's pods apart also counts those that a rollout is about to end."""
-    is_own = workload.ref.kind == "Deployment" and selects(rule.get("labelSelector"), workload)
-    return is_own and REVISION not in (rule.get("matchLabelKeys") or ())
+def counting_old_pods(workload: Workload) -> list[Object]:
+    """Returns the spread constraints of a Deployment that also count the pods which a rollout is about to end."""
+    if workload.ref.kind != "Deployment":
+        return []
+    rules = workload.pod.get("topologySpreadConstraints") or ()
+    own = (rule for rule in rules if selects(rule.get("labelSelector"), workload))
+    return [rule for rule in own if REVISION not in (rule.get("matchLabelKeys") or ())]
 
 
 def drifts_in_rollouts(workload: Workload) -> bool:
-    """Returns whether a rollout can leave its pods closer together than their first start does."""
+    """Returns whether a rollout can leave its pods closer together than their first start does.
+
+    Without constraints of its own it has the scheduler's defaults, which count only the pods of one revision."""
     rolling = (workload.spec.get("strategy") or {}).get("rollingUpdate") or {}
     surges = rolling.get("maxSurge", 0) not in (0, "0%") and not workload.spec.get("paused")
-    rules = (*(workload.pod.get("topologySpreadConstraints") or ()), *pod_terms(workload.pod, "podAntiAffinity"))
-    return surges and workload.replicas > 1 and any(counts_old_pods(rule, workload) for rule in rules)
+    return surges and workload.replicas > 1 and bool(counting_old_pods(workload))
 
 
 def exclusive_keys(workload: Workload) -> set[str]:

@@ -10,7 +10,7 @@ from cluster._experiments.survival.causes.evidence import Case
 from cluster._experiments.survival.causes.kind import Account, Kind, Mend
 from cluster._experiments.survival.causes.subject import ROLLS_OUT, Subject
 from cluster._experiments.survival.causes.volumes import is_pinned
-from cluster._experiments.survival.placement import HOSTNAME, PREFERRED, REQUIRED, ZONE_KEYS
+from cluster._experiments.survival.placement import HOSTNAME, PREFERRED, REQUIRED, REVISION, ZONE_KEYS
 from cluster._kubernetes.api.meta import Object
 
 
@@ -48,21 +48,22 @@ class _Together(Kind):
         return Account(sentence, it.ref, f"{it.workload.pod_path}.{field}")
 
     def _account_of_drift(self, it: Subject) -> Account:
-        constraints = it.workload.pod.get("topologySpreadConstraints") or ()
-        is_of_spread = any(placement.counts_old_pods(rule, it.workload) for rule in constraints)
-        field = "topologySpreadConstraints" if is_of_spread else "affinity.podAntiAffinity"
         sentence = (
-            f"All pods of {it.title} ran {self.where}. Its rules for keeping them apart lack matchLabelKeys, so in a "
-            "rollout they count the old pods too, and let the new ones end up together."
+            f"After a rollout, all pods of {it.title} ran {self.where}. Its spread constraints lack matchLabelKeys, so "
+            "they count the old pods too, and let the new ones end up together."
         )
         assumes = grounds.cluster_assumed(it.setup, grounds.ZONES)
-        return Account(sentence, it.ref, f"{it.workload.pod_path}.{field}", assumes)
+        return Account(sentence, it.ref, f"{it.workload.pod_path}.topologySpreadConstraints", assumes)
 
     def mend(self, it: Subject) -> Mend:
         if self._has_one_place(it):
             return Mend.withheld("Add a node with those labels elsewhere.", "no manifest can add a node")
         ties = _ties(it.workload.pod, self.keys)
         advice = "Remove that, and spread the pods." if ties else "Spread the pods over nodes and zones."
+        if not ties and placement.drifts_in_rollouts(it.workload):
+            advice = f"Add `matchLabelKeys: [{REVISION}]` to each of its spread constraints."
+            if it.has_ambiguous_spread():
+                return Mend.withheld(advice, "a patch cannot name one of two constraints with the same topologyKey")
         if why := it.why_not_restart():
             return Mend.withheld(advice, why)
         if ties and it.nature:
@@ -76,7 +77,7 @@ class _Together(Kind):
         if not fields:
             return Mend.withheld(advice, "its constraints ask for that already; DoNotSchedule would enforce them")
         condition = "Nothing that the pods need is only there, such as hardware or a licence." if ties else ""
-        cost = f"Traffic between zones may be charged. {ROLLS_OUT}"
+        cost = f"Traffic between zones may be charged. {ROLLS_OUT}" if len(it.setup.stage.zones) > 1 else ROLLS_OUT
         return Mend(advice, (it.pod_patch(fields),), condition, cost)
 
 

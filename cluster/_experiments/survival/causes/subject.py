@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import Any
 
 from cluster._experiments.survival.application import Ref
 from cluster._experiments.survival.nature import nature_of
-from cluster._experiments.survival.placement import HOSTNAME, REVISION, ZONE, counts_old_pods
+from cluster._experiments.survival.placement import HOSTNAME, REVISION, ZONE, counting_old_pods
 from cluster._experiments.survival.setup import Setup
 from cluster._kubernetes.api.meta import Object
 
@@ -89,6 +88,13 @@ class Subject:
         where = "containers" if container in self.workload.containers else "initContainers"
         return self.pod_patch({where: [{"name": container["name"], **fields}]})
 
+    def _spread_keys(self) -> list[str]:
+        return [given["topologyKey"] for given in self.workload.pod.get("topologySpreadConstraints") or ()]
+
+    def has_ambiguous_spread(self) -> bool:
+        """Returns whether a constraint needs matchLabelKeys, and shares the topologyKey by which a patch names it."""
+        return any(self._spread_keys().count(each["topologyKey"]) > 1 for each in counting_old_pods(self.workload))
+
     def spread(self) -> Object:
         """Returns the fields of a pod that keep the replicas apart, also through rollouts, except those that it has.
 
@@ -97,14 +103,12 @@ class Subject:
         if self.ref.kind == "Deployment":
             # Otherwise the pods of the old revision count, and a rollout can leave all new ones in one zone.
             rule["matchLabelKeys"] = [REVISION]
-        given = self.workload.pod.get("topologySpreadConstraints") or ()
-        stated = Counter(each["topologyKey"] for each in given)
+        stated = self._spread_keys()
         keys = (ZONE, HOSTNAME) if len(self.setup.stage.zones) > 1 else (HOSTNAME,)
         rules = [
             {"topologyKey": each["topologyKey"], "matchLabelKeys": [*(each.get("matchLabelKeys") or ()), REVISION]}
-            for each in given
-            # A patch names a constraint by its topologyKey.
-            if counts_old_pods(each, self.workload) and stated[each["topologyKey"]] == 1
+            for each in counting_old_pods(self.workload)
+            if not self.has_ambiguous_spread()
         ]
         rules += [{"topologyKey": key, **rule} for key in keys if key not in stated]
         return {"topologySpreadConstraints": rules} if rules else {}

@@ -256,7 +256,8 @@ class Containers:
         if at is not None and self._scratch:
             shared = self.volumes.shared_memory(os.path.realpath(binds[at].source), self._scratch, pod, name)
             binds[at] = replace(binds[at], served=shared)
-        in_memory = (each.served.tmpfs.volume for each in binds if each.served and each.served.tmpfs)
+        writable = (each.served for each in binds if each.served and not each.read_only)
+        in_memory = (each.tmpfs.volume for each in writable if each.tmpfs)
         self._memory.files.begin(start.id, in_memory)
         return replace(start, volumes=volumes, sandbox=replace(start.sandbox, binds=tuple(binds)))
 

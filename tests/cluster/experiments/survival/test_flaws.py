@@ -90,6 +90,8 @@ def test_a_spread_that_counts_old_pods_is_tried_after_rollouts_and_mended(tmp_pa
     (finding,) = survival.flaws
     assert survival.table["zone"]["web"].harm.outcome == "down"
     assert (finding.field, finding.proof.helped) == ("spec.template.spec.topologySpreadConstraints", True)
+    assert "matchLabelKeys" in finding.advice
+    assert sum(note.startswith("Before the fault zone") for note in survival.notes) == 1
 
 
 def test_a_cause_that_another_hides_is_found_and_both_patches_are_proved(tmp_path):

@@ -34,6 +34,7 @@ LIVE = {"livenessProbe": {"httpGet": {"path": "/live", "port": 80}}}
 CONNECTS = {"readinessProbe": {"tcpSocket": {"port": 80}}}
 OVER_ZONES = {"topologyKey": ZONE, "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}
 OVER_ZONES["labelSelector"] = {"matchLabels": {"app": "web"}}
+SOFTLY = OVER_ZONES | {"whenUnsatisfiable": "ScheduleAnyway"}
 RECREATE = {"type": "Recreate"}
 EAGER = {"rollingUpdate": {"maxUnavailable": "100%"}}
 MYSQL = {"image": "mysql:8"}
@@ -143,6 +144,7 @@ ASTRAY = {"ports": [{"containerPort": 80}], "livenessProbe": {"httpGet": {"port"
         ("no-disruption-budget", [deployment(), BARE], "do not tell its pods from"),
         ("one-node", [deployment(replicas=1, container=PRIVILEGED, pod={"nodeName": "a"})], "it is privileged"),
         ("one-node", [deployment(pod={"nodeSelector": {"pool": "gpu"}}), *POOLS], "no manifest can add a node"),
+        ("one-zone", [deployment(pod={"topologySpreadConstraints": [OVER_ZONES, SOFTLY]})], "the same topologyKey"),
         ("one-node", [deployment(pod=ON_HOST)], "its volumes may be why"),
         ("pinned-volume", [deployment(pod=WITH_CLAIM), claim(storageClassName="local")], "cannot be changed"),
         ("no-readiness-probe", [deployment()], "no liveness probe shows what the program always answers"),
