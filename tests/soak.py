@@ -77,6 +77,15 @@ cluster/experiments/survival/test_flaws.py the_kept_scenario blocking-budget
 proc/test_survive.py all_faults_on_real
 proc/test_survive.py a_flaw_of_a_program liveness address
 
+# Further studies of `survive`. A lost node, a lost zone and a hang stay, each with its finding.
+cluster/experiments/survival/test_flaws.py a_fault_shows_its_flaws power zone
+cluster/experiments/survival/test_outages.py a_grace_period_that_outlasts
+cluster/experiments/survival/test_outages.py chance_does_not_tell
+proc/test_ui.py survive_is_stopped
+
+# All cells of a seed against those of Kubernetes. Seventeen cells stay.
+fidelity/test_simulator.py all_cells
+
 # Twelve published bugs of operators, their twins, and operators in pods. One trial of each class stays.
 proc/testing/test_published_bugs.py a_bug_is_found
 proc/testing/test_published_bugs.py a_twin_holds
@@ -182,7 +191,7 @@ proc/test_report_browser.py a_large_cluster_has_counts
 proc/test_report_browser.py many_faults_do_not_make
 
 # Further stories for kubectl and further challenges of Maelstrom. One of each kind stays.
-kubectl/test_kubectl.py every_command_shows sets recent roles batch
+kubectl/test_kubectl.py every_command_shows statefulsets sets recent roles batch
 proc/maelstrom/test_challenges.py a_right_node_passes 3c 3d 3e 5b 6b
 proc/maelstrom/test_challenges.py the_zip_for_gradescope
 

@@ -3,7 +3,9 @@
 import pytest
 
 from tests.fidelity import cells, ours
+from tests.fidelity.__main__ import report
 from tests.fidelity.applications import draw
+from tests.fidelity.measuring import SECTIONS
 
 
 def compared(seed, applications, faults):
@@ -21,3 +23,10 @@ def test_a_few_applications_have_the_class_and_the_duration_of_kubernetes(fault)
 def test_a_program_that_crashes_during_its_post_start_hook_is_down_as_on_kubernetes():
     (comparison,) = compared(2, draw(2, 19)[18:], ["delete"])
     assert (comparison.ours.outcome, comparison.has_duration) == ("down", True)
+
+
+def test_all_cells_of_the_manuals_seed_meet_the_bars():
+    applications = draw(3, 40)
+    real = cells.load(cells.file_of(cells.RELEASE, 3), applications)
+    faults = [fault for section in SECTIONS.values() for fault in section]
+    assert report("sim", cells.compare(ours.in_the_simulator(applications, faults), real))

@@ -68,7 +68,7 @@ def check_a_cut(link):
     assert link.client("unacknowledged(plain), back_offs(plain) > 0, next_on(plain, 0)") == [2, True, "nothing"]
     link.heal()
     assert link.client("next_on(plain)") == "data"
-    assert link.server(f"next_on(far, {NEVER})") == "nothing", "the client has given up, which nobody could say"
+    assert link.server(f"next_on(far, {NEVER})") == "nothing", "the client has given up, and its reset was lost"
     assert link.server("set_options(far, *KEEPALIVE)\nnext_on(far)") == "ECONNRESET"
 
 
@@ -164,7 +164,7 @@ class _Machine:
 
 
 class PlainLink:
-    """Two namespaces and a veth pair. A direction is cut by sending its frames to an address that nobody has."""
+    """Two namespaces and a veth pair. A direction is cut by sending its frames to an unused address."""
 
     _NOBODY = "02:00:00:00:00:ff"
 

@@ -239,7 +239,7 @@ def _is_ready_blindly(workload: Workload) -> bool:
 
 
 def is_rolled_out_first(setup: Setup, workload: Workload) -> bool:
-    """Other workloads get the places of their first start from a rollout too, or may not get through one."""
+    """Returns whether a rollout may bring its pods together, and cannot stall."""
     may_stall = workload.has_claims or exclusive_keys(workload) or setup.room_of(workload.ref)
     return drifts_in_rollouts(workload) and not may_stall and not setup.is_running
 

@@ -55,10 +55,16 @@ class AddressResolvedOnce(_InProgram):
         return call.dials_a_gone_pod and (call.stayed_behind or call.was_replaced)
 
 
+_NOTICE_SILENCE = (
+    "A lost machine closes no connection, so give its calls a timeout, or its connections keepalives and "
+    "TCP_USER_TIMEOUT. Open a new connection after one has failed."
+)
+
+
 class NoReconnect(_InProgram):
     key = "no-reconnect"
     deed = "goes on failing after {} is back"
-    advice = "Open a new connection after a failure."
+    advice = _NOTICE_SILENCE
 
     def misled(self, call: Call) -> bool:
         return call.stayed_behind and call.is_left_broken and not call.dials_a_gone_pod
@@ -68,7 +74,7 @@ class NeedsOnePod(_InProgram):
     key = "needs-one-pod"
     category = "risk"
     deed = "stays with a pod of {} that does not answer, although others do"
-    advice = "Give its calls a timeout, and open a new connection after one has failed."
+    advice = _NOTICE_SILENCE
 
     def misled(self, call: Call) -> bool:
         return call.stayed_behind and not call.is_left_broken and not call.dials_a_gone_pod

@@ -49,8 +49,8 @@ class _Together(Kind):
 
     def _account_of_drift(self, it: Subject) -> Account:
         sentence = (
-            f"After a rollout, all pods of {it.title} ran {self.where}. Its spread constraints lack matchLabelKeys, so "
-            "they count the old pods too, and let the new ones end up together."
+            f"All pods of {it.title} ran {self.where}. Its spread constraints lack matchLabelKeys, so in a rollout "
+            "they count the old pods too, and can let the new ones end up together."
         )
         assumes = grounds.cluster_assumed(it.setup, grounds.ZONES)
         return Account(sentence, it.ref, f"{it.workload.pod_path}.topologySpreadConstraints", assumes)

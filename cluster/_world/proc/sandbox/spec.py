@@ -19,7 +19,7 @@ GRANTABLE = {**CAPABILITIES, "NET_ADMIN": 12}
 SHARED_MEMORY = "/dev/shm"
 """The first bind with this target is the folder that the containers of a pod share as their memory."""
 SHARED_MEMORY_BYTES = 64 << 20
-"""As under containerd."""
+"""containerd gives a pod so much."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -38,7 +38,7 @@ class FileCharges:
     def __init__(self) -> None:
         self._folders: dict[str, list[str]] = {}
         self._at_start: dict[str, dict[str, int | None]] = {}
-        """By folder and container."""
+        """It has the bytes that each folder held at the start of each of its containers, or None if they share it."""
 
     def begin(self, id: str, folders: Iterable[str]) -> None:
         self.end(id)
