@@ -13,6 +13,7 @@ scenarios/test_shipped_scenarios.py a_shipped_scenario 0-statefulset-out 0-split
 scenarios/test_shipped_scenarios.py a_shipped_scenario 0-cron-and-clocks 0-api-errors 0-node-lost-during 0-hub-lost
 scenarios/test_shipped_scenarios.py a_shipped_scenario 0-statefulset-forced 0-crash-between 0-scheduler-split
 scenarios/test_shipped_scenarios.py a_shipped_scenario 0-controller-manager-paused 0-lying-apiserver
+scenarios/test_shipped_scenarios.py a_shipped_scenario 0-daemonset-flapping 0-member-returns 0-master-lost
 
 # The longest twins. Their scenarios stay.
 scenarios/test_twins.py a_twin_that_misses node-drained workers-join kubelet-crash service-from
@@ -24,6 +25,7 @@ zoo/test_search.py the_check_finds toleration-seconds woken-not goes-back finali
 zoo/test_search.py the_check_finds binding-not retain-ignored ephemeral-claim
 zoo/test_search.py no_violation_without schedules ordinals rollouts-0 jobs leaders daemons watching loads outages
 zoo/test_search.py no_violation_without lost-clusters services cut-members scaling pinned renewals
+zoo/test_search.py no_violation_without families evictions registers claims puzzle disks
 
 # On real processes, retry-storm and its twin stay.
 proc/test_twins.py a_scenario_holds service-while late zones rollout names
@@ -77,8 +79,9 @@ cluster/experiments/survival/test_flaws.py the_kept_scenario blocking-budget
 proc/test_survive.py all_faults_on_real
 proc/test_survive.py a_flaw_of_a_program liveness address
 
-# Further studies of `survive`. A lost node, a lost zone and a hang stay, each with its finding.
-cluster/experiments/survival/test_flaws.py a_fault_shows_its_flaws power zone
+# Further studies of `survive`. A lost node, a lost zone, a hang, a blocked drain and a stalled rollout stay.
+cluster/experiments/survival/test_flaws.py a_fault_shows_its_flaws power zone drain
+cluster/experiments/survival/test_outages.py a_rollout_that_does_not_end
 cluster/experiments/survival/test_outages.py a_grace_period_that_outlasts
 cluster/experiments/survival/test_outages.py chance_does_not_tell
 proc/test_ui.py survive_is_stopped
@@ -109,7 +112,9 @@ proc/test_campaign_dask.py a_seed_that_kills_every_worker
 proc/test_report_browser.py three_hundred_thousand_records
 proc/testing/test_controllers.py a_careful_operator_holds_under_every_fault
 kubectl/test_kills.py a_hundred_clients
-differential/test_sample.py every_difference_is_listed create update
+federation/test_mixed.py the_loss_of_the_hub_alone
+cluster/kubernetes/apiserver/rest/http2/test_session.py bodies_arrive_whole 1 2
+differential/test_sample.py every_difference_is_listed create update status read
 differential/test_sample.py versions_and_forms without_a_webhook
 scenarios/test_controlplane.py any_process_crashes_every_second
 
@@ -123,7 +128,7 @@ proc/test_ui.py cut_the_leader_off_and_leave
 test_docs.py survive_prints_what_the_readme_shows
 proc/test_hunt_guide.py the_first_seed_finds
 proc/volumes/test_guide.py nothing_is_lost
-proc/test_python_page.py example 0 2 5 6 7
+proc/test_python_page.py example 0 2 3 5 6 7
 proc/test_ui.py survive_ends_with_a_table
 proc/test_python_page.py a_cluster_of_processes_is_asked
 proc/test_strike.py an_experiment_runs_under_the_real_chaos_toolkit
@@ -140,6 +145,7 @@ kubectl/test_dns.py helms_own_chart private
 kubectl/test_dns.py cut_off_it_answers private
 kubectl/test_addons.py services_and_their_names private
 kubectl/test_addons.py tls_by_name private
+kubectl/test_addons.py a_load_balancer_with_the_policy private
 kubectl/test_addons.py policies_close private
 kubectl/test_addons.py a_foreign_watch private
 proc/test_traffic_scenarios.py a_cut_between_workers private
@@ -191,7 +197,7 @@ proc/test_report_browser.py a_large_cluster_has_counts
 proc/test_report_browser.py many_faults_do_not_make
 
 # Further stories for kubectl and further challenges of Maelstrom. One of each kind stays.
-kubectl/test_kubectl.py every_command_shows statefulsets sets recent roles batch
+kubectl/test_kubectl.py every_command_shows looking jobs measuring logging statefulsets sets recent roles batch
 proc/maelstrom/test_challenges.py a_right_node_passes 3c 3d 3e 5b 6b
 proc/maelstrom/test_challenges.py the_zip_for_gradescope
 
@@ -199,8 +205,8 @@ proc/maelstrom/test_challenges.py the_zip_for_gradescope
 proc/test_secrets_in_records.py a_hunt_writes
 proc/test_secrets_in_records.py a_campaign_keeps
 
-# Labs 1 to 11 are graded whole, and the search and the mutants are tried on the cheaper labs.
-cluster/course/labs/test_course.py the_lab_grades_fairly 12 13 14 15
+# Labs 1 to 3 and 6 to 11 are graded whole, and the search and the mutants are tried on the cheaper labs.
+cluster/course/labs/test_course.py the_lab_grades_fairly 04 05 12 13 14 15
 cluster/course/labs/test_mutation.py a_sample_of_mutants 12 13 14 15
 cluster/course/labs/test_raft_labs.py an_unusual_raft_keeps votes polls few two pipelines probes
 cluster/course/labs/test_search.py the_search_alone_finds_a_mistake 3-

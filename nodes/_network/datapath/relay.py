@@ -57,15 +57,15 @@ class Relay:
     def __init__(
         self,
         readers: Readers,
-        silence: Silence,
         client: socket.socket,
         server: socket.socket,
         flow: Flow,
         handshake: float,
         on_close: Callable[[Relay], None],
+        silence: Silence | None = None,
     ) -> None:
         self.readers = readers
-        self.silence = silence
+        self.silence = silence or Silence(lambda *_: None)
         self.flow = flow
         self._on_close = on_close
         start = _now() + handshake

@@ -236,7 +236,7 @@ class Streams:
         client.setblocking(False)
         if member := split(route.hops[-1].machine)[0]:
             self._remember(client, attempt.to, member)
-        relay = Relay(self._readers, self.silence, client, server, flow, attempt.handshake or 0.0, self._on_close)
+        relay = Relay(self._readers, client, server, flow, attempt.handshake or 0.0, self._on_close, self.silence)
         self.relays[relay] = route
         route.count_open(1)
         self._follow_rules(relay)
