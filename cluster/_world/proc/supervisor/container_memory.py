@@ -38,7 +38,7 @@ class FileCharges:
     def __init__(self) -> None:
         self._folders: dict[str, list[str]] = {}
         self._at_start: dict[str, dict[str, int | None]] = {}
-        """It has the bytes that each folder held at the start of each of its containers, or None if they share it."""
+        """Maps a folder and a container to the bytes in it at that container's start, or to None if it is shared."""
 
     def begin(self, id: str, folders: Iterable[str]) -> None:
         self.end(id)

@@ -159,7 +159,7 @@ class Containers:
         tracks_volumes: bool = False,
         scratch: str = "",
     ) -> None:
-        """`scratch` is a folder for the server of every pod's /dev/shm. Without it that is a plain folder."""
+        """The server of the pods' /dev/shm works in `scratch`. Without that, /dev/shm is a plain folder."""
         self._scratch = scratch
         self._in_child = in_child
         self._timestamps = timestamps
