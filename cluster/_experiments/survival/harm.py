@@ -140,6 +140,9 @@ def _true_length(since: float, until: float, waits: Sequence[Stretch], least: fl
     length = until - since
     for wait in waits:
         overlap = min(until, wait.until) - max(since, wait.since)
-        if overlap >= least * (wait.until - wait.since):
+        span = wait.until - wait.since
+        # On a busy machine a fault takes effect late. What then outlasts the wait by its whole length is no chance.
+        outlasts = overlap >= span / 2 and until >= wait.until + span
+        if overlap >= least * span or outlasts:
             length += wait.seconds - overlap
     return length

@@ -59,6 +59,8 @@ def test_shortened_waits_are_converted_to_those_of_kubernetes():
     assert harm(between(10, 185), has_pods=True, **lost) == "down for 5 min"
     assert harm(between(10, 30, every=2), **lost) == "degraded, 53% for 50 s"
     assert harm(between(100, 110), **lost) == "degraded, 100% for 1.0 s"
+    assert harm(between(15, 80), **lost) == "down for 55 s"  # the fault took effect half a second late
+    assert harm(between(15, 32), **lost) == "degraded, 100% for 50 s"
 
 
 def test_prompt_errors_while_a_dependency_is_away_are_not_an_outage():
