@@ -37,9 +37,8 @@ spec:
         - -bootstrap-expect=3
         - -data-dir=/consul/data
         - -client=0.0.0.0
-        - -retry-join=consul-0.consul.default.svc.cluster.local
-        - -retry-join=consul-1.consul.default.svc.cluster.local
-        - -retry-join=consul-2.consul.default.svc.cluster.local
+        # A pod knows its own name before the DNS knows any. Given the pods' names, each server would join only itself.
+        - -retry-join=consul.default.svc.cluster.local
         - -retry-interval=2s
         - -hcl=disable_update_check=true
         ports:
