@@ -20,6 +20,8 @@ entries repeat it."""
 DELIVER: Deliveries = (0.0,)
 POD = "pod/"
 """In `src` and `dst`, "pod/NAMESPACE/NAME" means the connections of that pod."""
+ADDRESS = "address/"
+"""And "address/IP:PORT" means a server outside of the cluster. Only a rule that names it acts on the way there."""
 OUTSIDE = "outside"
 """The machine of programs that connect to the cluster's Services from beside it."""
 

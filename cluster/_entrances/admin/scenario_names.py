@@ -19,7 +19,7 @@ from cluster._entrances.admin.addons import upstream_of
 from cluster._entrances.admin.runtime_choice import with_runtime
 from cluster._experiments.execution.context import RunEnvironment, cluster_spec
 from cluster._experiments.scenario.federation import all_objects
-from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.model import COMMAND, Scenario
 from cluster._experiments.scenario.semantics import walk_steps
 
 _CONFIGURING = ("command", "args", "env", "envFrom", "volumeMounts")
@@ -32,7 +32,7 @@ def with_names(environment: RunEnvironment, scenario: Scenario, registry: Path) 
     manifests = (all_objects(shape), [step.args for step in walk_steps(scenario.timeline)])
     wanted = shape.dns
     if wanted is None:
-        has_programs = bool(shape.charts) or any(each.client for each in scenario.workloads)
+        has_programs = bool(shape.charts) or any(each.client or each.type == COMMAND for each in scenario.workloads)
         wanted = has_programs or _may_look_up_names(manifests, Registry(registry))
     workers = spec.workers + sum(each.member.workers for each in (shape.members or {}).values())
     if spec.dns or not wanted or spec.pack or not workers:

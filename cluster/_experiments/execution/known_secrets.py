@@ -9,6 +9,7 @@ from dataclasses import asdict
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.observer import Observer
+from cluster._experiments.execution.workloads.secret_headers import secret_values
 from cluster._experiments.history.secret_values import Secrets
 from cluster._experiments.scenario.model import Condition, Scenario
 from cluster._experiments.scenario.semantics import walk_steps
@@ -25,7 +26,9 @@ def of_scenario(scenario: Scenario) -> Secrets:
     asked = [*scenario.steady.conditions]
     for step in steps:
         asked += [part for part in (step.when, step.until, step.args.get("condition")) if isinstance(part, Condition)]
+    tokens = [value for workload in scenario.workloads for value in secret_values(workload)]
     return Secrets(
+        [{"kind": "Secret", "stringData": {"token": token}} for token in tokens],
         shape.objects,
         [member.objects for member in (shape.members or {}).values()],
         [asdict(chart) for chart in shape.charts],

@@ -174,6 +174,7 @@ class Runner:
             from cluster._experiments.execution.inspection.recovery import finish
 
             await finish(self.context, self.context.inspector)
+        await self.workloads.finish_commands()
         await self.workloads.stop()
         await self.workloads.read_finally()
         for cluster in self.context.clusters():

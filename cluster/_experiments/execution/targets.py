@@ -6,6 +6,7 @@ A target that means no host or machine now is a UsageError, which lists those th
 
 from __future__ import annotations
 
+import asyncio
 import difflib
 import math
 from collections import Counter
@@ -14,6 +15,8 @@ from dataclasses import replace
 from random import Random
 from typing import Any, Literal
 
+from cluster._base.address_plan import USERS_MACHINE
+from cluster._base.addresses import MACHINE_NAME
 from cluster._base.cluster_names import HUB, MEMBERS, cluster_of, in_world, split
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import listed
@@ -26,7 +29,7 @@ from cluster._kubernetes.api.coordination.holding_pods import holding_pods, leas
 from cluster._kubernetes.api.meta import deleting, key_of, labels_of, name_of, namespace_of
 from cluster._kubernetes.api.pod_selectors import parse_pods, split_namespace
 from cluster._kubernetes.topology import upstream_programs
-from cluster._world.faults import POD
+from cluster._world.faults import ADDRESS, POD
 from cluster._world.host import Address
 from cluster._world.interface import HostStatus
 
@@ -77,6 +80,9 @@ class TargetResolver:
             if want != "ends" and any(name.startswith(POD) for name in names):
                 remedy = "name its machine: node-of:POD"
                 raise UsageError("this action is not for pods", place=target.text, remedy=remedy)
+            if want != "ends" and any(name.startswith(ADDRESS) for name in names):
+                remedy = "cut pods off from it with `partition`, or slow it with `delay`"
+                raise UsageError("this action is not for an address", place=target.text, remedy=remedy)
             found.update(dict.fromkeys(self._convert(names, want)))
         return tuple(found)
 
@@ -379,6 +385,13 @@ class TargetResolver:
         found = [pod for pod in self.observer.objects("Pod") if pod.get("spec", {}).get("nodeName") in nodes]
         return [self._pod_name(pod) for pod in found if where in ("", namespace_of(pod))]
 
+    async def address(self, text: str) -> Sequence[str]:
+        if self.context.environment.name == "sim" or not self.context.spec.addresses.private:
+            remedy = "use real containers on the pod network `private`"
+            raise UsageError("no fault reaches a way out of this cluster", place=f"address:{text}", remedy=remedy)
+        host, _, port = text.rpartition(":")
+        return [f"{ADDRESS}{ip}:{port}" for ip in await _addresses_of(host)]
+
     def _pod_name(self, pod: Mapping[str, Any]) -> str:
         """What rules call it; "" if it is on no node."""
         if not (node := pod.get("spec", {}).get("nodeName")):
@@ -486,6 +499,16 @@ def _rounded_up(share: float, count: int) -> int:
     return max(1, math.ceil(round(share * count, 9)))  # as floats, 28% of 25 are more than 7
 
 
+async def _addresses_of(host: str) -> list[str]:
+    if host == MACHINE_NAME:
+        return [USERS_MACHINE]
+    try:
+        found = await asyncio.get_running_loop().getaddrinfo(host, None)
+    except OSError as error:
+        raise UsageError(f"{host} has no address: {error.strerror}", remedy="name its IP address", status=1) from None
+    return sorted({str(each[4][0]) for each in found if ":" not in str(each[4][0])})
+
+
 LOOKUPS: Mapping[str, Lookup] = {
     "name": TargetResolver.by_name,
     "kind": TargetResolver.by_kind,
@@ -505,6 +528,7 @@ LOOKUPS: Mapping[str, Lookup] = {
     "pod": TargetResolver.pod,
     "pods": TargetResolver.pods,
     "pods-on": TargetResolver.pods_on,
+    "address": TargetResolver.address,
     "node-of": TargetResolver.node_of,
     "zone-of": TargetResolver.zone_of,
     "nodes-of": TargetResolver.nodes_of,

@@ -174,8 +174,8 @@ class Operation:
 
     @property
     def asks_service(self) -> bool:
-        """Whether it is a request of the workload `http` or `tcp`, which a pod answers and not the store."""
-        return self.kind == "read" and self.key.startswith(("http/", "tcp/"))
+        """Whether it is a request of the workload `http`, `tcp` or `command`, which pods answer and not the store."""
+        return self.kind == "read" and self.key.startswith(("http/", "tcp/", "command/"))
 
     @property
     def answer(self) -> str:

@@ -16,10 +16,16 @@ _PLAIN: Mapping[str, Sequence[object]] = {
     "headers": ({},),
     "body": ("",),
     "text": ("",),
+    "secretHeaders": ({},),
+    "tls": (False,),
+    "grpc": (False,),
 }
 """The values of options for which the answer of a stock web server is known."""
 _STATUS = re.compile(r"([1-5]\d\d)(?:-([1-5]\d\d))?|([1-5])xx", re.ASCII)
 _TOKEN = re.compile(r"[\w!#$%&'*+.^`|~-]+", re.ASCII)
+VARIABLE = re.compile(r"\$\{([A-Za-z_]\w*)\}", re.ASCII)
+"""In a secret header, this stands for a variable of the environment."""
+_ONLY_OF_HTTP = ("method", "path", "body", "text")
 _VISIBLE = re.compile(r"[!-~]*")
 
 
@@ -55,8 +61,20 @@ def problems(options: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
         yield f"{options['host']!r} is no host", "such as shop.test"
     if method == "HEAD" and options.get("text"):
         yield "the answer to HEAD has no body in which a text could be", "method: GET"
-    for name, value in options.get("headers", {}).items():
+    if options.get("grpc") and (unused := [name for name in guessed(options) if name in _ONLY_OF_HTTP]):
+        yield f"gRPC's health check has no {unused[0]}", f"leave out `{unused[0]}` or `grpc`"
+    if options.get("grpcService") and not options.get("grpc"):
+        yield "grpcService is for gRPC's health check", "add `grpc: true`"
+    yield from _header_problems(options)
+
+
+def _header_problems(options: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+    """No value is quoted, since it may be a token."""
+    for name, value in options.get("secretHeaders", {}).items():
+        if not VARIABLE.search(str(value)):
+            yield f"the secret header {name!r} names no variable", "such as 'Bearer ${TOKEN}'"
+    for name, value in {**options.get("headers", {}), **options.get("secretHeaders", {})}.items():
         if not _TOKEN.fullmatch(str(name)) or type(value) not in (str, int, float) or not str(value).isprintable():
-            yield f"{name!r}: {value!r} is no header", "a name, and one line of text in quotes"
+            yield f"{name!r} with its value is no header", "a name, and one line of text in quotes"
         elif str(name).lower() in ("content-length", "transfer-encoding"):
             yield f"the client sets {name} itself", "leave it out"

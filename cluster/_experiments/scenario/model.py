@@ -13,6 +13,8 @@ from cluster._base.config import Member
 
 WorldName = Literal["sim", "proc"]
 WORLDS: tuple[WorldName, ...] = ("sim", "proc")
+COMMAND = "command"
+"""The type of workload that runs a command of the user's."""
 HUB_MASTERS = 1
 """The hub of a federation has this many masters unless a scenario says otherwise, as with `federation up`."""
 Expected = Literal["ok", "violated", "unknown"]

@@ -341,9 +341,23 @@ WORKLOADS: Mapping[str, WorkloadSpec] = {
             ),
             "text": FieldSpec("text", "text that the body of an answer must contain", ""),
             "host": FieldSpec("text", "ask the Ingress controller for this host, instead of the Service", ""),
+            "secretHeaders": FieldSpec("mapping", "headers in which ${NAME} is a variable of the environment", {}),
+            "tls": FieldSpec("flag", "speak TLS, and accept any certificate", False),
+            "keepAlive": FieldSpec("flag", "each client keeps its connection for its next request", False),
+            "grpc": FieldSpec("flag", "ask gRPC's health check, which has to say SERVING", False),
+            "grpcService": FieldSpec("text", "the name that this check asks for; default: the whole server", ""),
             "resolve": _RESOLVE,
         },
         cluster=True,
+    ),
+    "command": WorkloadSpec(
+        "a command of yours, again and again; each run is a request, which the exit status 0 answers",
+        {
+            "command": FieldSpec("command", "the program and its arguments, as a list", (), required=True),
+            "folder": FieldSpec("text", "folder in which it runs; default: the scenario's", ""),
+        },
+        cluster=True,
+        worlds=("proc",),
     ),
     "tcp": WorkloadSpec(
         "TCP connections to a Service that speaks no HTTP, on schedule",

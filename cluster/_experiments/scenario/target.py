@@ -126,6 +126,12 @@ ROLES: Mapping[str, Role] = {
         gives="pods",
         needs="pods",
     ),
+    "address": Role(
+        "in network faults on the pod network `private`: a server outside of the cluster, to which pods connect",
+        "address:db.example.com:5432",
+        "HOST:PORT",
+        needs="links",
+    ),
     "minority-with-leader": Role(
         "the store's leader and as many followers as still make a minority", "minority-with-leader", needs="store"
     ),
@@ -146,6 +152,7 @@ AMOUNTS: Mapping[str, str] = {
     "majority": "the smallest number that is more than half",
 }
 
+HOST_AND_PORT = re.compile(r"[a-z0-9]([-a-z0-9.]*[a-z0-9])?:[1-9]\d{0,4}", re.ASCII)
 _NODE_WORDS = ("node", "nodes", "no")
 _KIND_WORDS = ("deployment", "deploy", "statefulset", "daemonset", "service", "svc")
 _NAME = re.compile(r"[a-z0-9]([-a-z0-9.]*[a-z0-9])?", re.ASCII)
@@ -336,7 +343,7 @@ def _argument(role: str, spec: Role, arg: str) -> str:
         return arg
     if spec.argument == "HOST" and arg.partition(":")[0] in ("leader", "holder"):
         return describe(_atom(arg, arg))
-    fits = {"nodes-of": _UNION, "pods": _UNION, "label": _LABEL}.get(role, _NAME)
+    fits = {"nodes-of": _UNION, "pods": _UNION, "label": _LABEL, "address": HOST_AND_PORT}.get(role, _NAME)
     if spec.argument in ("POD", "LEASE"):
         fits = _UNION if role in ("node-of", "zone-of") and is_selector(arg) else _POD
     if role == "pods-on":

@@ -17,7 +17,7 @@ from cluster._base.address_plan import is_private, is_users_machine
 from cluster._base.addresses import API_PORT, KUBELET_PORT
 from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from, split
 from cluster._kubernetes.api.network_policy import Decision, Direction, Peer, PolicySet
-from cluster._world.faults import OUTSIDE, POD, Link, Rule
+from cluster._world.faults import ADDRESS, OUTSIDE, POD, Link, Rule
 from cluster._world.host import Bus
 from cluster._world.proc.netns.client import LOCALHOST_PREFIX
 from cluster._world.protocol_rules import PROTOCOL_RULES
@@ -73,8 +73,11 @@ class Route:
 
     @property
     def links(self) -> tuple[End, ...]:
-        """The hops between which faults act. The way out of the cluster has none."""
-        return self.hops[:1] if self.leaves else self.hops
+        """The hops between which faults act."""
+        if not self.leaves:
+            return self.hops
+        client, server = self.hops
+        return client, replace(server, host=f"{ADDRESS}{server.ip}:{self.port}")
 
     def count_open(self, change: int) -> None:
         if self.node is not None and self.rule is not None and self.endpoint is not None:

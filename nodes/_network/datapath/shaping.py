@@ -17,6 +17,7 @@ from cluster._base.addresses import BALANCER
 from cluster._base.backoff import Backoff
 from cluster._base.cluster_names import cluster_of, split
 from cluster._world.faults import (
+    ADDRESS,
     DELIVER,
     Bandwidth,
     ConnectionFault,
@@ -101,6 +102,8 @@ class TrafficFaults:
         ]
 
     def _matches(self, rule: Rule, src: End, dst: End) -> bool:
+        if any(end.host.startswith(ADDRESS) and end.host not in (*rule.src, *rule.dst) for end in (src, dst)):
+            return False
         link = Link(src.name if src.pod else src.host, src.machine, dst.name if dst.pod else dst.host, dst.machine)
         if rule.matches_traffic(link):
             return True

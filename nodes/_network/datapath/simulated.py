@@ -69,6 +69,7 @@ class SimulatedDataPath:
         """When each rule that pauses containers came, by its id."""
         self._startup: Callable[[str, str], float] = lambda *_: 0.0
         self._startup_since = math.inf
+        self._kept: dict[str, tuple[Route, Flow, _Container | None]] = {}
         links.on_change(self._rules_changed)
 
     async def exchange(
@@ -77,18 +78,25 @@ class SimulatedDataPath:
         to: tuple[str, int],
         sizes: tuple[int, int],
         listens: Callable[[str, str, int], bool],
+        keeper: str = "",
     ) -> tuple[str, str, int, str]:
         """Connects from an address and machine, sends a request and waits for the answer, for ever if need be.
 
         `sizes` are the bytes of both. `listens` says of a pod's uid, a container's name and a port whether there is a
         server. Returns those three for the one that answered, and its cluster if that is a federation's member. Raises
         ConnectionRefusedError if the Service has no endpoint, and ConnectionResetError if no server listens at the
-        endpoint or it ends before it has answered."""
-        route, flow, server = await self._find_server(source, to, listens)
+        endpoint or it ends before it has answered. The client `keeper` keeps its connection for its next request."""
+        kept = self._kept.pop(keeper, None)
+        route, flow, server = kept or await self._find_server(source, to, listens)
         if server is None:  # as on real processes, where the Service's listener has accepted the connection by then
             raise ConnectionResetError
         await self._converse(route, flow, server, sizes)
+        if keeper:
+            self._kept[keeper] = route, flow, server
         return (*server.key, route.port, split(server.end.machine)[0])
+
+    def hang_up(self, keeper: str) -> None:
+        self._kept.pop(keeper, None)
 
     async def reach(
         self,

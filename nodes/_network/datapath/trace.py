@@ -40,7 +40,10 @@ def describe(
     router: Router, faults: TrafficFaults, source: End, route: Route | NoRoute, protocol: str
 ) -> dict[str, Any]:
     """{client, protocol, outcome: "open" or how it stops, hops: [...], server: [ip, port] or None}"""
-    links = _links(faults, route.links, protocol)
+    way = route.links
+    if isinstance(route, Route) and route.leaves and not any(Flow(faults, way, protocol).effects):
+        way = way[:1]  # the way out of the cluster is no link of it, unless a fault names its address
+    links = _links(faults, way, protocol)
     if isinstance(route, NoRoute):
         place = (route.hops or (source,))[-1].machine
         hops = [*links, Hop("service", place, route.reason, stops="refused" if route.refused else "dropped")]
@@ -53,7 +56,7 @@ def describe(
             *([*service, *egress, *links] if len(links) <= 1 else [*egress, links[0], *service, links[1]]),
             *_policy(router, route, "Ingress"),
             Hop("server", server.name, f"{server.ip}:{route.port}, {sees}"),
-            *_links(faults, route.links[::-1], protocol),
+            *_links(faults, way[::-1], protocol),
         ]
     hops = hops[: next((at + 1 for at, hop in enumerate(hops) if hop.stops), None)]
     for before, hop in pairwise(hops):

@@ -10,6 +10,7 @@ from typing import Any
 from cluster._experiments.execution.workloads import services
 from cluster._experiments.execution.workloads.client import OperationResult, WorkloadClient, WorkloadType
 from cluster._experiments.execution.workloads.http_request import HttpRequest, wrong_answer
+from cluster._experiments.execution.workloads.secret_headers import secret_headers
 from cluster._experiments.scenario.sections import WORKLOADS
 
 FAILURES = {502: "ServiceUnavailable", 503: "ServiceUnavailable", 504: "Timeout"}
@@ -20,21 +21,30 @@ _REQUEST, _HAS_GUESSED = " request", " has guessed"
 
 def _request(client: WorkloadClient) -> HttpRequest:
     if _REQUEST not in client.shared:
-        client.shared[_REQUEST] = HttpRequest.of(client.workload.options)
+        is_real = client.context.environment.name == "proc"
+        hidden = secret_headers(client.workload) if is_real else {}
+        client.shared[_REQUEST] = HttpRequest.of(client.workload.options, hidden)
     request: HttpRequest = client.shared[_REQUEST]
     return request
 
 
 async def run_client(workload_client: WorkloadClient) -> None:
     request = _request(workload_client)
-    await services.send_on_schedule(workload_client, f"{request.method} {request.path}", get)
+    line = f"{request.method} {request.path}" if request.grpc_service is None else "gRPC's health check"
+    await services.send_on_schedule(workload_client, line, get)
+
+
+async def _prepare(client: WorkloadClient) -> None:
+    _request(client)  # a variable that is missing ends the run before its first request
+    await services.prepare(client)
 
 
 async def get(workload_client: WorkloadClient, client: Any, service: str) -> OperationResult:
     """Sends one request. Raises StatusError unless the whole answer comes in time and is the expected one."""
     target, request = await services.find_target(workload_client, client, service), _request(workload_client)
     async with services.attempt(workload_client, target) as address:
-        answer = await target.network.exchange(workload_client.site, address, request)
+        keeper = workload_client.name if request.keeps_alive else ""
+        answer = await target.network.exchange(workload_client.site, address, request, keeper)
     if answer.guessed_by and _HAS_GUESSED not in workload_client.shared:
         workload_client.shared[_HAS_GUESSED] = True
         text = f"the built-in {answer.guessed_by} answered {request.path}, a path that the real image lacks"
@@ -52,5 +62,5 @@ HTTP = WorkloadType(
     {name: spec.default for name, spec in WORKLOADS["http"].options.items()},
     needs="cluster",
     asks_pods=True,
-    prepare=services.prepare,
+    prepare=_prepare,
 )

@@ -1,22 +1,17 @@
-"""Requests on real sockets, over the data path. aiohttp's parser says when an answer to HTTP is whole."""
+"""Requests on real sockets, over the data path."""
 
 from __future__ import annotations
 
 import asyncio
 import socket
+from contextlib import closing, suppress
 from dataclasses import replace
 from pathlib import Path
 
-from aiohttp import ClientError, ServerDisconnectedError
-from aiohttp.client_proto import ResponseHandler
-from aiohttp.http import HttpProcessingError
-
 from cluster._base.address_plan import AddressPlan
+from cluster._experiments.execution.workloads.http_connections import Connection, Dismissed, open_connection
 from cluster._experiments.execution.workloads.http_request import (
     CLOSED,
-    INCOMPLETE,
-    NOT_HTTP,
-    RESET,
     HttpAnswer,
     HttpRequest,
     as_failures,
@@ -45,14 +40,41 @@ class RealNetwork:
         self._longest_line = longest_line
         self._plan = plan
         self._data_path = data_path
+        self._kept: dict[str, tuple[Connection, tuple[str, int]]] = {}
+        """The idle connection of each client that keeps one, with its own address."""
 
-    async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
+    async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest, keeper: str = "") -> HttpAnswer:
+        if kept := self._kept.pop(keeper, None):
+            with suppress(Dismissed):
+                return await self._exchange_on(*kept, address, request, keeper)
         with while_connecting():
             sock = await connect(*address, self._plan.client_ip(site), self._data_path)
         with as_failures():
             client = sock.getsockname()
-            answer = await exchange(sock, address[0], request, self._longest_line)
+            connection = await open_connection(sock, request, self._longest_line)
+        return await self._exchange_on(connection, client, address, request, keeper)
+
+    async def _exchange_on(
+        self,
+        connection: Connection,
+        client: tuple[str, int],
+        address: tuple[str, int],
+        request: HttpRequest,
+        keeper: str,
+    ) -> HttpAnswer:
+        try:
+            with as_failures():
+                answer = await connection.exchange(address[0], request)
+        finally:
+            if keeper and connection.is_reusable and keeper not in self._kept:
+                self._kept[keeper] = connection, client
+            else:
+                connection.close()
         return replace(answer, member=await self._member(client, address))
+
+    def hang_up(self, keeper: str) -> None:
+        if kept := self._kept.pop(keeper, None):
+            kept[0].close()
 
     async def reach(self, site: str, address: tuple[str, int], request: TcpRequest) -> str:
         """A Service's listener accepts a connection before the pod has. So the connection is announced to the data
@@ -76,45 +98,7 @@ class RealNetwork:
         (await connect(*address, self._plan.client_ip(site), self._data_path)).close()
 
 
-class _Reader(ResponseHandler):
-    """Remembers a reset, which aiohttp takes for the regular end of a body without a length."""
-
-    was_reset = False
-
-    def connection_lost(self, exc: BaseException | None) -> None:
-        self.was_reset = exc is not None
-        super().connection_lost(exc)
-
-
 async def exchange(sock: socket.socket, host: str, request: HttpRequest, longest_line: int) -> HttpAnswer:
     """Sends the request on a connected socket, reads the whole answer and closes the socket."""
-    loop = asyncio.get_running_loop()
-    reader = _Reader(loop)
-    reader.set_response_params(
-        skip_payload=request.method == "HEAD",
-        read_until_eof=True,
-        max_line_size=longest_line,
-        max_field_size=longest_line,
-    )
-    transport, _ = await loop.create_connection(lambda: reader, sock=sock)
-    head = None
-    try:
-        transport.write(request.encode(host))
-        while head is None or (head.code < 200 and head.code != 101):
-            head, body = await reader.read()
-        found, tail = not request.text, b""
-        async for chunk in body.iter_any():
-            if not found:
-                tail = tail[-len(request.text) :] + chunk
-                found = request.text in tail
-        if reader.was_reset and not head.chunked and "Content-Length" not in head.headers:
-            raise failure(INCOMPLETE)
-        return HttpAnswer(head.code, found, head.headers.get("Capstan-Guess", "")[:80])
-    except HttpProcessingError:
-        raise failure(NOT_HTTP if head is None else INCOMPLETE) from None
-    except ServerDisconnectedError:
-        raise failure(CLOSED if head is None else INCOMPLETE) from None
-    except ClientError:
-        raise failure(RESET if head is None else INCOMPLETE) from None
-    finally:
-        transport.abort()
+    with closing(await open_connection(sock, request, longest_line)) as connection:
+        return await connection.exchange(host, request)

@@ -15,6 +15,7 @@ from cluster._experiments.scenario.tcp_options import TcpRequest
 REFUSED, RESET, INCOMPLETE, NOT_HTTP = "connection refused", "connection reset", "incomplete answer", "not HTTP"
 """Causes of failed requests, as `Operation.error` has them."""
 CLOSED, NO_ROUTE = "connection closed without an answer", "no route to host"
+NOT_TLS, NOT_GRPC = "no TLS handshake", "not gRPC"
 OUR_LIMITS = (errno.EMFILE, errno.ENFILE, errno.EADDRNOTAVAIL, errno.ENOBUFS)
 """Errors that say that the client has run out of sockets. They end the run, as they are not the service's failures."""
 
@@ -73,20 +74,30 @@ class HttpRequest:
     text: bytes
     is_plain: bool = True
     """Whether the answer of a stock web server is known without running it."""
+    has_tls: bool = False
+    keeps_alive: bool = False
+    grpc_service: str | None = None
+    """The name whose health gRPC's check asks for, which is "" for the whole server. None means HTTP/1."""
 
     @classmethod
-    def of(cls, options: Mapping[str, Any]) -> HttpRequest:
-        headers = dict(options.get("headers") or {})
+    def of(cls, options: Mapping[str, Any], secret_headers: Mapping[str, str] | None = None) -> HttpRequest:
+        headers = {**(options.get("headers") or {}), **(secret_headers or {})}
         if options.get("host"):
             headers["Host"] = options["host"]
         body, text = (str(options.get(name, "")).encode() for name in ("body", "text"))
         statuses = expected_statuses(options.get("status") or ())
         method, path = options.get("method", "GET"), options.get("path", "/")
-        return cls(method, path, headers, body, statuses, text, not guessed(options))
+        grpc_service = options.get("grpcService", "") if options.get("grpc") else None
+        ways = bool(options.get("tls")), bool(options.get("keepAlive")), grpc_service
+        return cls(method, path, headers, body, statuses, text, not guessed(options), *ways)
+
+    @property
+    def host(self) -> str:
+        return next((str(value) for name, value in self.headers.items() if name.lower() == "host"), "")
 
     def encode(self, address: str) -> bytes:
         """Returns the request as it is sent. It names `address` as its host unless it has a header for that."""
-        headers = {"host": address, "connection": "close"}
+        headers = {"host": address, "connection": "keep-alive" if self.keeps_alive else "close"}
         if self.body or self.method in ("POST", "PUT", "PATCH"):
             headers["content-length"] = str(len(self.body))
         headers |= {name.lower(): str(value) for name, value in self.headers.items()}
@@ -111,9 +122,12 @@ class HttpAnswer:
 class Network(Protocol):
     """Carries requests in one world."""
 
-    async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
-        """Sends a request from the machine `site` on a new connection. Raises a `failure` if no whole answer comes.
-        The caller limits the time."""
+    async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest, keeper: str = "") -> HttpAnswer:
+        """Sends a request from the machine `site`. Raises a `failure` if no whole answer comes. The caller limits the
+        time. The connection is a new one, unless `keeper` names a client that has kept its last."""
+
+    def hang_up(self, keeper: str) -> None:
+        """Closes the connection that this client has kept, if it has one."""
 
     async def reach(self, site: str, address: tuple[str, int], request: TcpRequest) -> str:
         """Does the same for a request of `tcp`, and returns the member of a federation whose pod has answered."""

@@ -39,8 +39,10 @@ Listens = Callable[[str, str, int], bool]
 
 class DataPath(Protocol):
     async def exchange(
-        self, source: tuple[str, str], to: tuple[str, int], sizes: tuple[int, int], listens: Listens
+        self, source: tuple[str, str], to: tuple[str, int], sizes: tuple[int, int], listens: Listens, keeper: str = ""
     ) -> tuple[str, str, int, str]: ...
+
+    def hang_up(self, keeper: str) -> None: ...
 
     async def reach(
         self, source: tuple[str, str], to: tuple[str, int], sizes: tuple[int, int] | None, listens: Listens
@@ -79,12 +81,15 @@ class SimulatedNetwork:
         self._unseen: dict[str, tuple[str, str, int, HttpRequest | None]] = {}
         """Answers that were assumed because the observer had not seen their pod yet, by the id of their guess."""
 
-    async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest) -> HttpAnswer:
+    async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest, keeper: str = "") -> HttpAnswer:
         self._confirm_answers()
-        sizes = len(request.encode(address[0])), ANSWER_BYTES
+        source, sizes = self._source(site), (len(request.encode(address[0])), ANSWER_BYTES)
         with as_failures():
-            uid, name, port, member = await self._path.exchange(self._source(site), address, sizes, self._listens)
+            uid, name, port, member = await self._path.exchange(source, address, sizes, self._listens, keeper)
         return replace(self._answer(uid, name, port, request), member=member)
+
+    def hang_up(self, keeper: str) -> None:
+        self._path.hang_up(keeper)
 
     async def reach(self, site: str, address: tuple[str, int], request: TcpRequest) -> str:
         self._confirm_answers()

@@ -20,7 +20,7 @@ from cluster._experiments.execution.workloads.register import REGISTER
 from cluster._experiments.execution.workloads.tcp import TCP
 from cluster._experiments.execution.workloads.watch import WATCH
 from cluster._experiments.scenario import own_client, sections
-from cluster._experiments.scenario.model import Scenario, Workload
+from cluster._experiments.scenario.model import COMMAND, Scenario, Workload
 
 
 async def _run_mixed(client: WorkloadClient) -> None:
@@ -50,6 +50,15 @@ WORKLOADS: Mapping[str, WorkloadType] = {
     "objects": OBJECTS,
     "http": HTTP,
     "tcp": TCP,
+    COMMAND: WorkloadType(
+        _without_client,  # the runner of the workloads has its own
+        sections.WORKLOADS[COMMAND].doc,
+        {name: spec.default for name, spec in sections.WORKLOADS[COMMAND].options.items()},
+        needs="cluster",
+        worlds=("proc",),
+        world_reason="simulated pods answer no real program",
+        asks_pods=True,
+    ),
     **{
         name: WorkloadType(_without_client, spec.doc, {key: each.default for key, each in spec.options.items()})
         for name, spec in sections.WORKLOADS.items()

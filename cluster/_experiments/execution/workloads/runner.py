@@ -16,11 +16,12 @@ from cluster._experiments.execution.targets import TargetResolver
 from cluster._experiments.execution.workloads.client import WorkloadClient, WorkloadType, object_name, plain_name
 from cluster._experiments.execution.workloads.registry import find_workload
 from cluster._experiments.history.run import ContainerLog
-from cluster._experiments.scenario.model import Workload
+from cluster._experiments.scenario.model import COMMAND, Workload
 from cluster._kubernetes.api.federation.names import imported_service
 from cluster._world.host import Address
 
 if TYPE_CHECKING:
+    from cluster._experiments.execution.workloads.command import Commands
     from cluster._experiments.execution.workloads.generator import Generator
     from cluster._experiments.execution.workloads.own import OwnClients
 
@@ -45,6 +46,7 @@ class WorkloadRunner:
         self._running: dict[Address, asyncio.Task[None]] = {}
         self._tasks: list[asyncio.Task[None]] = []
         self._own: list[OwnClients] = []
+        self._commands: Commands | None = None
         self._generators: dict[int, Generator] = {}
         """The generators of the user, by the id of their workload."""
         self._limit: asyncio.Timeout | None = None
@@ -70,6 +72,8 @@ class WorkloadRunner:
             shared: dict[str, Any] = {}
             if workload.client is not None:
                 type = replace(type, run_client=self._add_own(workload).run_client)
+            elif workload.type == COMMAND:
+                type = replace(type, run_client=self._runner_of_commands().run_client)
             elif workload.generator is not None:
                 type = replace(type, run_client=lambda each: self._generators[id(each.workload)].run_on_store(each))
             for number in range(workload.clients):
@@ -115,6 +119,7 @@ class WorkloadRunner:
         failed is meant to, as under a policy, is for its checks to say."""
         log = self.context.log
         running = [client.workload for client, type in self._clients if type.asks_pods and client.name in self._running]
+        running = [each for each in running if each.type != COMMAND]  # one run of it may be meant to span the faults
         began = log.now()
         for name, timeout in {each.name or each.type: each.timeout for each in running}.items():
             while not log.operation_counts.get(name, {}).get("ok"):
@@ -128,6 +133,16 @@ class WorkloadRunner:
         observer = (self._observer or Observer(self.context)).in_cluster(workload.cluster)
         self._own.append(OwnClients(observer.context, workload, observer, self.abort))
         return self._own[-1]
+
+    def _runner_of_commands(self) -> Commands:
+        from cluster._experiments.execution.workloads.command import Commands  # a slow import that few runs need
+
+        self._commands = self._commands or Commands()
+        return self._commands
+
+    async def finish_commands(self) -> None:
+        if self._commands is not None:
+            await self._commands.finish()
 
     async def _start_generator(self, first: WorkloadClient) -> None:
         from cluster._experiments.execution.workloads.generator import Generator  # a slow import that few runs need
@@ -163,7 +178,8 @@ class WorkloadRunner:
                 self.members.update(dict.fromkeys(own.report["names"], own.workload.cluster))
 
     def logs(self) -> list[ContainerLog]:
-        return sorted((log for own in self._own for log in own.logs()), key=lambda log: log.container)
+        logs = [log for own in self._own for log in own.logs()]
+        return sorted([*logs, *(self._commands.logs() if self._commands else ())], key=lambda log: log.container)
 
     def _follow_power(self) -> None:
         """Ends the clients of machines that are off, and starts those of the others."""

@@ -72,7 +72,10 @@ async def send_on_schedule(client: WorkloadClient, line: str, request: Request) 
     async def send(turn: Turn) -> None:
         await client.perform("read", key, line, operation, turn=turn, service=target.behind)
 
-    await client.on_schedule(send)
+    try:
+        await client.on_schedule(send)
+    finally:
+        target.network.hang_up(client.name)
 
 
 @asynccontextmanager

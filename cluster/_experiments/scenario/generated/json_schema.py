@@ -32,16 +32,21 @@ from cluster._experiments.scenario.target import ROLES
 from cluster._experiments.scenario.timeline import NESTS
 
 Schema = dict[str, Any]
+DRAFT = "http://json-schema.org/draft-07/schema#"
+DURATION: Schema = {
+    "description": "such as 250ms, 10s, 1m30s; a number is seconds",
+    "anyOf": [{"type": "string", "pattern": DURATION_PATTERN}, {"type": "number"}],
+}
 _NOTHING: Schema = {"type": "null"}
 
 
 def schema(known: CheckSchemas) -> Schema:
     """The whole schema; `known`: the checks that there are."""
     return {
-        "$schema": "http://json-schema.org/draft-07/schema#",
+        "$schema": DRAFT,
         "title": "Capstan scenario",
         "description": "A cluster, clients, faults and checks: docs/reference/scenarios.md",
-        **_object(TOP, "a scenario"),
+        **object_schema(TOP, "a scenario"),
         "definitions": _definitions(known),
     }
 
@@ -50,10 +55,7 @@ def _definitions(known: CheckSchemas) -> dict[str, Schema]:
     return {
         "target": _target(),
         "condition": _condition(),
-        "duration": {
-            "description": "such as 250ms, 10s, 1m30s; a number is seconds",
-            "anyOf": [{"type": "string", "pattern": DURATION_PATTERN}, {"type": "number"}],
-        },
+        "duration": DURATION,
         "share": {
             "description": "0 to 1, or a percentage such as 30%",
             "anyOf": [{"type": "string", "pattern": SHARE_PATTERN}, {"type": "number", "minimum": 0, "maximum": 1}],
@@ -69,9 +71,9 @@ def _definitions(known: CheckSchemas) -> dict[str, Schema]:
                 {"type": "object", "required": ["apiVersion", "kind", "metadata"]},
             ],
         },
-        "cluster": _object(CLUSTER, "the cluster"),
+        "cluster": object_schema(CLUSTER, "the cluster"),
         "workload": _workload(),
-        "steadyState": _object(STEADY, "what holds before the timeline begins, and again after healing"),
+        "steadyState": object_schema(STEADY, "what holds before the timeline begins, and again after healing"),
         "entry": {"anyOf": [{"$ref": f"#/definitions/{name}"} for name in ACTIONS] + [_bare_entry()]},
         "check": _check(known),
         **{name: _entry(name, action) for name, action in ACTIONS.items()},
@@ -93,7 +95,7 @@ def _condition() -> Schema:
     return {"type": "string", "minLength": 1, "description": "a sentence about observed state", "examples": examples}
 
 
-def _object(specs: Mapping[str, FieldSpec], doc: str) -> Schema:
+def object_schema(specs: Mapping[str, FieldSpec], doc: str) -> Schema:
     return {
         "type": "object",
         "description": doc,
@@ -149,7 +151,7 @@ def _groups(_: FieldSpec) -> Schema:
 
 
 def _members(spec: FieldSpec) -> Schema:
-    member = {"anyOf": [{"type": "null"}, _object(MEMBER, "a member of the federation")]}
+    member = {"anyOf": [{"type": "null"}, object_schema(MEMBER, "a member of the federation")]}
     return {"anyOf": [*_words(spec)["anyOf"], {"type": "object", "additionalProperties": member, "minProperties": 1}]}
 
 
@@ -177,12 +179,15 @@ _TYPES: Mapping[str, Callable[[FieldSpec], Schema]] = {
     "capacity": lambda _: {"type": "object", "additionalProperties": {"type": "object"}},
     "scheduler": lambda _: {"type": ["string", "object"]},
     "members": _members,
-    "charts": lambda spec: _many(_object(CHART, spec.doc)),
-    "nemesis": lambda spec: {"anyOf": [{"const": "all"}, _object(NEMESIS, spec.doc)]},
+    "charts": lambda spec: _many(object_schema(CHART, spec.doc)),
+    "nemesis": lambda spec: {"anyOf": [{"const": "all"}, object_schema(NEMESIS, spec.doc)]},
     "command": lambda _: {"type": "array", "items": _SCALAR, "minItems": 1},
     "program": lambda spec: {"anyOf": [{"type": "string", "pattern": r"\.py:"}, _TYPES["command"](spec)]},
     "variables": lambda _: {"type": "object", "additionalProperties": _SCALAR},
-    "client": lambda spec: {**_object(CLIENT, spec.doc), "oneOf": [{"required": ["command"]}, {"required": ["use"]}]},
+    "client": lambda spec: {
+        **object_schema(CLIENT, spec.doc),
+        "oneOf": [{"required": ["command"]}, {"required": ["use"]}],
+    },
     "workloads": lambda _: _many({"$ref": "#/definitions/workload"}),
     "steps": lambda _: {"type": "array", "items": {"$ref": "#/definitions/entry"}},
     "checks": lambda _: _many({"$ref": "#/definitions/check"}),
@@ -216,7 +221,7 @@ def _entry(name: str, action: ActionSpec) -> Schema:
 def _value(name: str, action: ActionSpec) -> Schema:
     if name in NESTS:
         return {"type": "array", "items": {"$ref": "#/definitions/entry"}, "minItems": 1, "description": action.doc}
-    inside = _object(action.fields, action.doc)
+    inside = object_schema(action.fields, action.doc)
     inside.pop("required")
     forms: list[Schema] = [inside, _NOTHING]
     forms += [_field(key, spec) for key, spec in action.fields.items() if spec.short]
@@ -226,7 +231,7 @@ def _value(name: str, action: ActionSpec) -> Schema:
 def _workload() -> Schema:
     each = []
     for name, form in WORKLOADS.items():
-        found = _object(WORKLOAD, form.doc)
+        found = object_schema(WORKLOAD, form.doc)
         found["properties"]["type"] = {"const": name, "description": form.doc}
         found["properties"]["options"] = _form_options(form)
         if name not in own_client.TYPES:
@@ -241,7 +246,7 @@ def _workload() -> Schema:
 
 
 def _form_options(form: WorkloadSpec) -> Schema:
-    return _object(form.options, "of this type")
+    return object_schema(form.options, "of this type")
 
 
 def _check(known: CheckSchemas) -> Schema:
@@ -251,7 +256,7 @@ def _check(known: CheckSchemas) -> Schema:
             key: FieldSpec(o.type, o.doc, o.default, choices=tuple(o.choices)) for key, o in check.options.items()
         }
         beside = {key: _field(key, spec) for key, spec in options.items()}
-        inside = {"anyOf": [_object(options, check.doc), _NOTHING], "description": check.doc}
+        inside = {"anyOf": [object_schema(options, check.doc), _NOTHING], "description": check.doc}
         properties = {name: inside, **beside, **{key: _field(key, spec) for key, spec in CHECK.items()}}
         forms.append({"type": "object", "required": [name], "additionalProperties": False, "properties": properties})
     return {"anyOf": forms}

@@ -1,0 +1,101 @@
+"""Workload `command`: a program of the user's runs again and again, and each run is a request.
+
+A request is answered if the program ends with the status 0. It runs on this machine, and reaches the cluster's Services
+by their names, as a client of the user's does.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import partial
+
+from cluster._base.errors import StatusError
+from cluster._experiments.execution.container_logs import clipped
+from cluster._experiments.execution.workloads.client import OperationResult, WorkloadClient
+from cluster._experiments.execution.workloads.own_process import CHUNK, GONE_WITHIN, ErrorLog, on_machine
+from cluster._experiments.history.run import ContainerLog
+from cluster._experiments.scenario.model import OwnClient
+from cluster._world.proc.supervisor.command import Command, CommandError
+
+
+class Commands:
+    """Runs the commands of all such workloads, and keeps what each client's first failure has printed."""
+
+    def __init__(self) -> None:
+        self._is_finishing = False
+        self._running: set[asyncio.Future[object]] = set()
+        self._logs: dict[str, ErrorLog] = {}
+
+    async def run_client(self, client: WorkloadClient) -> None:
+        name = client.option("command", ())[0]
+        while True:
+            await client.wait_turn()
+            if self._is_finishing:
+                return
+            turn: asyncio.Future[object] = asyncio.ensure_future(
+                client.perform("read", f"command/{name}", name, partial(self._run, client))
+            )
+            self._running.add(turn)
+            turn.add_done_callback(self._running.discard)
+            await turn
+
+    async def finish(self) -> None:
+        """Waits for the programs that run. A long one gives its verdict on a fault only when that is over."""
+        self._is_finishing = True
+        if self._running:
+            await asyncio.wait(self._running)
+
+    def logs(self) -> Iterator[ContainerLog]:
+        return (ContainerLog("", name, False, clipped(log.lines)) for name, log in self._logs.items() if log.lines)
+
+    async def _run(self, client: WorkloadClient) -> OperationResult:
+        log, timeout = ErrorLog(client.context.log.now), client.workload.timeout
+        command = await _start(client)
+        streams = filter(None, (command.stdout, command.stderr))
+        reading = [asyncio.ensure_future(_copy_lines(stream, log)) for stream in streams]
+        status = None
+        try:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(timeout):
+                    status = await command.wait()
+            with suppress(TimeoutError):
+                async with asyncio.timeout(GONE_WITHIN):
+                    await command.kill()  # its children too, which would keep its pipes open
+                    await asyncio.wait(reading)
+        finally:
+            for task in reading:
+                task.cancel()
+            command.release()
+        if status == 0:
+            return OperationResult(0)
+        self._logs.setdefault(client.name, log)
+        if status is None:
+            text = f"no end within {timeout:g} s"
+            raise StatusError("Timeout", text, {"seen": text})
+        text = f"exit status {status}"
+        raise StatusError("InternalError", text, {"seen": text, "failure": "status", "status": status}, definite=True)
+
+
+async def _start(client: WorkloadClient) -> Command:
+    context, workload = client.context, client.workload
+    assert context.environment.folders is not None
+    folder = client.option("folder", "") or context.scenario.folder
+    program = OwnClient(command=tuple(client.option("command", ())), folder=folder)
+    request = on_machine(program, context.spec, client.site, {}, workload.name or workload.type)
+    try:
+        return await Command.start(context.environment.folders.container_socket, request)
+    except CommandError as error:
+        text = f"it cannot be started: {error.message}"
+        raise StatusError("InternalError", text, {"seen": text}, definite=True) from None
+
+
+async def _copy_lines(stream: asyncio.StreamReader, log: ErrorLog) -> None:
+    rest = b""
+    while data := await stream.read(CHUNK):
+        *lines, rest = (rest[-CHUNK:] + data).split(b"\n")
+        for line in lines:
+            log.add(line)
+    if rest:
+        log.add(rest)
