@@ -23,9 +23,11 @@ from cluster._base.state_search import STATE as STATE
 
 RUNS, CAP, FAILURES, BENCH_STORE = "runs", "cap", "failures.html", "bench-store"
 """The entries of `.capstan` besides the images and the folders of clusters."""
+SIMULATED = ".simulated"
+"""This entry has the runs that `survive` need not make again. No cluster can have such a name."""
 PRIVATE = 0o700
 _GITIGNORE = ".gitignore"
-_KNOWN = (IMAGES, RUNS, CAP, FAILURES, BENCH_STORE, _GITIGNORE)
+_KNOWN = (IMAGES, RUNS, CAP, FAILURES, BENCH_STORE, SIMULATED, _GITIGNORE)
 _MARKS = ("lock", "layers.lock", "cluster.json")
 """The folder of a cluster or of an image store has one of these files from its first moment on."""
 

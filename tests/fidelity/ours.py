@@ -135,7 +135,7 @@ def _cells(whole, options, bench, faults):
     first = first_run(whole, options, bench, None)
     setup = first.setup
     assert len(setup.workloads) == len(whole.workloads), f"not all have started: {first.reading.unstarted}"
-    aims = {name: [each for each in setup.workloads if FAULTS[name].fits(setup, each)] for name in faults}
+    aims = {name: [each.ref for each in setup.workloads if FAULTS[name].fits(setup, each)] for name in faults}
     worst = {}
     for outcome in Explorer(bench, first.seen, first.runs).explore(setup, aims):
         if outcome.problem:

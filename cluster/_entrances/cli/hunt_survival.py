@@ -40,6 +40,7 @@ class Opening:
         return survive(
             *files_with_objects(self.manifests),  # by itself it would also enter the folders below
             world="sim",
+            config="none",  # a hunt has options of its own
             urls=[self.url] if self.url else [],
             faults=self.faults,
             pod_network=self.pod_network,

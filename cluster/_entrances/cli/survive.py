@@ -12,12 +12,15 @@ import click
 
 from cluster._base.program import program
 from cluster._entrances.admin.option_names import renamed
-from cluster._entrances.admin.survive.request import JSON, JUNIT, MARKDOWN, survive
+from cluster._entrances.admin.survive.answer_files import JSON, JUNIT, MARKDOWN, PAGE, SARIF
+from cluster._entrances.admin.survive.request import survive
 from cluster._entrances.cli import output as out
-from cluster._experiments.survival import layout, records, wording
+from cluster._experiments.survival import layout, records, screen, wording
 from cluster._experiments.survival.bench import Step
 from cluster._experiments.survival.faults import FAULTS
+from cluster._experiments.survival.options import FAIL_ON
 from cluster._experiments.survival.result import Survival
+from cluster._experiments.survival.settings import NAME, schema
 
 
 @click.command("survive")
@@ -36,9 +39,18 @@ from cluster._experiments.survival.result import Survival
 )
 @click.option("--url", "urls", multiple=True, help="Ask a Service this way: http://web:8080/cart; repeatable.")
 @click.option("--skip", multiple=True, help="Do not ask this Service; repeatable.")
-@click.option("--within", default="10s", show_default=True, help="A Service is down after so long without an answer.")
-@click.option("--timeout", default="3s", show_default=True, help="A request fails after so long.")
+@click.option("--entrance", "entrances", multiple=True, help="Your users come in at this Service; repeatable.")
+@click.option("--judge", default="", help="A shell command of yours that runs during each fault, and has to succeed.")
+@click.option("--outside", multiple=True, help="A dependency outside of the cluster, as HOST:PORT; repeatable.")
+@click.option("--within", help="A Service is down after so long without an answer.  [default: 10s]")
+@click.option("--timeout", help="A request fails after so long.  [default: 3s]")
 @click.option("--strict", is_flag=True, help="Exit with 1 also if a Service was only degraded.")
+@click.option("--baseline", default="", help="Exit with 1 only for what is new or worse than in this earlier answer.")
+@click.option(
+    "--fail-on",
+    type=click.Choice(FAIL_ON),
+    help="What gives the status 1: an outage, or any flaw too.  [default: down, but flaw with --baseline]",
+)
 @click.option("--faults", default="", help=f"Try only these, with commas: {', '.join(FAULTS)}.")
 @click.option(
     "-n", "--namespace", default="", help="Namespace of objects without one; with --cluster, the only one to try."
@@ -54,23 +66,36 @@ from cluster._experiments.survival.result import Survival
     multiple=True,
     help="Time that simulated programs need to start: 20s, or NAME=20s for one workload; repeatable.  [default: 3s]",
 )
-@click.option("--seed", type=click.IntRange(0, 10**14), default=0, help="Seed of all random choices.")
+@click.option("--config", default="", help=f"File with your settings, or none.  [default: {NAME} beside or above PATH]")
+@click.option("--init", is_flag=True, help=f"Also write a first {NAME} into the current folder, from what was assumed.")
+@click.option("--schema", is_flag=True, help=f"Print the JSON schema of {NAME}, and do nothing else.")
+@click.option("--details", is_flag=True, help="Print every finding with its proof, instead of one screen.")
+@click.option("--seed", type=click.IntRange(0, 10**14), help="Seed of all random choices.  [default: 0]")
+@click.option("--dask", default="", help="Make the runs on the workers of this Dask scheduler: dask://HOST:PORT.")
 @click.option("--jobs", type=int, default=0, help="Runs at a time.  [default: by the number of cores]")
 @click.option("--out", "folder", default=None, help="New folder for the answer.  [default: one in .capstan/runs]")
 @out.as_json
-def survive_command(paths: tuple[str, ...], faults: str, folder: str | None, output: str, **flags: Any) -> int:
+def survive_command(paths: tuple[str, ...], folder: str | None, output: str, details: bool, **flags: Any) -> int:
     """Put an application through what production will do to it, and say what takes it down and what mends it.
 
     PATH is a manifest, a kustomize folder, a Helm chart, or a folder with any of these. No scenario is needed. Pods
     are killed, hang and roll out; nodes are drained and lose power; dependencies, DNS and the control plane go away.
     Each harm gets its cause, a scenario that repeats it, and where that is safe a patch that has been tried
-    (docs/reference/survive.md). Your files are not changed.
+    (docs/reference/survive.md). The patches also come as one diff. Your files are not changed.
 
-    Exit status: 0 no Service was down, 1 one was, 2 unknown."""
-    chosen = [name.strip() for name in faults.split(",") if name.strip()]
+    Exit status: 0 no Service was down, 1 one was, 2 unknown. With a baseline or accepted risks, only what is new or
+    worse counts (docs/reference/survive-gate.md)."""
+    if flags.pop("schema"):
+        print(out.to_json(schema()))
+        return 0
+    print("Reading the application, and starting it without faults.", file=sys.stderr, flush=True)
+    flags["faults"] = [name.strip() for name in flags["faults"].split(",") if name.strip()]
+    flags["judge"] = ["sh", "-c", flags["judge"]] if flags["judge"] else []
     given = {name: value for name, value in flags.items() if value is not None}
-    survival = survive(*paths, faults=chosen, out=folder, on_progress=show_progress, **given)
-    print(out.to_json(records.to_data(survival)) if output == "json" else describe(survival))
+    survival = survive(*paths, out=folder, on_progress=show_progress, **given)
+    print(out.to_json(records.to_data(survival)) if output == "json" else describe(survival, details=details))
+    if flags["init"]:
+        print(f"{NAME} holds what was assumed. Correct it, and keep it with your manifests.", file=sys.stderr)
     return survival.status
 
 
@@ -78,7 +103,7 @@ def show_progress(step: Step) -> None:
     print(wording.step_text(step), file=sys.stderr, flush=True)
 
 
-def describe(survival: Survival) -> str:
+def describe(survival: Survival, *, details: bool = False) -> str:
     def path(name: str) -> str:
         file = survival.folder / name
         return str(file.relative_to(Path.cwd()) if file.is_relative_to(Path.cwd()) else file)
@@ -89,4 +114,11 @@ def describe(survival: Survival) -> str:
         )
 
     width = max(80, min(160, shutil.get_terminal_size((120, 0)).columns))
-    return f"\n{layout.text(survival, path, command, width)}\nfiles: {path(MARKDOWN)}, {JSON}, {JUNIT}"
+    ending = [("Page", f"{path(PAGE)}, beside {MARKDOWN}, {JSON}, {JUNIT} and {SARIF}")]
+    if (diff := survival.diff) and diff.file:
+        is_here = Path(diff.root) == Path.cwd().resolve()
+        words = ["apply", path(diff.file)] if is_here else ["-C", diff.root, "apply", str(survival.folder / diff.file)]
+        ending.append(("Mend", shlex.join(["git", *words])))
+    if not details:
+        return screen.text(survival, ending, width)
+    return "\n".join([layout.text(survival, path, command, width), "", *(f"{label}: {text}" for label, text in ending)])

@@ -26,7 +26,7 @@ from cluster._entrances.admin.runs import COMPARISON, load_run, replaying
 from cluster._entrances.admin.session import STATE
 from cluster._entrances.admin.session import folder as cluster_folder
 from cluster._entrances.admin.survive.background import survive_in_cluster
-from cluster._entrances.admin.survive.request import JSON as ANSWER
+from cluster._entrances.admin.survive.settings_files import ANSWER
 from cluster._entrances.ui.branch import branch, same_until
 from cluster._entrances.ui.clicks import read_click
 from cluster._entrances.ui.history import History

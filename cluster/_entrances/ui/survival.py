@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.formats import FIELD, check_format
-from cluster._entrances.admin.survive.request import JSON
+from cluster._entrances.admin.survive.answer_files import JSON
 from cluster._experiments.survival import records, wording
 from cluster._experiments.survival.faults import FAULTS
 

@@ -103,6 +103,17 @@ class WorkerPool:
         self._feed()
         return events
 
+    def dismiss(self, seconds: float) -> None:
+        """Ends the input of the workers, gives them so long to end by themselves, and closes the pool."""
+        deadline = time.monotonic() + seconds
+        try:
+            for worker in self._workers:
+                worker.end_input()
+            for worker in (each for each in self._workers if each.chunk):
+                worker.wait(deadline - time.monotonic())
+        finally:
+            self.close()
+
     def close(self) -> None:
         workers, self._workers = self._workers, []
         for worker in workers:

@@ -48,6 +48,8 @@ class Result:
     """How the machine was overloaded during a run on real processes, or ""."""
     left_out: int = 0
     """The number of entries in such a run whose `when` did not come."""
+    parcel: bytes = field(default=b"", repr=False)
+    """What a job that is no scenario's sends back besides, in a form of its own."""
 
     @property
     def has_tested(self) -> bool:
@@ -60,7 +62,10 @@ class Result:
         return ", ".join(self.failed) or self.outcome
 
     def data(self) -> dict[str, Any]:
-        return asdict(self) | {name: list(getattr(self, name)) for name in _TUPLES}
+        data = asdict(self) | {name: list(getattr(self, name)) for name in _TUPLES}
+        if not self.parcel:  # the results of scenarios are kept as JSON
+            del data["parcel"]
+        return data
 
 
 def result_from_data(data: Mapping[str, Any]) -> Result:

@@ -82,15 +82,21 @@ class WorkerProcess:
                     self.chunk.popleft(), result_from_data(result), tuple(tuple(record) for record in records)
                 )
 
+    def end_input(self) -> None:
+        for pipe in filter(None, (self.process.stdin, self.process.stdout)):  # or else a last answer could block it
+            with suppress(OSError):
+                pipe.close()
+
+    def wait(self, seconds: float) -> None:
+        with suppress(subprocess.TimeoutExpired):
+            self.process.wait(max(0.0, seconds))
+
     def kill(self) -> str:
         """Killed, if it still runs; how it ended, in words."""
         if self.process.poll() is None:
             self.process.kill()
         status = self.process.wait()
-        for pipe in (self.process.stdin, self.process.stdout):
-            if pipe is not None:
-                with suppress(OSError):
-                    pipe.close()
+        self.end_input()
         how = f"was ended by signal {-status}" if status < 0 else f"ended with status {status}"
         last = self._stderr_tail()
         return f"{how}: {last}" if last else how

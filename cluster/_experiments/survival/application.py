@@ -31,6 +31,8 @@ _READ_KINDS = (
 """Their fields are read before any apiserver has seen them, so they are validated here."""
 _DAEMONS = 6
 """The pods that a DaemonSet counts as having, one on each worker of the usual cluster."""
+ADDRESS = "Address"
+"""The kind of a Ref whose name is the HOST:PORT of a dependency outside of the cluster."""
 
 
 class Ref(NamedTuple):
@@ -49,12 +51,14 @@ class Ref(NamedTuple):
 class Manifest:
     """One object as the user wrote it, with its namespace. `place_of` finds a field such as "spec.replicas" in the
     user's files. If the user wrote a custom resource that resembles the object, `stands_for` is its kind.
-    It `names_namespace` unless the namespace is only the default one."""
+    It `names_namespace` unless the namespace is only the default one. `source` is the path of the file, the chart or
+    the kustomize folder that has it."""
 
     object: Object
     place_of: Callable[[str], str]
     stands_for: str = ""
     names_namespace: bool = True
+    source: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -190,6 +194,11 @@ class Application:
     def name_of(self, ref: Ref) -> str:
         return f"{ref.name}.{ref.namespace}" if self._has_namespaces and ref.namespace else ref.name
 
+    def distinct_name_of(self, ref: Ref) -> str:
+        """Returns a name for the files about a workload. It begins with the kind if another one has the same name."""
+        has_namesake = any(other[1:] == ref[1:] and other != ref for other in self.workloads)
+        return f"{ref.kind.lower()}-{self.name_of(ref)}" if has_namesake else self.name_of(ref)
+
     def title_of(self, ref: Ref) -> str:
         manifest = self.manifests.get(ref)
         kind = manifest.stands_for if manifest and manifest.stands_for else ref.kind
@@ -242,12 +251,12 @@ class Application:
                 manifests[Ref.of(change)] = replace(old, object=patch.apply(old.object, change, "strategic"))
             else:
                 manifests[Ref.of(change)] = Manifest(change, lambda _: "a patch")
-        return self._with(manifests.values())
+        return self.with_other(manifests.values())
 
     def without(self, refs: Collection[Ref]) -> Application:
-        return self._with(manifest for ref, manifest in self.manifests.items() if ref not in refs)
+        return self.with_other(manifest for ref, manifest in self.manifests.items() if ref not in refs)
 
-    def _with(self, manifests: Iterable[Manifest]) -> Application:
+    def with_other(self, manifests: Iterable[Manifest]) -> Application:
         """Returns an application of other manifests, in which everything keeps its name."""
         other = Application(manifests, self.set_aside)
         other._has_namespaces = self._has_namespaces

@@ -26,8 +26,8 @@ class Step:
 class Bench(Protocol):
     """Carries out what a study asks for."""
 
-    def keep(self, name: str, text: str) -> None:
-        """Writes a file into the study's folder, where the scenarios find their objects."""
+    def keep(self, name: str, text: str) -> str:
+        """Writes a file into the study's folder, where the scenarios find their objects. Returns its path."""
 
     def perform(self, trials: Sequence[Trial]) -> Iterator[tuple[Trial, Observation]]:
         """Runs the trials, and yields each when it has ended."""

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from cluster._experiments.survival import stalls
 from cluster._experiments.survival.application import Ref, Service
 from cluster._experiments.survival.causes import CAUSES, budgets
+from cluster._experiments.survival.causes.connections import ClosesKeptConnections
 from cluster._experiments.survival.causes.evidence import Call, Case
 from cluster._experiments.survival.causes.inherent import Stalled, Unexplained
 from cluster._experiments.survival.causes.kind import Cause
@@ -26,6 +27,11 @@ class Diagnosis:
         self._fault = trial.fault
         self._seen = seen
         self.struck = struck(trial, seen)
+        self.calls = setup.calls
+        """Whom each workload calls. Only the trial itself shows who calls its address."""
+        if trial.address:
+            callers = {pod.owner for pod in seen.pods if pod.name in seen.hit_pods}
+            self.calls = dict.fromkeys(callers, frozenset([trial.address]))
         self.blockers: dict[Ref, list[Cause]] = {}
         """The workloads that kept a drain or a rollout from ending, each with the causes of that."""
         self.too_slow: list[Ref] = []
@@ -63,6 +69,8 @@ class Diagnosis:
         found = [cause for ref in own for cause in self.blockers.get(ref, ())]
         if harm.outcome == "unharmed":
             return found
+        if harm.is_of_kept:
+            return [*found, *self._of_kept_connections(service)]
         shown = list(dict.fromkeys(self._of_failures(service)))
         weighty = [cause for cause in shown if CAUSES[cause.kind].category != "inherent"]
         if weighty:
@@ -70,6 +78,13 @@ class Diagnosis:
         if shown and harm.recovered:
             return [*found, *shown]
         return [*found, Cause(Unexplained.key, own[0])]
+
+    def _of_kept_connections(self, service: Ref) -> list[Cause]:
+        own = self._application.services[service].workloads
+        left = [
+            ref for ref in own if Case(self._setup, self._seen, self._fault, self._application.workloads[ref]).leaving
+        ]
+        return [Cause(ClosesKeptConnections.key, ref) for ref in left] or [Cause(Unexplained.key, own[0])]
 
     def _of_failures(self, service: Ref) -> Iterator[Cause]:
         left_behind: set[Ref] = set()
@@ -109,7 +124,7 @@ class Diagnosis:
         if is_aimed_at_nothing or not any(request.failure for request in requests):
             return
         caller = Case(self._setup, self._seen, self._fault, self._application.workloads[ref])
-        called = sorted(self._setup.calls.get(ref, frozenset()) & self.struck)
+        called = sorted(self.calls.get(ref, frozenset()) & self.struck)
         if fault.withholds:  # all of them were withheld at once, so nothing tells which one was missed
             yield from (Call(caller, other, requests, False, False) for other in called[:1])
             return

@@ -1,44 +1,25 @@
-"""Runs faults until each has struck its workloads, and judges every run."""
+"""Runs faults until each has struck its workloads."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from cluster._base.units import format_duration
-from cluster._experiments.checkers.numbers import counted
-from cluster._experiments.survival import neighbours, trials, twins
-from cluster._experiments.survival.application import Ref, Workload
+from cluster._experiments.survival import judging, lending, parts, trials, twins
+from cluster._experiments.survival.application import ADDRESS, Ref
 from cluster._experiments.survival.bench import Bench, Step
-from cluster._experiments.survival.causes.kind import Cause
-from cluster._experiments.survival.diagnosis import Diagnosis
-from cluster._experiments.survival.faults import FAULTS, is_rolled_out_first
-from cluster._experiments.survival.harm import Harm, measure
-from cluster._experiments.survival.observation import Observation
+from cluster._experiments.survival.faults import FAULTS
+from cluster._experiments.survival.harm import Harm
+from cluster._experiments.survival.observation import JUDGE, Observation
+from cluster._experiments.survival.outcomes import Outcome, assess
 from cluster._experiments.survival.setup import Setup
 from cluster._experiments.survival.trials import Trial
-from cluster._experiments.survival.yardsticks import yardstick_for
 
+Aims = Mapping[str, Sequence[Ref]]
+"""The workloads, and the addresses outside of the cluster, that each fault is to strike."""
 _LONG = ("power", "zone", "hang", "away")
-
-
-@dataclass(frozen=True, slots=True)
-class Outcome:
-    """A trial with its harms and their causes, by Service. With a `problem`, `harms` only names those concerned.
-
-    `blockers` has the causes for each workload that kept the fault from ending, and `events` the Event that says why.
-    `unsteady` are the workloads that did not start. An outcome that `is_lent` repeats what a twin has suffered."""
-
-    trial: Trial
-    struck: set[Ref]
-    harms: dict[Ref, Harm]
-    causes: dict[Ref, list[Cause]] = field(default_factory=dict)
-    problem: str = ""
-    blockers: Mapping[Ref, Sequence[Cause]] = field(default_factory=dict)
-    events: Mapping[Ref, str] = field(default_factory=dict)
-    unsteady: frozenset[Ref] = frozenset()
-    is_lent: bool = False
 
 
 class Explorer:
@@ -53,90 +34,94 @@ class Explorer:
         self._first = first
         self._planned = runs
 
-    def explore(self, setup: Setup, aims: Mapping[str, Sequence[Workload]], suffix: str = "") -> list[Outcome]:
-        """Runs each fault until it has struck each of its workloads. Where a pod runs is known only afterwards, so a
-        fault on nodes may need a further round for those that it has missed."""
-        outcomes: list[Outcome] = []
-        waiting = {fault: list(workloads) for fault, workloads in aims.items()}
-        while batch := self._plan(setup, waiting, suffix):
-            for trial, seen in self._bench.perform(batch):
-                outcomes.append(self._assess(setup, trial, seen))
-                done = _dealt_with(trial, seen)
-                waiting[trial.fault] = [workload for workload in waiting[trial.fault] if workload.ref not in done]
-                self._report(setup, outcomes[-1], is_proof=bool(suffix))
+    def explore(self, setup: Setup, aims: Aims, suffix: str = "") -> list[Outcome]:
+        """Returns what each fault did to each of its workloads. Of twins in the simulator, one is struck for all."""
+        alone = {ref for group in parts.components(setup.application) if len(group) == 1 for ref in group}
+        spared = {fault: twins.represented(setup, refs, alone) for fault, refs in aims.items()}
+        outcomes = self._strike(setup, {fault: _without(aims[fault], spared[fault]) for fault in aims}, suffix)
+        # What has stalled or failed has an Event that names its pods, so that cannot stand for another workload.
+        odd = [each for each in outcomes if each.problem or each.blockers]
+        again = {}
+        for fault, represented in spared.items():
+            unfit = {ref for each in odd if each.trial.fault == fault for ref in (*each.struck, *each.blockers)}
+            again[fault] = [twin for twin, struck in represented.items() if struck in unfit]
+        outcomes += self._strike(setup, again, suffix)
         outcomes.sort(key=lambda outcome: (list(FAULTS).index(outcome.trial.fault), outcome.trial.name))
-        return [*outcomes, *_lent(setup, outcomes)]
+        self.notes |= dict.fromkeys(note for outcome in outcomes for note in outcome.notes)
+        unstruck = {fault: _without(spared[fault], again[fault]) for fault in aims}
+        return [*outcomes, *lending.lent(setup, outcomes, unstruck)]
+
+    def _strike(self, setup: Setup, aims: Aims, suffix: str) -> list[Outcome]:
+        """Where a pod runs is known only afterwards, so a fault on nodes may need a further round for the workloads
+        that it has missed."""
+        if not any(aims.values()):
+            return []
+        setups = parts.split(setup, {ref for refs in aims.values() for ref in refs})
+        for part in setups:
+            if part.part:
+                self._bench.keep(part.stage.file, trials.to_yaml(*part.stage.objects))
+        outcomes: list[Outcome] = []
+        waiting = dict(aims)
+        while batch := self._plan(setups, waiting, suffix):
+            part_of = {trial.name: part for trial, part in batch}
+            for trial, seen in self._bench.perform([trial for trial, _ in batch]):
+                outcomes.append(assess(part_of[trial.name], trial, seen))
+                waiting[trial.fault] = _without(waiting[trial.fault], _dealt_with(trial, seen))
+                self._report(setup, outcomes[-1], is_proof=bool(suffix))
+        return outcomes
 
     def keep(self, setup: Setup, trial: Trial, harms: Mapping[Ref, Harm], *, awaits_drain: bool) -> str:
         """Keeps the trial as a scenario that is violated for as long as these harms occur. Returns its file's name."""
+        checks: list[Any] = [_availability(setup, ref, harm) for ref, harm in harms.items()]
+        if awaits_drain and trial.fault == "drain":
+            checks.append("drains-end")
+        return self._keep(setup, trial, checks or ["steady-state"])
+
+    def keep_for_judge(self, setup: Setup, outcome: Outcome) -> str:
+        """Does the same for a trial in which the judge has failed, and keeps the judge's output beside it."""
+        trial = replace(outcome.trial, name=f"{outcome.trial.name}-judge")
+        file = self._keep(setup, trial, [{"availability": {"workload": JUDGE, "atLeast": "100%"}}])
+        self._bench.keep(judging.log_of(file), "".join(f"{line}\n" for line in outcome.judge_output))
+        return file
+
+    def _keep(self, setup: Setup, trial: Trial, checks: Sequence[Any]) -> str:
         document = trial.document
         if trial.is_running and FAULTS[trial.fault].progress == "rollout":
             # The same annotation again would start no rollout.
             again = replace(setup, options=replace(setup.options, stamp=f"{setup.options.stamp}-again"))
-            workloads = [setup.application.workloads[ref] for ref in trial.workloads]
-            document = trials.trial_of(again, trial.fault, workloads).document
-        checks: list[Any] = [_availability(setup, ref, harm) for ref, harm in harms.items()]
-        if awaits_drain and trial.fault == "drain":
-            checks.append("drains-end")
-        self._bench.keep(scenario_file(trial), trials.to_yaml({**document, "checks": checks or ["steady-state"]}))
+            document = trials.trial_of(again, trial.fault, trial.workloads).document
+        self._bench.keep(scenario_file(trial), trials.to_yaml({**document, "checks": checks}))
         return scenario_file(trial)
 
-    def _plan(self, setup: Setup, waiting: Mapping[str, Sequence[Workload]], suffix: str) -> list[Trial]:
+    def _plan(self, setups: Sequence[Setup], waiting: Aims, suffix: str) -> list[tuple[Trial, Setup]]:
         batch = []
-        for fault, workloads in waiting.items():
-            for group in trials.groups(setup, fault, workloads, self._first):
-                batch.append(trials.trial_of(setup, fault, group, suffix))
+        for fault, refs in waiting.items():
+            for part in setups:
+                workloads = [part.application.workloads[ref] for ref in refs if ref in part.application.workloads]
+                groups = [[each.ref for each in group] for group in trials.groups(part, fault, workloads, self._first)]
+                groups += [[ref] for ref in refs if ref.kind == ADDRESS]
+                batch += [(trials.trial_of(part, fault, group, suffix), part) for group in groups]
         self._planned += len(batch)
         # A quick result comes first, and then the longest runs, so that no worker is left alone with one.
-        batch[1:] = sorted(batch[1:], key=lambda trial: trial.fault not in _LONG)
+        batch[1:] = sorted(batch[1:], key=lambda pair: pair[0].fault not in _LONG)
         return batch
 
     def _report(self, setup: Setup, outcome: Outcome, *, is_proof: bool) -> None:
         self.runs += 1
         harms = {setup.application.services[ref].name: harm for ref, harm in outcome.harms.items()}
+        if outcome.judged.harm is not None:
+            harms[JUDGE] = outcome.judged.harm
         if outcome.problem:
             harms = {}
         self._bench.report(Step(self.runs, self._planned, outcome.trial.moment, harms, outcome.problem, is_proof))
-
-    def _assess(self, setup: Setup, trial: Trial, seen: Observation) -> Outcome:
-        application = setup.application
-        if trial.is_running and (others := neighbours.struck_neighbours(seen, application.workloads)):
-            self.notes[f"When {trial.moment}, that also struck {', '.join(sorted(others))}."] = None
-        if seen.problem:
-            aimed = set(trial.workloads)
-            harms = dict.fromkeys(_concerned(setup, trial, aimed), Harm())
-            return Outcome(trial, aimed, harms, problem=seen.problem, unsteady=seen.unsteady)
-        self.notes |= dict.fromkeys(_rollouts_before(setup, trial, seen))
-        diagnosis = Diagnosis(setup, trial, seen)
-        concerned = [] if seen.missed else _concerned(setup, trial, diagnosis.struck)
-        harms = {}
-        for ref in setup.questions:
-            service = application.services[ref]
-            harm = measure(service.name, seen, yardstick_for(setup, trial, seen, ref))
-            if diagnosis.blockers.keys() & service.workloads:
-                harm = replace(harm, blocks=FAULTS[trial.fault].progress)
-            if harm or ref in concerned:
-                harms[ref] = harm
-        causes = {ref: diagnosis.causes(ref, harm) for ref, harm in harms.items() if harm}
-        problem = ""
-        if diagnosis.too_slow and not causes:
-            problem = f"the rollout of {application.title_of(diagnosis.too_slow[0])} was slower than the run"
-        events = {ref: diagnosis.event_of(ref) for ref in diagnosis.blockers}
-        return Outcome(trial, diagnosis.struck, harms, causes, problem, diagnosis.blockers, events)
 
 
 def scenario_file(trial: Trial) -> str:
     return f"{trial.name}.yaml"
 
 
-def _rollouts_before(setup: Setup, trial: Trial, seen: Observation) -> Iterable[str]:
-    for ref in trial.workloads if FAULTS[trial.fault].is_slow else ():
-        workload = setup.application.workloads[ref]
-        if is_rolled_out_first(setup, workload):
-            replaced = sum(pod.owner == ref and pod.deleted < seen.since for pod in seen.pods)
-            rollouts = counted(replaced // workload.replicas, "rollout")
-            title = setup.application.title_of(ref)
-            yield f"Before the fault {trial.fault}, {title} had {rollouts}, to see if its pods end up together."
+def _without(refs: Collection[Ref], others: Collection[Ref]) -> list[Ref]:
+    return [ref for ref in refs if ref not in others]
 
 
 def _dealt_with(trial: Trial, seen: Observation) -> set[Ref]:
@@ -145,55 +130,11 @@ def _dealt_with(trial: Trial, seen: Observation) -> set[Ref]:
     return {trial.workloads[0], *trials.struck(trial, seen, fully=True)}
 
 
-def _concerned(setup: Setup, trial: Trial, struck: set[Ref]) -> list[Ref]:
-    """Returns the Services for which the trial is a test: those that depend on a struck workload. A dependency that
-    is slow or away for its callers is no test for its own Service."""
-    if trial.fault in ("slow", "away"):
-        struck = {workload.ref for workload in setup.callers(struck)}
-    found = []
-    for ref, needed in setup.needs.items():
-        is_own = not struck.isdisjoint(setup.application.services[ref].workloads)
-        is_blind = trial.fault == "hang" and is_own and not setup.questions[ref].sees_hangs
-        if struck.intersection(needed) and not is_blind:
-            found.append(ref)
-    return found
-
-
-def _lent(setup: Setup, outcomes: Sequence[Outcome]) -> Iterable[Outcome]:
-    """Yields, for each fault, the worst that it did to any of some twins, as an outcome for each of the others."""
-    groups = twins.twins_in(setup)
-    for fault in dict.fromkeys(outcome.trial.fault for outcome in outcomes):
-        judged = [outcome for outcome in outcomes if outcome.trial.fault == fault and not outcome.problem]
-        for group in groups:
-            yield from _lent_within(setup, group, judged)
-
-
-def _lent_within(setup: Setup, group: Sequence[Ref], judged: Sequence[Outcome]) -> Iterable[Outcome]:
-    tried: list[tuple[Outcome, Ref]] = []
-    for outcome in judged:
-        tried += [(outcome, ref) for ref in group if ref in outcome.harms]
-    if not tried:
-        return
-    worst, source = max(tried, key=lambda pair: pair[0].harms[pair[1]].weight)
-    others = dict.fromkeys(ref for _, ref in tried if ref != source)
-    for twin in others:
-        # The scenario that repeats the harm should strike the twin itself, if one has harmed it.
-        harmed = next((outcome for outcome in judged if twin in outcome.causes), worst)
-        yield replace(_lend(setup, worst, source, twin), trial=harmed.trial)
-
-
-def _lend(setup: Setup, outcome: Outcome, source: Ref, twin: Ref) -> Outcome:
-    (lender,), (workload,) = (setup.application.services[ref].workloads for ref in (source, twin))
-    causes = {}
-    if source in outcome.causes:
-        causes[twin] = [Cause(cause.kind, workload) for cause in outcome.causes[source]]
-    events = {workload: outcome.events.get(lender, "")}
-    return Outcome(outcome.trial, {workload}, {twin: outcome.harms[source]}, causes, events=events, is_lent=True)
-
-
-def _availability(setup: Setup, service: Ref, harm: Harm) -> dict[str, Any]:
-    limit = {"within": format_duration(setup.options.within)}
+def _availability(setup: Setup, ref: Ref, harm: Harm) -> dict[str, Any]:
+    service, within = setup.application.services[ref], setup.options.within_of(ref)
+    limit = {"within": format_duration(within)}
     # An outage that counts as down only at the worst phase of the timers would pass a check of its length.
-    if harm.outcome == "degraded" or (harm.outcome == "down" and harm.silence - harm.luck <= setup.options.within):
+    if harm.outcome == "degraded" or (harm.outcome == "down" and harm.silence - harm.luck <= within):
         limit = {"atLeast": "100%"}
-    return {"availability": {"workload": setup.application.services[service].name, "during": "aftermath", **limit}}
+    clients = trials.kept_name(service) if harm.is_of_kept else service.name
+    return {"availability": {"workload": clients, "during": "aftermath", **limit}}

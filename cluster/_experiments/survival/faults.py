@@ -34,16 +34,22 @@ _LOST_NODE = [{"key": "node.kubernetes.io/unreachable", "effect": "NoExecute"}]
 
 
 class Course:
-    """Writes the entries of one trial, which strikes `workloads`. `fast`: the cluster's own timeouts are divided."""
+    """Writes the entries of one trial, which strikes `workloads`. `fast`: the cluster's own timeouts are divided.
 
-    def __init__(self, setup: Setup, workloads: Sequence[Workload], fault: Fault, *, fast: bool) -> None:
+    With an `address`, the fault is on the way from these workloads to that server outside of the cluster."""
+
+    def __init__(
+        self, setup: Setup, workloads: Sequence[Workload], fault: Fault, *, fast: bool, address: str = ""
+    ) -> None:
         self.setup = setup
+        self.address = address
         self.workloads = workloads
         self.timing = PROFILES["fast" if fast else "kubernetes"]
         self.timeout = setup.options.timeout
         aimed = {workload.ref for workload in workloads}
         self.asked = [ref for ref, needed in setup.needs.items() if fault.aim != "layers" or aimed.intersection(needed)]
         """The Services that the fault could harm. Which those are on a node is known only afterwards."""
+        self.within = max(map(setup.options.within_of, self.asked), default=setup.options.within)
         self.rate = _real_rate(fault, len(self.asked)) if setup.is_real else fault.rate
         self._is_brief = fault.is_brief
         most = max(workload.replicas for workload in setup.workloads)
@@ -76,6 +82,13 @@ class Course:
 
     def pods(self, workloads: Iterable[Workload]) -> str:
         return "pods:" + ";".join(workload.pods for workload in workloads)
+
+    def dependency(self) -> str:
+        """Returns the target for what is slow or away."""
+        return f"address:{self.address}" if self.address else self.pods(self.workloads)
+
+    def callers(self) -> Sequence[Workload]:
+        return self.workloads if self.address else self.setup.callers(workload.ref for workload in self.workloads)
 
     def all_hold(self, conditions: Iterable[str], within: float) -> Entry:
         """Returns waits for objects, one after the other. Side by side, every change would wake them all."""
@@ -167,11 +180,10 @@ def _hang(course: Course) -> list[Entry]:
     probes = [probe for workload in course.workloads for probe in workload.asking_probes("livenessProbe")]
     delay = max((probe.get("initialDelaySeconds", 0) for probe in probes), default=0)
     waited = min(delay, _LONGEST_REAL_DELAY) if course.setup.is_real else delay
-    noticed, within = max(map(_until_noticed, course.workloads)), course.setup.options.within
-    if noticed:
+    if noticed := max(map(_until_noticed, course.workloads)):
         recovery = course.answering(noticed + delay - waited)
     else:
-        recovery = course.answering_within(max(1.0, within - course.timeout))
+        recovery = course.answering_within(max(1.0, course.within - course.timeout))
     # A request that hangs fails only at its timeout, so until then all requests that end are answered ones.
     hang = [course.each("pause"), course.wait(course.timeout + 0.5), recovery, "heal"]
     return [course.wait(waited), *hang] if waited else hang
@@ -274,17 +286,17 @@ def _lose(action: str, role: str, places: str) -> Callable[[Course], list[Entry]
 
 
 def _slow(course: Course) -> list[Entry]:
-    callers = course.pods(course.setup.callers(workload.ref for workload in course.workloads))
-    delay = {"delay": course.seconds(SLOW), "from": course.pods(course.workloads), "to": callers, "mayMiss": True}
+    callers = course.pods(course.callers())
+    delay = {"delay": course.seconds(SLOW), "from": course.dependency(), "to": callers, "mayMiss": True}
     return [delay, course.wait(_BRIEF), "heal"]
 
 
 def _away(course: Course) -> list[Entry]:
     """Cuts only the callers off, so that the dependency's own probes pass, and calls hang as they do in a real loss."""
-    callers = course.setup.callers(workload.ref for workload in course.workloads)
-    course.timeout = max(course.timeout, course.setup.options.within)
+    callers = course.callers()
+    course.timeout = max(course.timeout, course.within)
     live = (patience(probe) for caller in callers for probe in caller.asking_probes("livenessProbe"))
-    cut = {"partition": [course.pods(callers), course.pods(course.workloads)], "mayMiss": True}
+    cut = {"partition": [course.pods(callers), course.dependency()], "mayMiss": True}
     return [cut, course.wait(max([course.timeout, *live]) + 2.0), "heal"]
 
 

@@ -14,6 +14,7 @@ from cluster._experiments.survival.bench import Bench
 from cluster._experiments.survival.causes import CAUSES, mistakes_in
 from cluster._experiments.survival.causes.kind import Account, Category, Kind, Mend
 from cluster._experiments.survival.first_run import FirstRun
+from cluster._experiments.survival.identity import Identity
 from cluster._experiments.survival.leads import Lead, severity
 from cluster._experiments.survival.proofs import Prover
 from cluster._experiments.survival.result import Finding
@@ -21,10 +22,12 @@ from cluster._experiments.survival.trials import to_yaml
 from cluster._kubernetes.api.meta import name_of
 
 
-def findings_of(first: FirstRun, leads: Iterable[Lead], prover: Prover, bench: Bench) -> tuple[Finding, ...]:
-    """Returns the findings by category, the worst of each first, and keeps their patches."""
+def findings_of(
+    first: FirstRun, leads: Iterable[Lead], prover: Prover, bench: Bench, others: Iterable[Finding]
+) -> tuple[Finding, ...]:
+    """Returns the findings and the `others` by category, the worst of each first, and keeps their patches."""
     by_sentence: dict[str, Finding] = {}
-    for finding in (*_of_manifests(first), *(_of_lead(first, lead, prover, bench) for lead in leads)):
+    for finding in (*_of_manifests(first), *(_of_lead(first, lead, prover, bench) for lead in leads), *others):
         if same := by_sentence.get(finding.sentence):  # what no manifest can prevent is said once
             finding = replace(same, incidents=tuple(sorted({*same.incidents, *finding.incidents}, key=severity)))
         by_sentence[finding.sentence] = finding
@@ -34,13 +37,15 @@ def findings_of(first: FirstRun, leads: Iterable[Lead], prover: Prover, bench: B
 def _order(finding: Finding) -> tuple[Any, ...]:
     """What is wrong without any fault comes first in its category."""
     worst = severity(finding.incidents[0]) if finding.incidents else ()
-    return get_args(Category).index(finding.category), worst
+    return get_args(Category).index(finding.category), worst, finding.full_id
 
 
-def _finding(first: FirstRun, kind: Kind, account: Account, advice: str) -> Finding:
+def _finding(first: FirstRun, kind: Kind, identity: Identity, account: Account, advice: str) -> Finding:
     application, world = first.reading.application, first.setup.options.world
     ground = grounds.ground_of(world, account.assumes)
-    finding = Finding(kind.key, kind.category == "flaw", account.sentence, advice, ())
+    finding = Finding(
+        kind.key, kind.category == "flaw", account.sentence, advice, (), id=identity.short, full_id=identity.full
+    )
     finding = replace(finding, category=kind.category, ground=ground, assumes=account.assumes, mend_ground=ground)
     if account.ref is None:
         return finding
@@ -55,7 +60,8 @@ def _place(application: Application, account: Account) -> str:
 
 def _of_manifests(first: FirstRun) -> Iterator[Finding]:
     for kind, mistake in mistakes_in(first.reading):
-        finding = _finding(first, kind, mistake.account, mistake.advice)
+        identity = Identity.of(first.reading.application, kind.key, mistake.account.ref, detail=mistake.detail)
+        finding = _finding(first, kind, identity, mistake.account, mistake.advice)
         yield replace(finding, is_fatal=mistake.is_fatal, event=mistake.event)
 
 
@@ -63,10 +69,14 @@ def _of_lead(first: FirstRun, lead: Lead, prover: Prover, bench: Bench) -> Findi
     setup, mend = first.setup, lead.mend
     of_its_workload = grounds.assumed_of(setup, setup.application.workloads[lead.cause.workload])
     account = replace(lead.account, assumes=(*lead.account.assumes, *of_its_workload))
-    finding = _finding(first, CAUSES[lead.cause.kind], account, mend.advice)
+    kind = CAUSES[lead.cause.kind]
+    # What no manifest prevents is said once for all workloads, so it belongs to none of them.
+    identity = lead.identity if account.ref or lead.cause.other else Identity(kind.key, kind.key)
+    finding = _finding(first, kind, identity, account, mend.advice)
     finding = replace(finding, incidents=tuple(sighting.incident for sighting in lead.sightings), event=lead.event)
     if account.ref is not None:
-        finding = replace(finding, workload=setup.application.name_of(lead.cause.workload))
+        services = tuple(service.name for service in setup.asked_services(lead.cause.workload))
+        finding = replace(finding, workload=setup.application.name_of(lead.cause.workload), services=services)
     if not mend.patches:
         # No run has tried advice that comes without a patch.
         return replace(finding, mend_ground="assumed")

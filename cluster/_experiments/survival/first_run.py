@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from cluster._base.errors import UsageError
-from cluster._experiments.survival import questions, trials
+from cluster._experiments.survival import judging, parts, questions, trials
 from cluster._experiments.survival.application import Application, Ref, Service, Workload
 from cluster._experiments.survival.bench import Bench
 from cluster._experiments.survival.causes import mistakes_in
 from cluster._experiments.survival.causes.kind import Mistake, Reading
 from cluster._experiments.survival.observation import Observation, Request
-from cluster._experiments.survival.options import Options
+from cluster._experiments.survival.options import Judge, Options
 from cluster._experiments.survival.phrases import listed
 from cluster._experiments.survival.questions import Question
 from cluster._experiments.survival.refusals import refuse_all
@@ -52,21 +53,57 @@ def first_run(application: Application, options: Options, bench: Bench, running:
     while True:
         if running is None:
             bench.keep(OBJECTS, trials.to_yaml(*setup.stage.objects))
-        ((_, seen),) = bench.perform([trials.first_trial(setup, ways)])
-        runs += 1
+        observations = _start_each_part(setup, ways, bench)
+        seen, runs = _together(observations), runs + len(observations)
         if not seen.problem:
             break
         stuck = seen.unsteady & setup.application.workloads.keys()
         ways = {ref: own for ref, own in ways.items() if stuck.isdisjoint(application.services[ref].workloads)}
         if setup.is_real or not stuck or not ways:
             raise UsageError("\n".join([f"the application could not start: {seen.problem}", *seen.explanation]))
-        unstarted = {ref: why_stuck(seen, ref) for ref in sorted(stuck)}
+        unstarted = {ref: why_stuck(each, ref) for each in observations for ref in sorted(stuck & each.unsteady)}
         reading = replace(reading, unstarted={**reading.unstarted, **unstarted})
         rest = setup.application.without(stuck)
         setup = Setup(rest, stage_for(rest, options, OBJECTS, stage.topology), options)
     chosen, silent = _choose_all(setup, ways, seen)
-    setup = replace(setup, questions=chosen, calls=_calls(setup, seen), start_time=_start_time(setup, seen))
+    setup = replace(setup, questions=chosen, calls=_calls(setup, seen), start_times=_start_times(setup, ways, seen))
+    if options.judge is not None:
+        _try_the_judge(setup, options.judge, bench)
+        runs += 1
     return FirstRun(setup, seen, replace(reading, silent=silent), (*notes, *stage.notes, *_gaps(setup)), runs)
+
+
+def _start_each_part(setup: Setup, ways: Ways, bench: Bench) -> list[Observation]:
+    batch = []
+    for part in parts.split(setup, setup.application.workloads):
+        if part.part:
+            bench.keep(part.stage.file, trials.to_yaml(*part.stage.objects))
+        batch.append(trials.first_trial(part, {ref: ways[ref] for ref in ways if ref in part.application.services}))
+    by_name = {trial.name: seen for trial, seen in bench.perform(batch)}
+    return [by_name[trial.name] for trial in batch]
+
+
+def _together(observations: Sequence[Observation]) -> Observation:
+    """Returns what the runs of all parts have shown, as if they had been one."""
+    failed = [seen for seen in observations if seen.problem]
+    return replace(
+        (failed or observations)[0],
+        explanation=tuple(line for seen in failed or observations for line in seen.explanation),
+        requests={name: own for seen in observations for name, own in seen.requests.items()},
+        pods=tuple(pod for seen in observations for pod in seen.pods),
+        since=max(seen.since for seen in observations),
+        unsteady=frozenset[Ref]().union(*(seen.unsteady for seen in observations)),
+    )
+
+
+def _try_the_judge(setup: Setup, judge: Judge, bench: Bench) -> None:
+    ((trial, seen),) = bench.perform([trials.judge_trial(setup)])
+    if seen.problem:
+        raise UsageError(f"the judge could not be tried: {seen.problem}", place=judge.place)
+    log = ""
+    if seen.judge_output:
+        log = bench.keep(judging.log_of(trial.name), "".join(f"{line}\n" for line in seen.judge_output))
+    judging.check_without_faults(judge, seen, log)
 
 
 def ways_to_ask(reading: Reading) -> tuple[Ways, list[str]]:
@@ -82,7 +119,11 @@ def ways_to_ask(reading: Reading) -> tuple[Ways, list[str]]:
         remedy = " ".join(notes).rstrip(".") or "add the Service through which its clients reach it"
         raise UsageError("the application has no Service that could be asked", remedy=remedy[0].lower() + remedy[1:])
     ways = {service.ref: questions.candidates(application, service, options.world) for service in services}
-    stated = questions.from_urls(application, services, options.urls)
+    stated = {}
+    for service in services:
+        if options.stated(service.ref).request:
+            stated[service.ref] = questions.stated_question(application, service, options.stated(service.ref))
+    stated |= questions.from_urls(application, services, options.urls)
     return ways | {ref: [question] for ref, question in stated.items()}, notes
 
 
@@ -102,14 +143,17 @@ def _calls(setup: Setup, seen: Observation) -> dict[Ref, frozenset[Ref]]:
     return calls
 
 
-def _start_time(setup: Setup, seen: Observation) -> float:
-    """A pod without a probe is ready at once, so the wait for the last Service's first answer counts too."""
-    pods = [pod for pod in seen.pods if pod.owner in setup.application.workloads and pod.is_serving(seen.since)]
-    times = [pod.ready_since - pod.born for pod in pods]
-    for requests in seen.requests.values():
-        if answer := next((request for request in requests if not request.failure), None):
-            times.append(answer.end - requests[0].due)
-    return max(times, default=0.0)
+def _start_times(setup: Setup, ways: Ways, seen: Observation) -> dict[Ref, float]:
+    """A pod without a probe is ready at once, so the wait for the first answer of its Service counts too.
+
+    The times are whole seconds, so that the trials of a workload stay the same when only its neighbour has changed."""
+    times = [(pod.owner, pod.ready_since - pod.born) for pod in seen.pods if pod.is_serving(seen.since)]
+    for service in map(setup.application.services.__getitem__, ways):
+        for number in range(len(ways[service.ref])):
+            requests = seen.requests.get(trials.way_name(service, number), [])
+            if answer := next((request for request in requests if not request.failure), None):
+                times += [(ref, answer.end - requests[0].due) for ref in service.workloads]
+    return {ref: float(math.ceil(seconds)) for ref, seconds in sorted(times)}
 
 
 def _choose_all(setup: Setup, ways: Ways, seen: Observation) -> tuple[dict[Ref, Question], dict[Ref, str]]:
@@ -160,7 +204,9 @@ def _gaps(setup: Setup) -> Iterator[str]:
     application = setup.application
     for ref, question in setup.questions.items():
         service = application.services[ref]
-        if "status" in question.options:
+        if setup.options.stated(ref).keeps_alive and question.protocol != "http":
+            yield f"keepAlive had no effect for {service.name}, because it was not asked by HTTP or gRPC."
+        if question.takes_any_status:
             text = f"No page of {service.name} was found, so an error below 500 counted as an answer"
             yield f"{text}; name one with --url."
         if service.spec.get("externalTrafficPolicy") == "Local":

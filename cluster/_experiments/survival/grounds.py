@@ -19,7 +19,8 @@ Ground = Literal["seen", "simulated", "assumed"]
 START, SIGTERM, NO_CALLS, PORTS = "start-time", "sigterm", "no-calls", "declared-ports"
 ZONES, NODES, DISKS, IMAGES, COMPLETE = "zones", "nodes", "disks", "images", "complete"
 READ, LIKENESS, ANY_POD, RESEMBLES = "read", "likeness", "any-pod", "resembles"
-AT_ONCE = "drains-at-once"
+AT_ONCE, BUSY = "drains-at-once", "busy-connections"
+CALLS, NEEDS_ALL, ENTRANCES = "calls", "needs-all", "entrances"
 _NEARLY_ALL = 0.9
 
 
@@ -83,6 +84,18 @@ def assumptions(setup: Setup) -> dict[str, Assumption]:
             "an upgrade drains nodes faster than new pods get ready",
             "The runs drained all at once. One that waits long enough after each node spares the Service.",
         ),
+        BUSY: Assumption(
+            "clients keep their connections busy, and do not repeat a request",
+            "If yours open one for each request, or retry, state `keepAlive: false` for the Service in survive.yaml.",
+        ),
+        CALLS: Assumption(
+            "a program calls the Services that its variables, arguments and ConfigMaps name, and no others",
+            "State them under `needs` in survive.yaml, or use real containers.",
+        ),
+        NEEDS_ALL: Assumption("a Service is down while one that it needs is down", real),
+        ENTRANCES: Assumption(
+            "the Services that no other one needs are the entrances", "Name them with --entrance, or in survive.yaml."
+        ),
         COMPLETE: Assumption("nothing else is installed beside these manifests", "Name the other files too."),
     }
 
@@ -125,6 +138,8 @@ def assumed_by_harm(setup: Setup, fault: str, service: Ref, harm: Harm) -> tuple
     found: list[str] = []
     if FAULTS[fault].aim == "zones":
         found += cluster_assumed(setup, ZONES)
+    if harm.is_of_kept:
+        found.append(BUSY)
     if fault == "upgrade" and harm.failed:
         found.append(AT_ONCE)
     for ref in setup.needs[service]:

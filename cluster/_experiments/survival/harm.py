@@ -22,7 +22,10 @@ class Harm:
     """`failed` requests were `share` of those in the `seconds` from the first failure to the last. `silence` is the
     longest time without an answer. It has `recovered` if it answered steadily again in the time that Kubernetes was
     given for that. `blocks` is "drain" or "rollout" if its pods kept that from ending. Of both times, `luck` was
-    not measured but added, for the worst phase of a timer."""
+    not measured but added, for the worst phase of a timer.
+
+    With `is_of_kept`, only clients that keep their connections have suffered it. If the user's own command was the
+    judge, there are no figures, but its `exit_status`."""
 
     outcome: Outcome = "unharmed"
     failed: int = 0
@@ -32,6 +35,8 @@ class Harm:
     recovered: bool = True
     blocks: str = ""
     luck: float = 0.0
+    is_of_kept: bool = False
+    exit_status: int | None = None
 
     def __bool__(self) -> bool:
         return self.outcome != "unharmed" or bool(self.blocks)

@@ -13,8 +13,10 @@ from cluster._experiments.survival.application import Ref
 from cluster._experiments.survival.causes import CAUSES
 from cluster._experiments.survival.causes.kind import Account, Cause, Mend
 from cluster._experiments.survival.causes.subject import Subject
-from cluster._experiments.survival.exploration import Outcome, scenario_file
+from cluster._experiments.survival.exploration import scenario_file
 from cluster._experiments.survival.faults import FAULTS
+from cluster._experiments.survival.identity import Identity
+from cluster._experiments.survival.outcomes import Outcome
 from cluster._experiments.survival.result import Incident, Proof
 from cluster._experiments.survival.setup import Setup
 
@@ -30,6 +32,7 @@ class Lead:
     proved against. It has none if it has only blocked a drain, and no Service leads to its workload."""
 
     cause: Cause
+    identity: Identity
     account: Account
     mend: Mend
     sightings: list[Sighting]
@@ -49,7 +52,11 @@ def leads_in(setup: Setup, outcomes: Iterable[Outcome]) -> dict[Cause, Lead]:
     def lead_of(cause: Cause, outcome: Outcome) -> Lead:
         if cause not in leads:
             kind, it = CAUSES[cause.kind], Subject(setup, cause.workload, cause.other)
-            leads[cause] = Lead(cause, kind.account(it), kind.mend(it).with_cost_of_new_pods(it), [])
+            identity = Identity.of(setup.application, cause.kind, cause.workload, cause.other)
+            mend = kind.mend(it).with_cost_of_new_pods(it)
+            if mend.patches and setup.options.acceptance_of(identity.spellings):
+                mend = Mend.withheld(mend.advice, "you have accepted this risk")
+            leads[cause] = Lead(cause, identity, kind.account(it), mend, [])
         if CAUSES[cause.kind].ends_a_stall or cause in outcome.blockers.get(cause.workload, ()):
             leads[cause].event = leads[cause].event or outcome.events.get(cause.workload, "")
         return leads[cause]

@@ -13,6 +13,9 @@ from cluster._experiments.history.run import Contact, Eviction, InjectedFault, O
 from cluster._experiments.survival.application import Ref
 from cluster._kubernetes.api import meta, views
 
+JUDGE = "your judge"
+"""The name of the user's own command, as a workload and as a column of the table. No Service can have it."""
+
 
 class Request(NamedTuple):
     """One request that has ended. `failure` is empty if it was answered, and else a `FailureKind`. `status` is
@@ -24,6 +27,15 @@ class Request(NamedTuple):
     error: str = ""
     status: int = 0
     site: str = ""
+
+
+class Ruling(NamedTuple):
+    """One run of the judge. It has no `status` if it `has_hung`, or if it could not be started."""
+
+    end: float
+    status: int | None
+    error: str = ""
+    has_hung: bool = False
 
 
 class Warned(NamedTuple):
@@ -102,6 +114,11 @@ class Observation:
     warnings: tuple[Warned, ...] = ()
     unsteady: frozenset[Ref] = frozenset()
     """The workloads that lacked a ready pod when a run ended that never reached its steady state."""
+    rulings: tuple[Ruling, ...] = ()
+    judge_output: tuple[str, ...] = ()
+    """What the judge printed when it first failed."""
+    hit_pods: frozenset[str] = frozenset()
+    """The pods whose connections a fault of the network has met."""
 
     def pods_by_owner(self) -> dict[Ref, list[PodLife]]:
         found: dict[Ref, list[PodLife]] = {}
@@ -133,7 +150,24 @@ def observe(run: Run) -> Observation:
         left_broken=frozenset(name for name, answered in dict(waits).items() if not answered),
         warnings=tuple(_warnings(run, pods)),
         unsteady=frozenset(_unsteady(run)),
+        rulings=tuple(_rulings(run)),
+        judge_output=tuple(line for log in run.logs if not log.pod for _, line in log.lines),
+        hit_pods=frozenset(_hit_pods(faults, pods)),
     )
+
+
+def _rulings(run: Run) -> Iterator[Ruling]:
+    for operation in (each for each in run.operations if each.workload == JUDGE):
+        if operation.outcome == "ok":
+            yield Ruling(operation.end, 0)
+        elif failure := operation.failure:
+            yield Ruling(failure.time, failure.status or None, operation.error, failure.kind == "timeout")
+
+
+def _hit_pods(faults: Iterable[InjectedFault], pods: Mapping[str, PodLife]) -> set[str]:
+    ends = {end for fault in faults for link in fault.links if link.hit for end in (link.src, link.dst)}
+    names = {end.rpartition("pod/")[2] for end in ends}
+    return names & {pod.name for pod in pods.values()}
 
 
 def _struck_machines(faults: Iterable[InjectedFault]) -> set[str]:
@@ -240,7 +274,7 @@ def _requests(run: Run) -> dict[str, list[Request]]:
     found: dict[str, list[Request]] = {}
     for request in requests_of(run.operations):
         operation = request.operation
-        if operation.error == CLIENT_OFF:
+        if operation.error == CLIENT_OFF or operation.workload == JUDGE:
             continue
         if request.outcome == "ok":
             ended = Request(request.due, operation.end)

@@ -2,16 +2,54 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
+from typing import Any
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.errors import UsageError
+from cluster._experiments.scenario.yaml_source import suggest
 from cluster._experiments.survival.application import Application, Ref, Workload
 
 STARTUP = 3.0
 """Seconds that a simulated program is assumed to need until it listens and passes its probes."""
 ALL_PROGRAMS = ""
+FAIL_ON = ("down", "flaw")
+
+
+@dataclass(frozen=True, slots=True)
+class Stated:
+    """What the user has stated of one Service, at `place`. None stands for what they have left open.
+
+    `needs` are the names of the Services that it calls, and `request` has options of the workload `http` or `tcp`."""
+
+    place: str = ""
+    is_entrance: bool | None = None
+    within: float | None = None
+    needs: tuple[str, ...] | None = None
+    keeps_alive: bool | None = None
+    request: Mapping[str, Any] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class Judge:
+    """The user's own command, which runs in `folder` and has `within` seconds for each run."""
+
+    command: tuple[str, ...]
+    folder: str
+    place: str
+    within: float = 120.0
+
+
+@dataclass(frozen=True, slots=True)
+class Accepted:
+    """A risk that the team has accepted. `finding` is an ID or its beginning. With `up_to`, it is accepted only for as
+    long as no Service is down for more seconds."""
+
+    finding: str
+    reason: str
+    place: str
+    up_to: float | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,7 +61,10 @@ class Options:
     and `stamp` is a text that no earlier rollout in it has used.
 
     `zones` and `nodes` are 0 unless the user has stated them. `start_times` has seconds by the names of workloads,
-    and under `ALL_PROGRAMS` for all others. Built-in programs run in the place of the images `imitated`."""
+    and under `ALL_PROGRAMS` for all others. Built-in programs run in the place of the images `imitated`.
+
+    `services` has what was stated of Services, by the names that the user gave them. `outside` has the HOST:PORT of
+    each dependency outside of the cluster. `places` says where a file has stated a name that must exist."""
 
     world: str = "sim"
     within: float = 10.0
@@ -40,6 +81,23 @@ class Options:
     nodes: int = 0
     start_times: Mapping[str, float] = field(default_factory=dict)
     imitated: tuple[str, ...] = ()
+    services: Mapping[str, Stated] = field(default_factory=dict)
+    judge: Judge | None = None
+    outside: tuple[str, ...] = ()
+    accepted: tuple[Accepted, ...] = ()
+    fail_on: str = ""
+    places: Mapping[str, str] = field(default_factory=dict)
+
+    def stated(self, service: Ref) -> Stated:
+        return next((self.services[name] for name in names_of(service) if name in self.services), Stated())
+
+    def within_of(self, service: Ref) -> float:
+        return self.stated(service).within or self.within
+
+    def acceptance_of(self, spellings: Collection[str]) -> Accepted | None:
+        """Returns the most exact entry that accepts the finding with these spellings."""
+        fitting = (each for each in self.accepted if each.finding in spellings)
+        return max(fitting, key=lambda each: len(each.finding), default=None)
 
     def stated_start(self, workload: Ref) -> float | None:
         for name in (*names_of(workload), ALL_PROGRAMS):
@@ -55,11 +113,17 @@ class Options:
         return min([STARTUP, *map(_last_chance, _killing_probes(workload))])
 
     def check_names(self, application: Application) -> None:
-        """Raises UsageError for a start time of a workload that does not exist."""
+        """Raises UsageError for a workload or a Service that does not exist."""
         known = {name for ref in application.workloads for name in names_of(ref)}
         for name in sorted(self.start_times.keys() - known - {ALL_PROGRAMS}):
             remedy = f"one of {', '.join(map(application.name_of, application.workloads))}"
-            raise UsageError(f"there is no workload {name}", place="--start-time", remedy=remedy)
+            raise UsageError(f"there is no workload {name}", place=self.places.get(name, "--start-time"), remedy=remedy)
+        known = {name for ref in application.services for name in names_of(ref)}
+        for key, stated in self.services.items():
+            for name in (key, *(stated.needs or ())):
+                if name not in known:
+                    remedy = suggest(name, (service.name for service in application.services.values()))
+                    raise UsageError(f"there is no Service {name}", place=stated.place, remedy=remedy)
 
 
 def names_of(ref: Ref) -> tuple[str, ...]:

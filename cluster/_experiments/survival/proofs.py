@@ -9,18 +9,20 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from cluster._experiments.survival.application import Ref, Workload
+from cluster._experiments.survival.application import ADDRESS, Application, Ref
 from cluster._experiments.survival.bench import Bench
 from cluster._experiments.survival.causes import CAUSES
 from cluster._experiments.survival.causes.kind import Cause, Mend
-from cluster._experiments.survival.exploration import Explorer, Outcome, scenario_file
+from cluster._experiments.survival.exploration import Aims, Explorer, scenario_file
 from cluster._experiments.survival.faults import FAULTS
 from cluster._experiments.survival.first_run import OBJECTS
 from cluster._experiments.survival.harm import Harm
 from cluster._experiments.survival.leads import Lead, Sighting, leads_in
+from cluster._experiments.survival.outcomes import Outcome
 from cluster._experiments.survival.result import Proof
 from cluster._experiments.survival.setup import Setup
 from cluster._experiments.survival.staging import stage_for
+from cluster._experiments.survival.strips import Strip
 from cluster._experiments.survival.trials import Trial, to_yaml
 
 _MOST_ROUNDS = 4
@@ -45,7 +47,7 @@ class Prover:
         self._bench = bench
         self._leads = leads
         self._tried = tried
-        self._latest: dict[tuple[str, Ref], Harm] = {}
+        self.latest: dict[tuple[str, Ref], tuple[Harm, Strip | None]] = {}
         """The harm that the patched application had last, by fault and Service."""
         self._stalled: set[tuple[str, Ref]] = set()
         """What did not end even without any patch, with the workload that kept it from ending."""
@@ -58,39 +60,78 @@ class Prover:
             if not fresh:
                 return
             name = "mended" if number == 1 else f"mended-{number}"
-            mended = self._mended(name)
-            outcomes = self._explorer.explore(mended, self._aims(mended, fresh), f"-{name}")
+            patches = (patch for lead in self._patched() for patch in lead.mend.patches)
+            mended = self._staged(self._setup.application.patched(patches), name)
+            wanted = {aim for lead in fresh for aim in self._aims_for(lead)}
+            outcomes = self._explorer.explore(mended, _fitting(mended, wanted), f"-{name}")
             if harmful := self._withdraw_harmful(outcomes):
                 # What these runs have shown of other patches may be the work of the withdrawn ones.
                 fresh = [lead for lead in self._patched() if lead in fresh or lead.cause.workload in harmful]
                 continue
-            self._latest |= _worst_harms(outcomes)
+            self.latest |= _worst_harms(outcomes)
             for lead in self._patched():
-                self._judge(lead, mended, outcomes)
+                proof = self._proof(lead, mended, outcomes)
+                if proof.after is not None or lead.proof is None:
+                    lead.proof = proof
             fresh = self._uncover(mended, outcomes)
         for lead in fresh:
             if lead.proof is None:
                 lead.mend = Mend.withheld(lead.mend.advice, "it could not be tried; ask again with the other patches")
 
+    def prove_diff(
+        self, rendered: Application, changed: Collection[Ref], leads: Sequence[Lead], name: str
+    ) -> dict[Cause, str]:
+        """Proves these leads on the application that a diff gives. Returns why each one has failed that did.
+
+        Only the objects `changed` differ from those of the earlier proofs, so only what they concern runs again."""
+        if not changed:
+            return {}
+        whole = self._setup.application
+        unstarted = rendered.workloads.keys() - whole.workloads.keys()
+        mended = self._staged(whole.with_other(rendered.without(unstarted).manifests.values()), name)
+        if missing := [ref for ref in (*whole.workloads, *self._setup.questions) if ref not in rendered.manifests]:
+            return {lead.cause: f"with it there is no {whole.title_of(missing[0])} any more" for lead in leads}
+        doubtful = [lead for lead in leads if self._is_concerned(lead, mended, changed)]
+        wanted = {(lead.sightings[0].incident.fault, lead.cause.other or lead.cause.workload) for lead in doubtful}
+        wanted |= {(fault, ref) for lead in doubtful for fault in lead.mend.guards for ref in self._room_of(lead)}
+        outcomes = self._explorer.explore(mended, _fitting(mended, wanted), f"-{name}")
+        failures = {}
+        for lead in doubtful:
+            proof = self._proof(lead, mended, outcomes)
+            if not proof.helped:
+                failures[lead.cause] = f"in this form it did not help{f': {proof.problem}' if proof.problem else ''}"
+        for victim, _, what in (stall for outcome in outcomes for stall in self._new_stalls(outcome)):
+            near = [lead for lead in leads if victim in self._room_of(lead)]
+            failures |= {lead.cause: f"with it {what}" for lead in near or leads}
+        return failures
+
+    def _is_concerned(self, lead: Lead, mended: Setup, changed: Collection[Ref]) -> bool:
+        """In the simulator nothing but its own objects can change what a patch does."""
+        workload = mended.application.workloads[lead.cause.workload]
+        own = {workload.ref, workload.autoscaler, *(service.ref for service in mended.asked_services(workload.ref))}
+        own.update(map(Ref.of, mended.application.budgets(workload)))
+        own.update(
+            Ref.of(patch) for each in self._patched() if each.cause.workload in own for patch in each.mend.patches
+        )
+        return mended.is_real or bool(mended.room_of(workload.ref)) or not own.isdisjoint(changed)
+
     def left_down(self) -> list[Ref]:
         """Returns the Services that can go down although all patches are applied."""
         down = set()
-        for (fault, service), harm in self._latest.items():
+        for (fault, service), (harm, _) in self.latest.items():
             if fault in self._tried and harm.outcome == "down":
                 down.add(service)
         for lead in self._leads.values():
             if lead.proof and lead.proof.helped:
                 continue
             for service, incident in lead.sightings:
-                if incident.harm.outcome == "down" and (incident.fault, service) not in self._latest:
+                if incident.harm.outcome == "down" and (incident.fault, service) not in self.latest:
                     down.add(service)
         return [service for service in self._setup.questions if service in down]
 
     def patch_file(self, lead: Lead) -> str:
         application, workload = self._setup.application, lead.cause.workload
-        name = f"{application.name_of(workload)}-{lead.cause.kind}"
-        if any(ref[1:] == workload[1:] and ref != workload for ref in application.workloads):
-            name = f"{workload.kind.lower()}-{name}"
+        name = f"{application.distinct_name_of(workload)}-{lead.cause.kind}"
         is_patch = any(Ref.of(patch) in application.manifests for patch in lead.mend.patches)
         return f"{name}.patch.yaml" if is_patch else f"{name}.yaml"
 
@@ -102,22 +143,13 @@ class Prover:
         others = (lead for lead in self._patched() if lead is not but)
         return tuple(self.patch_file(lead) for lead in others if lead.cause.workload in self._setup.needs[service])
 
-    def _mended(self, name: str) -> Setup:
+    def _staged(self, application: Application, name: str) -> Setup:
         setup = self._setup
-        application = setup.application.patched(patch for lead in self._patched() for patch in lead.mend.patches)
         stage = stage_for(application, setup.options, f"{name}.{OBJECTS}", setup.stage.topology)
         self._bench.keep(stage.file, to_yaml(*stage.objects))
         return replace(setup, application=application, stage=stage)
 
     # ── what to run ──────────────────────────────────────────────────────────────────────────────────────────
-
-    def _aims(self, mended: Setup, fresh: Sequence[Lead]) -> dict[str, list[Workload]]:
-        wanted = {aim for lead in fresh for aim in self._aims_for(lead)}
-        aims = {}
-        for name, fault in FAULTS.items():
-            aimed = [workload for workload in mended.workloads if (name, workload.ref) in wanted]
-            aims[name] = [workload for workload in aimed if fault.fits(mended, workload)]
-        return aims
 
     def _aims_for(self, fresh: Lead) -> Iterator[tuple[str, Ref]]:
         """Yields the faults to run because of a new patch, each with the workload to strike."""
@@ -193,28 +225,28 @@ class Prover:
         own = [lead for lead in likely if lead.cause.workload == victim]
         return own or likely or near
 
-    def _judge(self, lead: Lead, mended: Setup, outcomes: Sequence[Outcome]) -> None:
-        """Gives a lead its proof, if the fault that its finding shows was among these runs."""
+    def _proof(self, lead: Lead, mended: Setup, outcomes: Sequence[Outcome]) -> Proof:
+        """Returns what these runs say of a patch, which is nothing unless they had the fault that its finding shows."""
         service, before = lead.sightings[0]
         aim = lead.cause.other or lead.cause.workload
         again = [outcome for outcome in outcomes if outcome.trial.fault == before.fault and aim in outcome.struck]
         judged = [outcome for outcome in again if service in outcome.harms and not outcome.problem]
         if not judged:
             problem = next((outcome.problem for outcome in again if outcome.problem), "the fault met nothing")
-            lead.proof = lead.proof or Proof(None, before, problem=problem)
-            return
+            return Proof(None, before, problem=problem)
         worst = max(judged, key=lambda outcome: outcome.harms[service].weight)
         left = {cause for outcome in judged for cause in outcome.causes.get(service, ())}
         helped, gain = verdict(lead.cause, before.harm, worst.harms[service], left)
         rest = sorted({cause.kind for cause in left if CAUSES[cause.kind].category != "inherent"})
         file, beside = self._keep_guard(mended, worst.trial, outcomes), self._files_for(service, but=lead)
-        lead.proof = Proof(helped, before, worst.harms[service], file, beside, gain=gain, rest=tuple(rest))
+        return Proof(helped, before, worst.harms[service], file, beside, gain=gain, rest=tuple(rest))
 
     def _keep_guard(self, mended: Setup, trial: Trial, outcomes: Sequence[Outcome]) -> str:
         """Keeps a scenario that guards what the patches have reached: that no request fails, or else that no Service
         is down."""
         measured = next(outcome for outcome in outcomes if outcome.trial is trial and not outcome.is_lent)
-        guarded = {ref: Harm() if harm else Harm("degraded") for ref, harm in measured.harms.items()}
+        harms = measured.harms.items()
+        guarded = {ref: Harm() if harm and not harm.is_of_kept else Harm("degraded") for ref, harm in harms}
         return self._explorer.keep(mended, trial, guarded, awaits_drain=True)
 
     def _uncover(self, mended: Setup, outcomes: Sequence[Outcome]) -> list[Lead]:
@@ -241,12 +273,22 @@ class Prover:
         return Sighting(sighting.service, replace(sighting.incident, scenario=file, behind=behind))
 
 
-def _worst_harms(outcomes: Sequence[Outcome]) -> dict[tuple[str, Ref], Harm]:
-    worst: dict[tuple[str, Ref], Harm] = {}
+def _fitting(mended: Setup, wanted: Collection[tuple[str, Ref]]) -> Aims:
+    """Returns those of the pairs of a fault and its aim that the patched application allows."""
+    aims = {}
+    for name, fault in FAULTS.items():
+        aims[name] = [each.ref for each in mended.workloads if (name, each.ref) in wanted and fault.fits(mended, each)]
+        aims[name] += sorted(ref for other, ref in wanted if other == name and ref.kind == ADDRESS)
+    return aims
+
+
+def _worst_harms(outcomes: Sequence[Outcome]) -> dict[tuple[str, Ref], tuple[Harm, Strip | None]]:
+    worst: dict[tuple[str, Ref], tuple[Harm, Strip | None]] = {}
     for outcome in outcomes:
         for service, harm in () if outcome.problem else outcome.harms.items():
             key = outcome.trial.fault, service
-            worst[key] = max(harm, worst.get(key, harm), key=lambda harm: harm.weight)
+            if key not in worst or harm.weight >= worst[key][0].weight:
+                worst[key] = harm, outcome.strips.get(service)
     return worst
 
 
@@ -257,6 +299,8 @@ def verdict(cause: Cause, before: Harm, after: Harm, left: Collection[Cause]) ->
     kind = CAUSES[cause.kind]
     if cause in left:
         return False, ""
+    if after.is_of_kept:  # the clients that the cause has harmed are served now
+        return True, ""
     if kind.ends_a_stall:
         has_helped = not after.blocks and after.recovered
         return has_helped, kind.gain if has_helped else ""

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from cluster._base.errors import UsageError
 from cluster._experiments.scenario.application import names_another_protocol, seems_http, url_options
 from cluster._experiments.survival.application import Application, Ref, Service, is_for_metrics
-from cluster._experiments.survival.options import names_of
+from cluster._experiments.survival.options import Stated, names_of
 from cluster._experiments.survival.routes import routes_of
 from cluster._kubernetes.api.meta import Object
 
@@ -24,6 +24,9 @@ _GREETINGS: Mapping[int, Mapping[str, Any]] = {
 }
 """What makes the usual server of a port reply. Only a reply tells a server that works from one that hangs."""
 _MOST_PORTS, _MOST_PATHS = 3, 2
+_HEALTH = "gRPC's health check"
+OF_TCP = ("send", "sendHex", "reply")
+"""A stated request with one of these options is no HTTP."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,16 +36,26 @@ class Question:
     protocol: str
     port: int
     options: Mapping[str, Any] = field(default_factory=dict)
+    is_stated: bool = False
+
+    @property
+    def takes_any_status(self) -> bool:
+        return "status" in self.options and not self.is_stated
 
     @property
     def sees_hangs(self) -> bool:
         return self.protocol == "http" or bool(self.options)
 
     def __str__(self) -> str:
-        if self.protocol == "http":
-            any_status = ", any status below 500" if "status" in self.options else ""
-            return f"GET {self.options['path']} at port {self.port}{any_status}"
-        return f"TCP at port {self.port}, {'with a reply' if self.options else 'connections only'}"
+        if self.protocol == "tcp":
+            return f"TCP at port {self.port}, {'with a reply' if self.options else 'connections only'}"
+        request = f"{self.options.get('method', 'GET')} {self.options.get('path', '/')}"
+        parts = [f"{_HEALTH if self.options.get('grpc') else request} at port {self.port}"]
+        if self.options.get("tls"):
+            parts.append("with TLS")
+        if self.takes_any_status:
+            parts.append("any status below 500")
+        return ", ".join(parts)
 
 
 class _WayIn(NamedTuple):
@@ -112,6 +125,18 @@ def from_urls(application: Application, services: Sequence[Service], urls: Seque
     return found
 
 
+def stated_question(application: Application, service: Service, stated: Stated) -> Question:
+    """Returns the request that the user has stated. Raises UsageError if the Service lacks its port."""
+    options = dict(stated.request)
+    usual = candidates(application, service, "sim")[0].port
+    wanted = str(options.pop("port", usual))
+    port = next((port["port"] for port in service.ports if wanted in (str(port["port"]), port.get("name"))), None)
+    if port is None:
+        remedy = f"one of {', '.join(str(port['port']) for port in service.ports)}"
+        raise UsageError(f"Service {service.name} has no port {wanted}", place=stated.place, remedy=remedy)
+    return Question("tcp" if options.keys() & set(OF_TCP) else "http", port, options, is_stated=True)
+
+
 def _through_ingress(
     application: Application, services: Sequence[Service], options: Mapping[str, Any]
 ) -> tuple[Service, Question] | None:
@@ -150,6 +175,8 @@ def candidates(application: Application, service: Service, world: str) -> list[Q
     for port in ports[:_MOST_PORTS]:
         number = port["port"]
         greeting = _GREETINGS.get(number) or _GREETINGS.get(port["targetPort"])
+        if world == "proc":
+            found += _beyond_plain_http(application, service, port)
         if greeting and not probed[number]:
             found.append(Question("tcp", number, greeting))
         elif world == "proc" or probed[number] or number in routed or _seems_http(port):
@@ -157,6 +184,19 @@ def candidates(application: Application, service: Service, world: str) -> list[Q
         else:
             found.append(Question("tcp", number, {"send": "\r\n"}))
     return [*found, Question("tcp", ports[0]["port"])]
+
+
+def _beyond_plain_http(application: Application, service: Service, port: Object) -> Iterator[Question]:
+    """Yields the ways that the names or the probes of a port suggest. No simulated program would tell a wrong guess."""
+    names = f"{port.get('name', '')} {port.get('appProtocol', '')} {port['targetPort']}".lower()
+    containers = application.containers_of(service)
+    probes = (container.get(kind) or {} for container in containers for kind in ("readinessProbe", "livenessProbe"))
+    checks = [probe["grpc"] for probe in probes if "grpc" in probe and probe["grpc"]["port"] == port["targetPort"]]
+    if checks or "grpc" in names:
+        name = (checks[0].get("service") or "") if checks else ""
+        yield Question("http", port["port"], {"grpc": True, "grpcService": name})
+    elif "https" in names or port["port"] in (443, 8443):
+        yield Question("http", port["port"], {"path": "/", "tls": True})
 
 
 def _http_questions(port: int, routes: Sequence[_WayIn], probed: Sequence[str]) -> list[Question]:

@@ -8,10 +8,21 @@ from xml.etree import ElementTree
 
 from cluster._base.formats import FIELD
 from cluster._experiments.report.printable import printable
-from cluster._experiments.survival import wording
+from cluster._experiments.survival import gate_wording, wording
 from cluster._experiments.survival.faults import FAULTS
 from cluster._experiments.survival.harm import Harm
-from cluster._experiments.survival.result import Cell, Finding, Incident, Proof, Survival
+from cluster._experiments.survival.result import (
+    Cell,
+    Diff,
+    Finding,
+    Gate,
+    Incident,
+    Proof,
+    Role,
+    Standing,
+    Survival,
+    Threat,
+)
 
 FORMAT = 1
 
@@ -22,6 +33,7 @@ def to_data(survival: Survival) -> dict[str, Any]:
         {"fault": fault, "title": FAULTS[fault].title, "services": {name: _cell(cell) for name, cell in row.items()}}
         for fault, row in survival.table.items()
     ]
+    standings = dict(survival.standings)
     return {
         FIELD: FORMAT,
         "outcome": survival.outcome,
@@ -36,7 +48,12 @@ def to_data(survival: Survival) -> dict[str, Any]:
         "folder": str(survival.folder),
         "services": dict(survival.services),
         "table": table,
-        "findings": [_finding(survival, finding) for finding in survival.findings],
+        "findings": [_finding(survival, finding) | _standing(standings.get(finding)) for finding in survival.findings],
+        "roles": {name: _role(role) for name, role in survival.roles.items()},
+        "threats": [_threat(survival, threat) for threat in survival.threats],
+        "limits": dict(survival.limits),
+        "gate": survival.gate and _gate(survival, survival.gate),
+        "diff": survival.diff and _diff(survival.diff),
         "untried": dict(survival.untried),
         "assumed": survival.assumed,
         "assumptions": {key: asdict(assumption) for key, assumption in survival.assumptions.items()},
@@ -51,12 +68,14 @@ def to_data(survival: Survival) -> dict[str, Any]:
 def _harm(harm: Harm) -> dict[str, Any]:
     figures = {"share": round(harm.share, 3), "seconds": round(harm.seconds, 2), "silence": round(harm.silence, 2)}
     facts = {"failed": harm.failed, "recovered": harm.recovered, "blocks": harm.blocks}
+    facts |= {"keptConnections": harm.is_of_kept, "exitStatus": harm.exit_status}
     return {"outcome": harm.outcome, "text": wording.harm_text(harm), **figures, **facts}
 
 
 def _cell(cell: Cell) -> dict[str, Any]:
     measured = {} if cell.harm is None else _harm(cell.harm)
-    known = {"ground": cell.ground, "assumes": list(cell.assumes)}
+    known: dict[str, Any] = {"ground": cell.ground, "assumes": list(cell.assumes)}
+    known["mended"] = None if cell.mended is None else _harm(cell.mended)
     return measured | known | {"outcome": cell.outcome, "text": wording.cell_text(cell), "problem": cell.problem}
 
 
@@ -75,8 +94,9 @@ def _proof(proof: Proof, finding: Finding) -> dict[str, Any]:
 
 def _finding(survival: Survival, finding: Finding) -> dict[str, Any]:
     names: tuple[str, ...] = ("cause", "sentence", "advice", "workload", "object", "field", "place", "patch")
-    names += ("category", "ground", "condition", "cost", "event")
+    names += ("category", "ground", "condition", "cost", "event", "value", "id")
     return {name: getattr(finding, name) for name in names} | {
+        "fullId": finding.full_id,
         "isFlaw": finding.is_flaw,
         "isFatal": finding.is_fatal,
         "assumes": list(finding.assumes),
@@ -87,8 +107,39 @@ def _finding(survival: Survival, finding: Finding) -> dict[str, Any]:
     }
 
 
+def _standing(standing: Standing | None) -> dict[str, Any]:
+    return {"standing": standing and standing.word, "fails": standing and standing.fails}
+
+
+def _role(role: Role) -> dict[str, Any]:
+    entrance = {"entrance": role.entrance, "isGuess": role.is_guess, "isMinor": role.is_minor}
+    return {"fullName": role.full_name, **entrance, "needs": list(role.needs), "ground": role.ground}
+
+
+def _threat(survival: Survival, threat: Threat) -> dict[str, Any]:
+    facts = {"chain": list(threat.chain), "finding": threat.finding, "assumes": list(threat.assumes)}
+    return {**facts, "incident": _incident(threat.incident), "text": gate_wording.threat_text(survival, [threat])}
+
+
+def _gate(survival: Survival, gate: Gate) -> dict[str, Any]:
+    better = [
+        {"service": each.service, "fault": each.fault, "before": _harm(each.before), "now": _harm(each.now)}
+        for each in gate.better
+    ]
+    stale = [{"finding": each.accepted.finding, "place": each.accepted.place} for each in gate.stale]
+    changes = {"mended": list(gate.mended), "better": better, "unasked": list(gate.unasked), "stale": stale}
+    return {"baseline": gate.baseline, "failOn": gate.fail_on, "text": gate_wording.verdict(survival)[1], **changes}
+
+
+def _diff(diff: Diff) -> dict[str, Any]:
+    patches = {"included": list(diff.included), "leftOut": dict(diff.left_out)}
+    return {"file": diff.file, "root": diff.root, **patches, "hasRunsOfItsOwn": diff.has_runs_of_its_own}
+
+
 def junit(survival: Survival) -> str:
-    """Returns a test case for each Service and fault. The build fails exactly if the exit status is not 0."""
+    """Returns a test case for each Service and fault. The build fails exactly if the exit status is not 0.
+
+    With a gate, what fails is a further case for each of its findings."""
     suite = ElementTree.Element("testsuite", name="survive", time="0")
     asked = [name for name in FAULTS if name in survival.table or name in survival.untried]
     for fault in asked:
@@ -100,12 +151,18 @@ def junit(survival: Survival) -> str:
                 ElementTree.SubElement(case, "skipped", message=printable(why))
             else:
                 _judge(case, cell, survival, name, fault)
+    for finding, standing in survival.standings:
+        if standing.fails:
+            case = ElementTree.SubElement(suite, "testcase", classname="gate", name=finding.id, time="0")
+            failure = ElementTree.SubElement(case, "failure", type=standing.word, message=printable(finding.sentence))
+            lines = wording.group_details([finding], standing).items()
+            failure.text = "\n".join(printable(f"{label}: {words}") for label, words in lines)
     if survival.status and suite.find("*/failure") is None and suite.find("*/error") is None:
         whole = ElementTree.SubElement(suite, "testcase", classname="survive", name="all faults", time="0")
         ElementTree.SubElement(
             whole,
-            "error" if survival.outcome == "unknown" else "failure",
-            message=printable(wording.headline(survival)),
+            "error" if survival.status == 2 else "failure",
+            message=printable(gate_wording.verdict(survival)[1]),
         )
     for name, path in (("tests", "*"), ("failures", "*/failure"), ("errors", "*/error"), ("skipped", "*/skipped")):
         suite.set(name, str(len(suite.findall(path))))
@@ -123,7 +180,7 @@ def _judge(case: ElementTree.Element, cell: Cell, survival: Survival, name: str,
             causes.append(" ".join(filter(None, (finding.sentence, place, finding.advice))))
     lines = [wording.cell_text(cell), *causes]
     lines += filter(None, [cell.problem, wording.ground_text(survival, cell.ground, cell.assumes), survival.assumed])
-    if cell.outcome == "down" or (cell.harm and survival.strict):
+    if survival.gate is None and (cell.outcome == "down" or (cell.harm and survival.strict)):
         element = ElementTree.SubElement(case, "failure", type=cell.outcome, message=wording.cell_text(cell))
     elif cell.problem:
         element = ElementTree.SubElement(case, "error", type="unknown", message=printable(cell.problem))

@@ -9,6 +9,9 @@ from cluster._experiments.survival.application import Application, Ref, Service
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty
 
 WEBHOOK_KINDS = ("ValidatingWebhookConfiguration", "MutatingWebhookConfiguration")
+_OTHER_ROUTES = ("GRPCRoute", "TCPRoute", "TLSRoute", "Route", "VirtualService", "IngressRoute", "HTTPProxy")
+_BACKENDS = ("backendRefs", "to", "destination", "services")
+"""The fields in which those kinds name a Service."""
 
 
 class Route(NamedTuple):
@@ -47,6 +50,27 @@ def routes_of(application: Application, namespace: str | None = None) -> Iterato
         yield from _of_ingress(Ref.of(ingress), ingress["spec"])
     for route in application.objects("HTTPRoute", namespace):
         yield from _of_http_route(Ref.of(route), dict_or_empty(route.get("spec")))
+
+
+def other_ways_in(application: Application) -> Iterator[tuple[Ref, Ref]]:
+    """Yields each Service that a route of another kind leads to, with that route. No run acts on these."""
+    routes = (*application.set_aside, *(manifest.object for manifest in application.manifests.values()))
+    for route in (obj for obj in routes if obj["kind"] in _OTHER_ROUTES):
+        owner, spec = Ref.of(route), dict_or_empty(route.get("spec"))
+        if spec.get("gateways") == ["mesh"] or (owner.kind == "VirtualService" and not spec.get("gateways")):
+            continue  # it steers calls within the cluster
+        for name in _backend_names(spec):
+            service, _, rest = name.partition(".")
+            yield Ref("Service", rest.partition(".")[0] or owner.namespace, service), owner
+
+
+def _backend_names(part: object, key: str = "") -> Iterator[str]:
+    if isinstance(part, list):
+        yield from (name for item in part for name in _backend_names(item, key))
+    elif isinstance(part, dict) and key in _BACKENDS:
+        yield str(part.get("name") or part.get("host"))
+    elif isinstance(part, dict):
+        yield from (name for inner, item in part.items() for name in _backend_names(item, inner))
 
 
 def _of_ingress(owner: Ref, spec: Object) -> Iterator[Route]:

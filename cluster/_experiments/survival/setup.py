@@ -28,15 +28,21 @@ class Server(NamedTuple):
 
 @dataclass(frozen=True)
 class Setup:
-    """`questions` says how each Service is asked, and `calls` to which workloads each one has connected. The
-    slowest pod of the run without faults needed `start_time` seconds until it was ready."""
+    """`questions` says how each Service is asked, and `calls` to which workloads each one has connected.
+    `start_times` has the seconds that each workload needed in the run without faults until it answered. `part` names
+    this setup if it has only a part of the application."""
 
     application: Application
     stage: Stage
     options: Options
     questions: Mapping[Ref, Question] = field(default_factory=dict)
     calls: Mapping[Ref, frozenset[Ref]] = field(default_factory=dict)
-    start_time: float = 0.0
+    start_times: Mapping[Ref, float] = field(default_factory=dict)
+    part: str = ""
+
+    @property
+    def start_time(self) -> float:
+        return max((self.start_times.get(ref, 0.0) for ref in self.application.workloads), default=0.0)
 
     @property
     def is_real(self) -> bool:
@@ -84,6 +90,12 @@ class Setup:
     def has_local_clients(self, service: Service) -> bool:
         """Returns whether its clients run on the nodes, since each node has to ask a pod of its own."""
         return service.is_local and all(ref.kind == "DaemonSet" for ref in service.workloads)
+
+    def has_keeping_clients(self, service: Service) -> bool:
+        """Returns whether clients that keep their connections run beside its others. No simulated program could tell
+        them to close, so there they would show nothing of the user's."""
+        is_open = self.options.stated(service.ref).keeps_alive is None and not service.is_local
+        return self.is_real and is_open and self.questions[service.ref].protocol == "http"
 
     def callers(self, called: Iterable[Ref]) -> list[Workload]:
         wanted = set(called)

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from cluster._base.errors import UsageError
 from cluster._experiments.survival import disks
-from cluster._experiments.survival.application import CLAIM, Application, Manifest, Ref
+from cluster._experiments.survival.application import CLAIM, Application, Manifest, Ref, Workload
 from cluster._experiments.survival.refusals import refuse_all
 from cluster._kubernetes.api.meta import Object, dict_or_empty, name_of
 
@@ -57,12 +57,25 @@ def keys_of(obj: Object) -> set[str]:
     return {key for field in ("data", "stringData", "binaryData") for key in dict_or_empty(obj.get(field))}
 
 
-def _needs(application: Application, owner: Ref, pod: Object) -> Iterator[tuple[Ref, list[str]]]:
+def needs_of(application: Application, owner: Ref, pod: Object) -> list[Ref]:
+    """Returns the objects without which a pod could not start."""
+    return [ref for ref, _ in _needs(application, owner, pod)]
+
+
+def settings_read(workload: Workload) -> Iterator[tuple[Ref, list[str]]]:
+    """Yields each ConfigMap and Secret that its pods read, with the keys unless they read all."""
+    return ((ref, _keys_read(found)) for ref, found in _references(workload.ref, workload.pod))
+
+
+def _references(owner: Ref, pod: Object) -> Iterator[tuple[Ref, Object]]:
     for source in _sources(pod):
         for word, kind in (("configMap", "ConfigMap"), ("secret", "Secret")):
-            found = source.get(word) or source.get(f"{word}Ref") or source.get(f"{word}KeyRef")
-            if found and not found.get("optional"):
-                yield Ref(kind, owner.namespace, found.get("secretName") or found.get("name", "")), _keys_read(found)
+            if found := source.get(word) or source.get(f"{word}Ref") or source.get(f"{word}KeyRef"):
+                yield Ref(kind, owner.namespace, found.get("secretName") or found.get("name", "")), found
+
+
+def _needs(application: Application, owner: Ref, pod: Object) -> Iterator[tuple[Ref, list[str]]]:
+    yield from ((ref, _keys_read(found)) for ref, found in _references(owner, pod) if not found.get("optional"))
     for name in _claim_names(application, owner, pod):
         yield Ref(CLAIM, owner.namespace, name), []
     if account := pod.get("serviceAccountName") or pod.get("serviceAccount"):

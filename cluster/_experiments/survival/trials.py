@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -12,9 +12,10 @@ import yaml
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.documents.dumper import Dumper
 from cluster._base.units import format_duration, parse_duration
-from cluster._experiments.survival.application import Ref, Service, Workload, patience
+from cluster._experiments.scenario.model import COMMAND
+from cluster._experiments.survival.application import ADDRESS, Ref, Service, Workload, patience
 from cluster._experiments.survival.faults import FAULTS, Course, Entry, first_answer, is_ready
-from cluster._experiments.survival.observation import Observation
+from cluster._experiments.survival.observation import JUDGE, Observation
 from cluster._experiments.survival.phrases import listed
 from cluster._experiments.survival.questions import Question
 from cluster._experiments.survival.setup import Setup
@@ -24,6 +25,7 @@ FIRST = "first"
 """The name of the run without faults."""
 _BACK_OFF = 30.0
 """Seconds for which a kubelet may hold back a container that has ended several times."""
+_KEPT_CLIENTS, _KEPT_RATE = 3, 2.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,6 +39,13 @@ class Trial:
     document: Mapping[str, Any]
     is_running: bool = False
     """It takes place in the user's running cluster."""
+    objects: str = ""
+    """The name of the file with its objects."""
+
+    @property
+    def address(self) -> Ref | None:
+        """The dependency outside of the cluster that it aims at, if it does."""
+        return next((ref for ref in self.workloads if ref.kind == ADDRESS), None)
 
 
 def to_yaml(*documents: Mapping[str, Any]) -> str:
@@ -64,28 +73,75 @@ def first_trial(setup: Setup, ways: Mapping[Ref, Sequence[Question]]) -> Trial:
 
     # First every port has to take connections. A program may need a little longer until it has its dependencies.
     timeline = [answering(-1, 30.0), answering(0, 6.0)]
-    document = _document(setup, FIRST, "Every Service answers", clients, timeline, fast=False)
-    return Trial(FIRST, "", "nothing is broken", (), document, setup.is_running)
+    if not ways:
+        timeline = [{"wait": "100ms"}]
+    name = "-".join(filter(None, (FIRST, setup.part)))
+    document = _document(setup, name, "Every Service answers", clients, timeline, fast=False)
+    return Trial(name, "", "nothing is broken", (), document, setup.is_running, setup.stage.file)
 
 
-def trial_of(setup: Setup, fault: str, workloads: Sequence[Workload], suffix: str = "") -> Trial:
-    """Returns the trial of a fault on these workloads. A fault on a node or a zone takes that of the first."""
+def judge_trial(setup: Setup) -> Trial:
+    """Returns the run without faults in which the judge has to pass. It begins when every Service answers."""
+    course = Course(setup, setup.workloads, FAULTS["control-plane"], fast=False)
+    clients = [*_clients_of(course), *_judge(setup)]
+    document = _document(setup, "judge", "The judge passes", clients, [course.answering(30.0)], fast=False)
+    return Trial("judge", "", "nothing is broken", (), document, setup.is_running, setup.stage.file)
+
+
+def trial_of(setup: Setup, fault: str, refs: Sequence[Ref], suffix: str = "") -> Trial:
+    """Returns the trial of a fault on these workloads, or on one address. A fault on a node or a zone takes that of
+    the first workload."""
     kind, application = FAULTS[fault], setup.application
+    address = refs[0].name if refs[0].kind == ADDRESS else ""
+    workloads = setup.workloads if address else [application.workloads[ref] for ref in refs]
     fast = setup.stage.is_fast if setup.is_running else kind.is_slow and setup.is_real
-    course = Course(setup, workloads, kind, fast=fast)
+    course = Course(setup, workloads, kind, fast=fast, address=address)
     back_off = _BACK_OFF if kind.withholds else 0.0
     timeline = [course.answering(30.0), *kind.entries(course), course.answering(back_off)]
-    refs = tuple(workload.ref for workload in workloads)
-    name = fault if kind.aim == "all" else f"{fault}-{application.name_of(refs[0])}"
-    name += suffix
+    aim = setup.part if kind.aim == "all" else application.distinct_name_of(refs[0]).replace(":", "-")
+    name = "-".join(filter(None, (fault, aim))) + suffix
     moment = moment_of(setup, fault, refs)
-    clients = [
-        _clients(setup, application.services[ref], setup.questions[ref], course.rate_for(ref), course.timeout)
-        for ref in course.asked
-    ]
+    clients = [*_clients_of(course), *_judge(setup)]
+    if kind.replaces_pods:  # under any other fault they fare as the others do
+        clients += _keeping_clients(course)
     title = f"The application answers when {moment}"
     document = _document(setup, name, title, clients, timeline, fast=fast)
-    return Trial(name, fault, moment, refs, document, setup.is_running)
+    return Trial(name, fault, moment, tuple(refs), document, setup.is_running, setup.stage.file)
+
+
+def kept_name(service: Service) -> str:
+    """Returns the name of the clients that keep their connections."""
+    return f"{service.name} (kept connections)"
+
+
+def _clients_of(course: Course) -> list[dict[str, Any]]:
+    setup, services = course.setup, course.setup.application.services
+    return [
+        _clients(setup, services[ref], setup.questions[ref], course.rate_for(ref), course.timeout)
+        for ref in course.asked
+    ]
+
+
+def _keeping_clients(course: Course) -> Iterator[dict[str, Any]]:
+    setup = course.setup
+    for service in filter(setup.has_keeping_clients, map(setup.application.services.__getitem__, course.asked)):
+        clients = _clients(setup, service, setup.questions[service.ref], _KEPT_RATE, course.timeout)
+        clients |= {"name": kept_name(service), "clients": _KEPT_CLIENTS}
+        clients["options"]["keepAlive"] = True
+        # The policies let only clients from outside in.
+        if not setup.application.objects("NetworkPolicy", service.ref.namespace):
+            clients["at"] = "workers"
+        yield clients
+
+
+def _judge(setup: Setup) -> list[dict[str, Any]]:
+    judge = setup.options.judge
+    if judge is None:
+        return []
+    options = {"command": list(judge.command), "folder": judge.folder}
+    return [
+        {"type": COMMAND, "name": JUDGE, "clients": 1, "timeout": format_duration(judge.within), "options": options}
+    ]
 
 
 def moment_of(setup: Setup, fault: str, workloads: Sequence[Ref]) -> str:
@@ -97,6 +153,8 @@ def moment_of(setup: Setup, fault: str, workloads: Sequence[Ref]) -> str:
 def _clients(setup: Setup, service: Service, question: Question, rate: float, timeout: float) -> dict[str, Any]:
     name = service.ref.name if setup.is_running else asked_name(service)
     options = {"service": name, "namespace": service.ref.namespace, "port": question.port, **question.options}
+    if question.protocol == "http" and setup.options.stated(service.ref).keeps_alive:
+        options["keepAlive"] = True
     if service.is_headless and setup.is_running:
         options["resolve"] = True
     timing: dict[str, Any] = {"clients": 1, "rate": rate, "timeout": format_duration(timeout)}

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Collection
 from typing import Any
 
-from cluster._experiments.survival.application import Ref, Service, Workload, pre_stop_hook, selects
+from cluster._containers.simulated.manifest import manifest_of
+from cluster._containers.simulated.model import model_of
+from cluster._experiments.survival.application import Ref, Service, Workload, selects
 from cluster._experiments.survival.disks import disks_of
 from cluster._experiments.survival.nature import nature_of
 from cluster._experiments.survival.setup import Setup
@@ -33,6 +36,18 @@ def twins_in(setup: Setup) -> list[list[Ref]]:
     return [group for group in groups.values() if len(group) > 1]
 
 
+def represented(setup: Setup, aimed: Collection[Ref], alone: Collection[Ref]) -> dict[Ref, Ref]:
+    """Returns those of the `aimed` workloads that need no run of their own, each with the twin that is struck for it.
+
+    Only the workloads that are `alone` in their part of the application can do without."""
+    found: dict[Ref, Ref] = {}
+    for group in twins_in(setup):
+        workloads = (setup.application.services[ref].workloads[0] for ref in group)
+        plain = [ref for ref in workloads if ref in aimed and ref in alone and len(setup.asked_services(ref)) == 1]
+        found |= dict.fromkeys(sorted(plain)[1:], min(plain)) if plain else {}
+    return found
+
+
 def _traits(setup: Setup, service: Service) -> list[Any]:
     application = setup.application
     workload = application.workloads[service.workloads[0]]
@@ -40,10 +55,11 @@ def _traits(setup: Setup, service: Service) -> list[Any]:
     nature = nature_of(application, workload)
     traits: list[Any] = [
         [workload.ref.kind, workload.replicas, setup.options.start_of(workload), nature is None],
+        [setup.options.within_of(service.ref), setup.options.stated(service.ref).keeps_alive, service.is_headless],
         [setup.questions[service.ref].sees_hangs, *map(service.spec.get, _OF_SERVICES)],
         [workload.spec.get(name) for name in _OF_WORKLOADS],
         [_anonymous(workload.pod.get(name), workload) for name in _OF_PODS],
-        [(container is server, _of_container(container)) for container in workload.lasting_containers],
+        [(container is server, _of_container(workload, container)) for container in workload.lasting_containers],
         [(container.get("command"), container.get("args")) for container in workload.pod.get("initContainers") or ()],
         [disk for _, disk in disks_of(application, workload)],
         [_of_budget(setup, workload, budget) for budget in application.budgets(workload)],
@@ -55,8 +71,9 @@ def _traits(setup: Setup, service: Service) -> list[Any]:
     return traits
 
 
-def _of_container(container: Object) -> list[Any]:
-    traits: list[Any] = [pre_stop_hook(container)]
+def _of_container(workload: Workload, container: Object) -> list[Any]:
+    model = model_of(manifest_of(workload.pod, container, of_job=False))
+    traits: list[Any] = [container.get("lifecycle"), model.seconds, model.exit_code]
     for kind in ("startupProbe", "readinessProbe", "livenessProbe"):
         probe = container.get(kind) or {}
         timing = {name: value for name, value in probe.items() if name not in _ACTIONS}

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.report.printable import printable
 from cluster._experiments.survival.bench import Step
 from cluster._experiments.survival.faults import FAULTS
 from cluster._experiments.survival.grounds import Ground
+from cluster._experiments.survival.groups import in_order, role_of
 from cluster._experiments.survival.harm import Harm
+from cluster._experiments.survival.judging import FAILED
+from cluster._experiments.survival.observation import JUDGE
 from cluster._experiments.survival.phrases import listed
-from cluster._experiments.survival.result import Cell, Finding, Incident, Proof, Survival
+from cluster._experiments.survival.result import Cell, Finding, Incident, Proof, Standing, Survival
 
 Naming = Callable[[str], str]
 """Turns the name of a file in the answer's folder into a path or a command for the reader."""
@@ -22,6 +26,7 @@ HEADINGS = {
     "unexplained": "Harm without a known cause",
     "inherent": "Harm that is no flaw of the manifests",
 }
+LABELS = {"flaw": "flaw", "risk": "risk", "unexplained": "no known cause", "inherent": "no flaw"}
 MARK = "*"
 """This sign follows a result that rests on an assumption."""
 _MOST_IN_A_STEP = 3
@@ -34,6 +39,8 @@ def duration(seconds: float) -> str:
 
 
 def harm_text(harm: Harm) -> str:
+    if harm.exit_status is not None:
+        return f"failed with status {harm.exit_status}" if harm.exit_status else "passed"
     parts = [_failures_text(harm)] if harm.outcome != "unharmed" else []
     if harm.blocks:
         parts.append(f"blocks the {harm.blocks}")
@@ -42,8 +49,10 @@ def harm_text(harm: Harm) -> str:
 
 def _failures_text(harm: Harm) -> str:
     share = f"{max(1, round(100 * harm.share))}%"
+    if harm.is_of_kept:
+        return f"degraded, {harm.failed} failed on kept connections"
     if not harm.recovered:
-        return "down, no recovery" if harm.share > 0.95 or not harm.failed else f"down, {share} fail for good"
+        return "down, no recovery" if harm.share > 0.95 or not harm.failed else f"down, {share} keep failing"
     if harm.outcome == "down":
         return f"down for {duration(harm.silence)}"
     return f"degraded, {share} for {duration(harm.seconds)}"
@@ -57,6 +66,26 @@ def cell_text(cell: Cell) -> str:
 
 def marked_text(cell: Cell) -> str:
     return cell_text(cell) + MARK if cell.assumes else cell_text(cell)
+
+
+def brief_text(cell: Cell) -> str:
+    """Returns a cell in one word, and its time."""
+    harm = cell.harm
+    if harm is None or cell.outcome == "unknown":
+        return "?" if cell.problem else "-"
+    if harm.exit_status:
+        words = "FAILED"
+    elif harm.outcome == "down":
+        words = f"DOWN {_compact(harm.silence)}" if harm.recovered else "DOWN"
+    elif harm.blocks:
+        words = "blocks"
+    else:
+        words = "resets" if harm.is_of_kept else _compact(harm.seconds) if harm else "ok"
+    return words + MARK if cell.assumes else words
+
+
+def _compact(seconds: float) -> str:
+    return duration(seconds).replace(" s", "s").replace(" min", "m")
 
 
 def step_text(step: Step) -> str:
@@ -81,10 +110,10 @@ def _result_of(step: Step) -> str:
 def headline(survival: Survival) -> str:
     """Returns the verdict in a few sentences, without its word."""
     if survival.outcome == "unknown":
-        return _doubt(survival)
+        return doubt(survival)
     if survival.outcome == "unharmed":
         return f"No request failed {_under(survival, 'any')}."
-    return " ".join([_harm_sentence(survival), *_causes_sentences(survival)])
+    return " ".join([_harm_sentence(survival), *_judge_sentences(survival), *_causes_sentences(survival)])
 
 
 def _under(survival: Survival, how_many: int | str) -> str:
@@ -92,7 +121,7 @@ def _under(survival: Survival, how_many: int | str) -> str:
     return "under the one fault tried" if tried == 1 else f"under {how_many} of the {tried} faults tried"
 
 
-def _doubt(survival: Survival) -> str:
+def doubt(survival: Survival) -> str:
     for fault, row in survival.table.items():
         for cell in row.values():
             if cell.problem:
@@ -104,20 +133,24 @@ def _doubt(survival: Survival) -> str:
 
 
 def _harm_sentence(survival: Survival) -> str:
-    is_down = survival.outcome == "down"
-    names: dict[str, None] = {}
-    faults = set()
-    for fault, row in survival.table.items():
-        for name, cell in row.items():
-            if cell.outcome == "down" or (cell.harm and not is_down):
-                names[name] = None
-                faults.add(fault)
+    cells = [(name, fault, row[name]) for name in in_order(survival) for fault, row in survival.table.items()]
+    harmed = [(name, fault, cell) for name, fault, cell in cells if cell.harm and name != JUDGE]
+    down = [(name, fault, cell) for name, fault, cell in harmed if cell.outcome == "down"]
+    is_down = bool(down)
+    names, faults = dict.fromkeys(name for name, _, _ in down or harmed), {fault for _, fault, _ in down or harmed}
     if not names:
         return f"No request failed {_under(survival, 'any')}."
     if is_down:
-        return f"{listed(list(names))} went down {_under(survival, len(faults))}."
+        is_minor = all(role_of(survival, name).is_minor for name in names)
+        start = "Only Services for metrics: " if is_minor else ""
+        return f"{start}{listed(list(names))} went down {_under(survival, len(faults))}."
     verb = "was" if len(names) == 1 else "were"
     return f"No Service went down; {listed(list(names))} {verb} harmed {_under(survival, len(faults))}."
+
+
+def _judge_sentences(survival: Survival) -> Iterator[str]:
+    if failed := sum(bool(row[JUDGE].harm) for row in survival.table.values() if JUDGE in row):
+        yield f"Your judge failed {_under(survival, failed)}."
 
 
 def _causes_sentences(survival: Survival) -> Iterator[str]:
@@ -126,7 +159,7 @@ def _causes_sentences(survival: Survival) -> Iterator[str]:
         yield _flaws_sentence(survival.flaws)
     if risks := categories.count("risk"):
         yield f"{counted(risks, 'risk')} {'has' if risks == 1 else 'have'} no patch."
-    if "unexplained" in categories:
+    if any(finding.category == "unexplained" and finding.cause != FAILED for finding in survival.findings):
         yield "Some harm has no known cause."
     if set(categories) <= {"inherent"}:
         yield "No flaw was found."
@@ -189,7 +222,7 @@ def proof_text(proof: Proof, finding: Finding) -> str:
 def details(survival: Survival, finding: Finding, path: Naming, command: Naming) -> Iterator[tuple[str, str]]:
     """Yields the labelled lines under a finding's sentence."""
     lines = {
-        "Where": ", ".join(filter(None, (finding.place, finding.object, finding.field))),
+        "Where": ", ".join(filter(None, (_place_text(finding), finding.object, finding.field))),
         "Harm": _harms_text(finding.incidents),
         "Event": finding.event,
         "Ground": ground_text(survival, finding.ground, finding.assumes),
@@ -201,6 +234,35 @@ def details(survival: Survival, finding: Finding, path: Naming, command: Naming)
         "Proof": proof_text(finding.proof, finding) if finding.proof else "",
     }
     return ((label, words) for label, words in lines.items() if words)
+
+
+def group_details(findings: Sequence[Finding], standing: Standing | None) -> dict[str, str]:
+    """Returns the few labelled lines under the sentence of findings with one cause."""
+    first = findings[0]
+    incident = standing.incident if standing and standing.incident else next(iter(first.incidents), None)
+    places = list(dict.fromkeys(filter(None, map(_place_text, findings))))
+    helped, advice = sum(map(_has_helped, findings)), first.advice
+    if len({finding.advice for finding in findings}) > 1:
+        advice = f"For {first.workload or first.object}: {advice}"
+    if helped:
+        is_assumed = any(finding.mend_ground == "assumed" for finding in findings if _has_helped(finding))
+        how_many = "" if helped == len(findings) else f" for {helped} of them"
+        advice += f" A patch helped{how_many}{MARK if is_assumed else ''}."
+    lines = {
+        "Harm": _with_patches(incident) if incident else "",
+        "Event": first.event,
+        "Where": listed(places),
+        "Mend" if first.is_flaw else "Advice": advice,
+    }
+    return {label: words for label, words in lines.items() if words}
+
+
+def _with_patches(incident: Incident) -> str:
+    return incident_text(replace(incident, behind=("the other patches",)) if incident.behind else incident)
+
+
+def _place_text(finding: Finding) -> str:
+    return f"{finding.place} ({finding.value})" if finding.value else finding.place
 
 
 def _harms_text(incidents: Sequence[Incident]) -> str:
@@ -219,26 +281,32 @@ def _harms_text(incidents: Sequence[Incident]) -> str:
 # ── what the answer rests on ─────────────────────────────────────────────────────────────────────────────────
 
 
-def legend(survival: Survival) -> str:
+def legend(survival: Survival, *, is_brief: bool = False) -> str:
     cells = [cell for row in survival.table.values() for cell in row.values()]
     sentences = [
         "These runs were simulated." if survival.world == "sim" else "These runs were made with real containers."
     ]
-    if any(cell.harm for cell in cells):
+    if is_brief:
+        sentences.append("A plain time is that for which some requests failed, and DOWN without a time did not end.")
+    elif any(cell.harm for cell in cells):
         sentences.append("A percentage counts the requests that failed.")
-    if any(cell.outcome == "not tried" for cell in cells):
+    if any(cell.outcome == "not tried" for cell in cells) and not is_brief:
         sentences.append("A dash means that the fault did not concern that Service.")
     if any(cell.assumes for cell in cells):
-        sentences.append(f"A {MARK} marks a result that rests on one of the assumptions at the end.")
+        sentences.append(f"A {MARK} marks what rests on an assumption.")
     return " ".join(sentences)
 
 
 def ways_of_asking(survival: Survival) -> Iterator[str]:
     asked: dict[str, list[str]] = {}
     for name, way in survival.services.items():
-        asked.setdefault(way, []).append(name)
+        if name != JUDGE:
+            asked.setdefault(way, []).append(name)
     for way, names in asked.items():
         yield f"The clients asked {listed(names)} by {way}."
+    limits = [f"{duration(seconds)} for {name}" for name, seconds in survival.limits.items()]
+    others = f", or {listed(limits)}" if limits else ""
+    yield f"A Service was down if it gave no answer for {duration(survival.within)} or more{others}."
 
 
 def remarks(survival: Survival) -> Iterator[str]:

@@ -22,7 +22,7 @@ sample that a little too long or too short. A limit half a second below the whol
 
 
 def yardstick_for(setup: Setup, trial: Trial, seen: Observation, service: Ref) -> Yardstick:
-    fault, within = FAULTS[trial.fault], setup.options.within
+    fault, within = FAULTS[trial.fault], setup.options.within_of(service)
     needed = [setup.application.workloads[ref] for ref in setup.needs[service]]
     waits = stretches(seen, default_toleration=not any(map(_states_toleration, needed))) if fault.is_slow else []
     has_pods = _has_pods(setup, trial, seen, service)

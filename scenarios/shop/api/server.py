@@ -1,5 +1,6 @@
 """The tier `api` of the shop looks the price up in `db`."""
 
+import os
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.request import urlopen
 
@@ -7,7 +8,7 @@ from urllib.request import urlopen
 class Price(BaseHTTPRequestHandler):
     def do_GET(self):
         try:
-            price = int(urlopen("http://db:8080/tea", timeout=2).read())
+            price = int(urlopen(os.getenv("DB", "http://db:8080") + "/tea", timeout=2).read())
         except OSError as error:
             print("cannot ask the db:", error, flush=True)
             return self.send_error(503)

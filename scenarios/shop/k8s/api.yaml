@@ -16,6 +16,7 @@ spec:
       - name: api
         image: shop-api:1
         readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 1}
+        env: [{name: DB, value: "http://db:8080"}]
 ---
 apiVersion: v1
 kind: Service

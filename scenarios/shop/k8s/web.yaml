@@ -16,6 +16,7 @@ spec:
       - name: web
         image: shop-web:1
         readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 1}
+        env: [{name: API, value: "http://api:8080"}]
 ---
 apiVersion: v1
 kind: Service

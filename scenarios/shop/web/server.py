@@ -1,5 +1,6 @@
 """The tier `web` of the shop makes a page with a price, which it gets from `api`."""
 
+import os
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.request import urlopen
 
@@ -7,7 +8,7 @@ from urllib.request import urlopen
 class Page(BaseHTTPRequestHandler):
     def do_GET(self):
         try:
-            price = urlopen("http://api:8080/", timeout=2).read()
+            price = urlopen(os.getenv("API", "http://api:8080"), timeout=2).read()
         except OSError as error:
             print("cannot ask the api:", error, flush=True)
             return self.send_error(502)

@@ -36,19 +36,32 @@ class Document:
 
     def place_of(self, field: str) -> str:
         """ "web.yaml:12" for "spec.containers[0].image", or the line of the nearest field around it."""
-        node, line = self.node, self.node.start_mark.line
-        for part in re.findall(r"[^.\[\]]+", field):
+        return f"{self.file}:{self._lines_to(_parts(field))[-1] + 1}"
+
+    def depth_of(self, field: str) -> tuple[int, bool]:
+        """Returns how many parts of a field's path it has, and whether these are all."""
+        depth = len(self._lines_to(_parts(field))) - 1
+        return depth, depth == len(_parts(field))
+
+    def _lines_to(self, parts: Sequence[str]) -> list[int]:
+        node, lines = self.node, [self.node.start_mark.line]
+        for part in parts:
             if isinstance(node, yaml.MappingNode):
                 found = next((pair for pair in node.value if pair[0].value == part), None)
                 if found is None:
                     break
-                line, node = found[0].start_mark.line, found[1]
+                node = found[1]
+                lines.append(found[0].start_mark.line)
             elif isinstance(node, yaml.SequenceNode) and part.isdecimal() and int(part) < len(node.value):
                 node = node.value[int(part)]
-                line = node.start_mark.line
+                lines.append(node.start_mark.line)
             else:
                 break
-        return f"{self.file}:{line + 1}"
+        return lines
+
+
+def _parts(field: str) -> list[str]:
+    return re.findall(r"[^.\[\]]+", field)
 
 
 def documents(paths: Sequence[str]) -> list[Document]:

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import os
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Any, Protocol
 
 from cluster._base.program import command_line
 from cluster._entrances.admin.real_hunt.folder import HuntFolder
@@ -32,15 +34,27 @@ class Order:
     seed: int
     text: str
     is_alone: bool = False
-    """An overloaded machine has spoiled its first run, so no other runs beside the second."""
+    """No other runs beside it, as after an overloaded machine has spoiled its first run."""
+    arguments: Mapping[str, Any] = field(default_factory=dict)
+    """What else its job needs. With a `target`, that is another job than the hunts'."""
+
+
+class Keeper(Protocol):
+    """Keeps the results of runs by the names of their orders, and has a place for the record of each."""
+
+    def result(self, name: str) -> Result | None: ...
+
+    def add_result(self, name: str, result: Result) -> None: ...
+
+    def record(self, name: str) -> Path: ...
+
+    def discard_record(self, name: str) -> None: ...
 
 
 class Player:
     """Keeps up to `most()` runs going. With `room`, another one begins only while the machine has some."""
 
-    def __init__(
-        self, executor: Executor, folder: HuntFolder, most: Callable[[], int], room: Room | None = None
-    ) -> None:
+    def __init__(self, executor: Executor, folder: Keeper, most: Callable[[], int], room: Room | None = None) -> None:
         self.on_tick: Callable[[], None] = lambda: None
         self.spoiled = self.peak = self._fewer = 0
         self._executor, self._folder, self._most, self._room = executor, folder, most, room
@@ -87,7 +101,7 @@ class Player:
             return
         self._folder.discard_record(order.name)
         variant = {"text": order.text, "place": str(place), "replay": command_line("run", place / SCENARIO)}
-        self._executor.put([Task(order.seed, variant=variant)])
+        self._executor.put([Task(order.seed, variant={**variant, **order.arguments})])
         self._running[str(place)] = order
         self.peak = max(self.peak, len(self._running))
         if self._room is not None:

@@ -19,7 +19,7 @@ from cluster._base.errors import UsageError
 from cluster._base.state_folder import IMAGES, STATE
 from cluster._entrances.admin.real_hunt import job
 from cluster._entrances.admin.requirements import check_requirements
-from cluster._experiments.campaign.job import SeedFunction
+from cluster._experiments.campaign.job import Job, SeedFunction
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.execution.own_checks import refuse_impossible
 from cluster._experiments.execution.user_program import with_interpreter
@@ -37,10 +37,14 @@ print(*(name for name in sys.argv[2:] if not importlib.util.find_spec(name)))
 
 
 def prepare(arguments: Mapping[str, Any]) -> SeedFunction:
-    """Takes a scenario's `text`, the folder of its `programs`, and the `workspace`. A variant with `replay` is a run.
+    """Takes a scenario's `text`, the folder of its `programs`, and the `workspace`. A variant with `replay` is a run,
+    and one with a `target` is a run of that job.
 
     The job itself only raises UsageError if this machine cannot make the runs."""
-    workspace, scenario = Path(arguments["workspace"]), relocated(arguments["text"], arguments["programs"])
+    workspace = Path(arguments["workspace"])
+    if "target" in arguments:
+        return Job(arguments["target"], {**arguments, "images": str(workspace / STORE)}).prepare()
+    scenario = relocated(arguments["text"], arguments["programs"])
     if "replay" in arguments:
         return lambda seed, records: (
             job.play(scenario, workspace / RECORD, arguments["replay"], workspace / STORE),

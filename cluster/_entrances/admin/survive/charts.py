@@ -6,7 +6,8 @@ import os
 import re
 import tarfile
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
 from cluster._base.documents import reader
@@ -56,7 +57,8 @@ class Helm:
         hooks: dict[Identity, Manifest] = {}
         for document in read_rendered(text, f"{chart} as rendered"):
             template = _template_above(lines, document.node.start_mark.line)
-            manifest = manifest_of(document, self.namespace, str(chart / template))
+            place_of = partial(_anywhere_in, str(chart / template))
+            manifest = replace(manifest_of(document, self.namespace), place_of=place_of, source=str(chart))
             events = _words(manifest.object, "helm.sh/hook")
             if not events:
                 ordinary.append(manifest)
@@ -91,6 +93,10 @@ class Helm:
             text = f"the charts that it depends on are missing ({names})"
             remedy = f"run `helm dependency build {chart}`"
             raise Unusable(Reason.NO_DEPENDENCIES, text, place=str(chart), remedy=remedy) from None
+
+
+def _anywhere_in(template: str, field: str) -> str:
+    return template
 
 
 def is_chart(path: Path) -> bool:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 
 from cluster._base.documents import reader
@@ -13,6 +14,7 @@ from cluster._base.errors import UsageError
 from cluster._entrances.admin.survive import rendering
 from cluster._entrances.admin.survive.left_out import Reason, Unusable
 from cluster._entrances.admin.survive.manifest_files import Reading, invalid, manifest_of, read_rendered
+from cluster._entrances.admin.survive.origins import Origins
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty
 
 FILE_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
@@ -41,7 +43,9 @@ class Kustomization:
                 raise obstacle
         text = rendering.render(self.path, "kubectl", "kustomize", os.path.abspath(self.path))
         documents = read_rendered(text, f"{self.path} as rendered")
-        found = [manifest_of(document, namespace, str(self.path)) for document in documents]
+        origins, found = Origins(self.path, self.files), []
+        for manifest in (manifest_of(document, namespace) for document in documents):
+            found.append(replace(manifest, place_of=partial(origins.place_of, manifest.object), source=str(self.path)))
         return Reading(found, list(invalid(found)))
 
 

@@ -29,6 +29,7 @@ class Reason(Enum):
     OTHER_TOOL = "it configures another tool", _NO_MANIFESTS
     COMPOSE = "it is a Compose file", _NO_MANIFESTS
     SCENARIO = "it is a scenario", _NO_MANIFESTS
+    SETTINGS = "it holds settings of `survive`", ""
     PATCH = "it is a patch", _NO_MANIFESTS
     TEMPLATE = (
         "it is a template with placeholders",

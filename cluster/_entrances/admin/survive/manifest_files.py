@@ -36,6 +36,7 @@ _API_VERSION = re.compile(r"""^[\s{-]*["']?apiVersion["']?\s*:|[{,]\s*["']?apiVe
 _TOP_FIELD = re.compile(r"""^(?:\{? {0,4}"|\{|)(\w+)"?\s*:[ \t]*["']?([\w./-]*)""", re.MULTILINE)
 _REMEDIES = {
     Reason.COMPOSE: "convert it with `kompose convert`, and name the result",
+    Reason.SETTINGS: "give it with --config, and name the application's manifests",
     Reason.SCENARIO: "run it with `run`, or name the application's manifests",
     Reason.TEMPLATE: "fill them in, and name the result or pipe it to `survive -`",
     Reason.PATCH: "name the kustomize folder that uses it, or the whole manifest",
@@ -127,9 +128,8 @@ def read_rendered(text: str, name: str) -> list[Document]:
     return documents
 
 
-def manifest_of(document: Document, namespace: str, origin: str = "") -> Manifest:
-    """Returns the object with a name, and with a namespace if it can have one. `origin` stands for the place of every
-    field, if the document was rendered from other files."""
+def manifest_of(document: Document, namespace: str) -> Manifest:
+    """Returns the object with a name, and with a namespace if it can have one."""
     obj = document.object
     metadata = dict(obj["metadata"])
     metadata["name"] = metadata.get("name") or f"{metadata['generateName']}once"
@@ -137,8 +137,8 @@ def manifest_of(document: Document, namespace: str, origin: str = "") -> Manifes
         metadata.pop("namespace", None)
     else:
         metadata["namespace"] = metadata.get("namespace") or namespace
-    place_of = (lambda _: origin) if origin else document.place_of
-    return Manifest({**obj, "metadata": metadata}, place_of, names_namespace=bool(obj["metadata"].get("namespace")))
+    names_namespace = bool(obj["metadata"].get("namespace"))
+    return Manifest({**obj, "metadata": metadata}, document.place_of, "", names_namespace, document.file)
 
 
 def invalid(found: Iterable[Manifest]) -> Iterator[UsageError]:
@@ -190,6 +190,8 @@ def _top_fields(text: str) -> dict[str, str]:
 def _refuse_by_fields(fields: dict[str, str], name: str) -> None:
     if "apiVersion" in fields and "kind" in fields:
         return
+    if "survive" in fields:
+        raise _no_objects(Reason.SETTINGS, name)
     if "capstan" in fields:
         raise _no_objects(Reason.SCENARIO, name)
     if "services" in fields and "kind" not in fields:

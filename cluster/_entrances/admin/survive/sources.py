@@ -47,6 +47,10 @@ class Sources:
     """Each YAML or JSON file outside of charts, each chart and kustomize folder, and each folder not entered."""
     deleted_hooks: list[Manifest] = field(default_factory=list)
     """The objects that helm makes for an installation and deletes again, unless the application has their like."""
+    manifests: list[Manifest] = field(default_factory=list)
+    """All objects as their sources have them, with every copy."""
+    charts: dict[str, Helm] = field(default_factory=dict)
+    """How each source that is a chart was rendered."""
 
     def read(self) -> list[Manifest]:
         """Returns the application's objects, of any kind. Raises one UsageError that lists all that is refused."""
@@ -57,9 +61,8 @@ class Sources:
         reader.check_use_of_helm()
         account = reader.account
         refuse_all(account.refusals)
-        found = _scoped([manifest for reading in reader.readings for manifest in reading.manifests])
-        found, remarks = exported.as_written(found)
-        found = _without_copies(found)
+        self.manifests[:] = [manifest for reading in reader.readings for manifest in reading.manifests]
+        found, remarks = as_installed(self.manifests)
         self.notes.extend([*account.notes(), *remarks])
         self.files[:] = account.files()
         if not found:
@@ -79,6 +82,12 @@ class Sources:
         for file in ",".join(self.values).split(","):
             if _URL.match(file.strip('" ')):
                 raise UsageError(f"{file} is not fetched", place="--values", remedy="download it, and name the file")
+
+
+def as_installed(manifests: list[Manifest]) -> tuple[list[Manifest], list[str]]:
+    """Returns each object once, as its user would have written it, and sentences about those that were left out."""
+    found, remarks = exported.as_written(_scoped(manifests))
+    return _without_copies(found), remarks
 
 
 class _Reader:
@@ -124,6 +133,7 @@ class _Reader:
             raise _missing(given)
         elif charts.is_chart(path):
             self._take(path, self._helm.read(path))
+            self._sources.charts[str(path)] = self._helm
             self._offer_options(path)
         elif kustomizations.file_in(path):
             self._take(path, kustomizations.Kustomizations().at(path).read(namespace, is_named=True))
@@ -140,6 +150,7 @@ class _Reader:
             self._take(piece.path, piece.reading)
             if piece.installation.form is Form.CHART:
                 self._found_charts.append(piece.path)
+                self._sources.charts[str(piece.path)] = helm
                 self._offer_options(piece.path)
 
     def _take(self, path: Path, reading: Reading) -> None:

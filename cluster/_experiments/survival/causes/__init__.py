@@ -13,6 +13,7 @@ from collections.abc import Iterator, Mapping
 
 from cluster._experiments.survival.causes import (
     budgets,
+    connections,
     inherent,
     probes,
     programs,
@@ -41,6 +42,7 @@ _KINDS: tuple[Kind, ...] = (
     probes.LivenessAsksDependency(),
     shutdown.NoGracefulShutdown(),
     shutdown.SidecarEndsFirst(),
+    connections.ClosesKeptConnections(),
     rollouts.Recreate(),
     rollouts.MaxUnavailable(),
     rollouts.QuotaBlocksSurge(),

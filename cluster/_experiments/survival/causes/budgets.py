@@ -88,6 +88,7 @@ def _idle_budget(it: Subject) -> Object | None:
 
 class NoDisruptionBudget(Kind):
     key = "no-disruption-budget"
+    trait = "no budget that keeps a pod through drains"
 
     def harmed(self, case: Case) -> bool:
         if case.fault_name != "upgrade" or not case.is_emptied:
@@ -127,6 +128,7 @@ class NoDisruptionBudget(Kind):
 
 class BlockingBudget(Kind):
     key = "blocking-budget"
+    trait = "a budget that allows no eviction"
     gain = "the budget let the pods go"
     ends_a_stall = True
 
@@ -164,6 +166,7 @@ class BlockingBudget(Kind):
 
 class BudgetCannotCount(Kind):
     key = "budget-cannot-count"
+    trait = "a budget that cannot count the pods that it selects"
     gain = "the budget let the pods go"
     ends_a_stall = True
 

@@ -31,6 +31,7 @@ class _Inherent(Kind):
 
 class NodeTimeout(_Inherent):
     key = "node-timeout"
+    trait = "to wait until Kubernetes notices a lost node"
     sentence = f"Kubernetes needs up to {UNTIL_NODE_IS_LOST:g} s to notice a lost node, and sends requests to its pods "
     sentence += "until then."
     advice = _RETRIES
@@ -41,6 +42,7 @@ class NodeTimeout(_Inherent):
 
 class ProbePeriod(_Inherent):
     key = "probe-period"
+    trait = "to wait until a probe notices a hang"
     sentence = "A pod that hangs gets requests until its readiness probe has failed often enough."
     advice = "A lower periodSeconds or failureThreshold shortens that."
 
@@ -50,6 +52,7 @@ class ProbePeriod(_Inherent):
 
 class Crash(_Inherent):
     key = "crash"
+    trait = "to wait until a kubelet notices a crash"
     sentence = "A killed pod gets requests until its kubelet has reported it."
     advice = _RETRIES
 
@@ -59,6 +62,7 @@ class Crash(_Inherent):
 
 class NeedsDependency(_Inherent):
     key = "needs-dependency"
+    trait = "no answers without a dependency"
     sentence = "{name} needs {called} for its answers."
 
     def misled(self, call: Call) -> bool:
@@ -67,6 +71,7 @@ class NeedsDependency(_Inherent):
 
 class NeedsDns(_Inherent):
     key = "needs-dns"
+    trait = "no answers without DNS"
     sentence = "Programs look up names while they answer."
     advice = "Keeping the last address on a failure would hide that."
 
@@ -76,6 +81,7 @@ class NeedsDns(_Inherent):
 
 class LostNameServer(_Inherent):
     key = "lost-name-server"
+    trait = "lookups that go to a lost node"
     sentence = "A pod of the cluster's DNS was on the lost node, and gets lookups until Kubernetes has noticed that."
     advice = "A cache of names in the program or on each node would hide that, and so would a short timeout of lookups."
 
@@ -88,6 +94,7 @@ class LostNameServer(_Inherent):
 
 class NeedsControlPlane(_Inherent):
     key = "needs-control-plane"
+    trait = "no answers without the control plane"
     sentence = "{name} needs the control plane for its answers."
 
     def harmed(self, case: Case) -> bool:
@@ -98,10 +105,11 @@ class Unexplained(Kind):
     """The cause of every harm that no other kind explains."""
 
     key = "unexplained"
+    trait = "failures without a known cause"
     category = "unexplained"
 
     def account(self, it: Subject) -> Account:
-        return Account(f"Requests to {it.title} failed, and no known cause explains that.")
+        return Account(f"Requests to {it.title} failed, and no known cause explains that.", it.ref)
 
     def mend(self, it: Subject) -> Mend:
         return Mend(_REPORT)
@@ -111,6 +119,7 @@ class Stalled(Unexplained):
     """The cause of every unfinished drain or rollout that no other kind explains."""
 
     key = "stalled"
+    trait = "pods that kept a drain or a rollout from ending"
 
     def account(self, it: Subject) -> Account:
         return Account(f"The pods of {it.title} kept a drain or a rollout from ending.", it.ref)

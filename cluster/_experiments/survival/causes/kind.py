@@ -80,21 +80,24 @@ class Reading:
 @dataclass(frozen=True, slots=True)
 class Mistake:
     """A cause that needs no fault. If it `is_fatal`, a part of the application may never work, so that the faults
-    cannot vouch for the whole."""
+    cannot vouch for the whole. `detail` tells it from others of its kind in the same object, by names alone."""
 
     account: Account
     advice: str
     is_fatal: bool = False
     event: str = ""
+    detail: str = ""
 
 
 class Kind:
     """One kind of cause. A subclass overrides those of the first five methods by which it can show.
 
-    `gain` words what ceases when its patch works. With it, the patch can help although another cause goes on
-    harming the Service. If the kind `ends_a_stall`, its patch may even trade the stall for a short outage."""
+    `trait` completes "web has ..." and "api and web have ...". `gain` words what ceases when its patch works. With
+    it, the patch can help although another cause goes on harming the Service. If the kind `ends_a_stall`, its patch may
+    even trade the stall for a short outage."""
 
     key: ClassVar[str]
+    trait: ClassVar[str]
     category: ClassVar[Category] = "flaw"
     gain: ClassVar[str] = ""
     ends_a_stall: ClassVar[bool] = False

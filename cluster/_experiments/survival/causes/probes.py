@@ -81,6 +81,7 @@ def _failed_at_a_new_pod(case: Case) -> bool:
 
 class NoReadinessProbe(Kind):
     key = "no-readiness-probe"
+    trait = "no readiness probe"
     gain = "no pod got requests before it could answer"
 
     def harmed(self, case: Case) -> bool:
@@ -104,6 +105,7 @@ class NoReadinessProbe(Kind):
 
 class ShallowProbe(Kind):
     key = "shallow-probe"
+    trait = "a readiness probe that only connects"
 
     def harmed(self, case: Case) -> bool:
         only_connects = "tcpSocket" in case.server.get("readinessProbe", {})
@@ -119,6 +121,7 @@ class ShallowProbe(Kind):
 
 class NoLivenessProbe(Kind):
     key = "no-liveness-probe"
+    trait = "no liveness probe that would end a hang"
 
     def harmed(self, case: Case) -> bool:
         is_never_restarted = case.restarted_at > case.seen.until and not notices_hangs(case.server.get("livenessProbe"))
@@ -137,6 +140,7 @@ class NoLivenessProbe(Kind):
 
 class LongGracePeriod(Kind):
     key = "long-grace-period"
+    trait = "a grace period that lets a hang last"
 
     def harmed(self, case: Case) -> bool:
         stops = [time for pod in case.pods for time in pod.killed]
@@ -158,6 +162,7 @@ class LongGracePeriod(Kind):
 
 class LivenessAsksDependency(Kind):
     key = "liveness-asks-dependency"
+    trait = "a liveness probe that fails without a dependency"
     gain = "no pod was restarted any more"
 
     def misled(self, call: Call) -> bool:

@@ -23,6 +23,7 @@ class _InProgram(Kind):
 
 class CallWithoutTimeout(_InProgram):
     key = "call-without-timeout"
+    trait = "a call without a timeout"
     deed = "waits for {} longer than its own clients wait"
     advice = "Give that call a timeout of a second or two, and answer with an error or without that part."
 
@@ -35,6 +36,7 @@ class CallWithoutTimeout(_InProgram):
 
 class EndsWithoutDependency(_InProgram):
     key = "ends-without-dependency"
+    trait = "a program that ends without its dependency"
     deed = "ends when it cannot reach {}"
     advice = "Let it keep running and try again, since each restart waits longer than the last."
 
@@ -44,6 +46,7 @@ class EndsWithoutDependency(_InProgram):
 
 class AddressResolvedOnce(_InProgram):
     key = "address-resolved-once"
+    trait = "a program that keeps the address of a pod that has gone"
     deed = "keeps the address of a pod of {} after that pod has gone"
     advice = (
         "Look the name up again after a failure, or call a Service that has a cluster IP, which stays. That has to "
@@ -63,6 +66,7 @@ _NOTICE_SILENCE = (
 
 class NoReconnect(_InProgram):
     key = "no-reconnect"
+    trait = "a program that does not connect again"
     deed = "goes on failing after {} is back"
     advice = _NOTICE_SILENCE
 
@@ -72,6 +76,7 @@ class NoReconnect(_InProgram):
 
 class NeedsOnePod(_InProgram):
     key = "needs-one-pod"
+    trait = "a program that stays with a pod that does not answer"
     category = "risk"
     deed = "stays with a pod of {} that does not answer, although others do"
     advice = _NOTICE_SILENCE

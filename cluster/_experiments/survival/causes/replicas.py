@@ -55,6 +55,7 @@ def second_replica(it: Subject) -> tuple[Object, ...]:
 
 class OneReplica(Kind):
     key = "one-replica"
+    trait = "one pod"
 
     def harmed(self, case: Case) -> bool:
         if case.fault.progress == "rollout":
@@ -77,6 +78,7 @@ class OneReplica(Kind):
 
 class SingleInstance(Kind):
     key = "single-instance"
+    trait = "one pod that may be alone on purpose"
     category = "risk"
 
     def harmed(self, case: Case) -> bool:
@@ -124,6 +126,7 @@ def _overlaps(workload: Workload) -> bool:
 
 class NoController(Kind):
     key = "no-controller"
+    trait = "no controller"
 
     def harmed(self, case: Case) -> bool:
         return case.workload.ref.kind == "Pod" and case.had_no_pod

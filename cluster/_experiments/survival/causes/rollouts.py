@@ -36,6 +36,7 @@ def _one_by_one(it: Subject, advice: str, condition: str = "") -> Mend:
 
 class Recreate(Kind):
     key = "recreate"
+    trait = "the strategy Recreate"
 
     def harmed(self, case: Case) -> bool:
         return _stopped_all_first(case, "Recreate")
@@ -50,6 +51,7 @@ class Recreate(Kind):
 
 class MaxUnavailable(Kind):
     key = "max-unavailable"
+    trait = "rollouts that stop all old pods first"
 
     def harmed(self, case: Case) -> bool:
         return _stopped_all_first(case, "RollingUpdate")
@@ -83,6 +85,7 @@ class _BlockedSurge(Kind):
 
 class QuotaBlocksSurge(_BlockedSurge):
     key = "quota-blocks-surge"
+    trait = "no quota for the extra pod of a rollout"
 
     def blocked(self, case: Case) -> bool:
         has_quota = bool(case.setup.application.objects("ResourceQuota", case.workload.ref.namespace))
@@ -101,6 +104,7 @@ class QuotaBlocksSurge(_BlockedSurge):
 
 class AntiAffinityBlocksSurge(_BlockedSurge):
     key = "anti-affinity-blocks-surge"
+    trait = "no place for the extra pod of a rollout"
 
     def blocked(self, case: Case) -> bool:
         is_exclusive = bool(placement.exclusive_keys(case.workload))

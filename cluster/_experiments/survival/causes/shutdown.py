@@ -52,6 +52,7 @@ def _sleeping(it: Subject, advice: str, seconds: int) -> Mend:
 
 class NoGracefulShutdown(Kind):
     key = "no-graceful-shutdown"
+    trait = "pods that stop while requests still come"
     gain = "no pod ended while it still got requests"
 
     def harmed(self, case: Case) -> bool:
@@ -89,6 +90,7 @@ class NoGracefulShutdown(Kind):
 
 class SidecarEndsFirst(Kind):
     key = "sidecar-ends-first"
+    trait = "a sidecar that ends before the server"
 
     def harmed(self, case: Case) -> bool:
         if not case.setup.is_real or not case.fault.replaces_pods:

@@ -83,6 +83,7 @@ class _Together(Kind):
 
 class OneNode(_Together):
     key = "one-node"
+    trait = "all pods on one node"
     keys = (HOSTNAME,)
     where = "on one node"
 
@@ -100,6 +101,7 @@ class OneNode(_Together):
 
 class OneZone(_Together):
     key = "one-zone"
+    trait = "all pods in one zone"
     keys = ZONE_KEYS
     where = "in one zone"
 

@@ -20,6 +20,7 @@ def publishes_all(service: Service | None) -> bool:
 
 class PublishesNotReady(Kind):
     key = "publishes-not-ready"
+    trait = "a Service that sends requests to pods that are not ready"
 
     def harmed(self, case: Case) -> bool:
         return publishes_all(case.service) and not case.had_no_pod
@@ -44,6 +45,7 @@ class PublishesNotReady(Kind):
 
 class LocalTrafficPolicy(Kind):
     key = "local-traffic-policy"
+    trait = "a Service with internalTrafficPolicy: Local"
 
     def harmed(self, case: Case) -> bool:
         return case.is_local

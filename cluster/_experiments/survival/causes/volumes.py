@@ -25,6 +25,7 @@ def _place(it: Subject, claim: Ref, field: str) -> tuple[Ref, str]:
 
 class PinnedVolume(Kind):
     key = "pinned-volume"
+    trait = "a disk that only one node reaches"
 
     def harmed(self, case: Case) -> bool:
         return case.struck_nodes_had_all and is_pinned(case)
@@ -45,6 +46,7 @@ class PinnedVolume(Kind):
 
 class AttachedVolume(Kind):
     key = "attached-volume"
+    trait = "a disk for which a rollout waits for ever"
     gain = "the rollout ended"
     ends_a_stall = True
 

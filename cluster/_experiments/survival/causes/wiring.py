@@ -51,6 +51,7 @@ def _judged_services(reading: Reading) -> Iterator[Service]:
 
 class ServiceLeadsNowhere(Kind):
     key = "service-leads-nowhere"
+    trait = "a selector or a port that leads nowhere"
 
     def read(self, reading: Reading) -> Iterator[Mistake]:
         for service in _judged_services(reading):
@@ -117,6 +118,7 @@ def _probed_ports(container: Object) -> dict[str, int | str]:
 
 class ProbeLeadsNowhere(Kind):
     key = "probe-leads-nowhere"
+    trait = "a probe of a port that nothing else names"
 
     def read(self, reading: Reading) -> Iterator[Mistake]:
         for workload in reading.application.workloads.values():
@@ -140,11 +142,13 @@ class ProbeLeadsNowhere(Kind):
                 sentence += f" If nothing listens there, {effect}."
             assumes = grounds.PORTS if isinstance(port, int) else grounds.READ
             account = Account(sentence, workload.ref, f"{workload.path_of(container)}.{field}", (assumes,))
-            yield Mistake(account, "Declare the port if the program listens there, and otherwise correct the probe.")
+            advice = "Declare the port if the program listens there, and otherwise correct the probe."
+            yield Mistake(account, advice, detail=f"{container['name']}.{field}")
 
 
 class IngressLeadsNowhere(Kind):
     key = "ingress-leads-nowhere"
+    trait = "a backend that does not exist"
 
     def read(self, reading: Reading) -> Iterator[Mistake]:
         application, said = reading.application, set()
@@ -154,7 +158,8 @@ class IngressLeadsNowhere(Kind):
                 said.add((route.owner, lack))
                 sentence = f"{application.title_of(route.owner)} sends requests to {lack}, so they all fail."
                 account = Account(sentence, route.owner, route.field, (grounds.COMPLETE,))
-                yield Mistake(account, "Correct the backend, or add what it names.")
+                detail = f"{route.service.name}.{route.port}"
+                yield Mistake(account, "Correct the backend, or add what it names.", detail=detail)
 
     def _lack(self, application: Application, route: Route) -> str:
         service = application.services.get(route.service)
@@ -172,6 +177,7 @@ class PolicyAdmitsNothing(Kind):
     """The clients of the runs are let in whatever the policies say, so only the manifests can show this."""
 
     key = "policy-admits-nothing"
+    trait = "rules that admit no client"
 
     def read(self, reading: Reading) -> Iterator[Mistake]:
         application = reading.application
@@ -184,7 +190,7 @@ class PolicyAdmitsNothing(Kind):
             sentence = f"NetworkPolicies deny all traffic to the pods of the Service {service.name}, and none allows "
             sentence += "any. Only the clients of these runs were let in."
             account = Account(sentence, Ref.of(policies[0][0]), "spec", (grounds.COMPLETE,))
-            yield Mistake(account, "Add a policy that admits its clients.")
+            yield Mistake(account, "Add a policy that admits its clients.", detail=service.ref.name)
 
     def _policies(self, application: Application, workload: Workload) -> list[Object]:
         near = application.objects("NetworkPolicy", workload.ref.namespace)
@@ -196,6 +202,7 @@ class WebhookGuardsItself(Kind):
     """The simulator calls no webhook, because no program would answer."""
 
     key = "webhook-guards-itself"
+    trait = "a webhook that keeps its own pods from returning"
 
     def read(self, reading: Reading) -> Iterator[Mistake]:
         application = reading.application
@@ -204,7 +211,8 @@ class WebhookGuardsItself(Kind):
                 sentence = f"The webhook of {application.title_of(webhook.owner)} fails closed, and judges the pods "
                 sentence += f"of {application.title_of(workload.ref)}, which answer it. Once all of them are gone, "
                 account = Account(f"{sentence}none can return.", webhook.owner, webhook.field, (grounds.READ,))
-                yield Mistake(account, "Leave its own namespace out with a namespaceSelector.", is_fatal=True)
+                advice = "Leave its own namespace out with a namespaceSelector."
+                yield Mistake(account, advice, is_fatal=True, detail=str(webhook.entry.get("name", "")))
 
     def _guarded_server(self, application: Application, webhook: Webhook) -> Workload | None:
         """Returns the workload that answers a webhook, if its own pods cannot be created without that answer."""
@@ -231,6 +239,7 @@ def _judges_new_pods(rule: Object) -> bool:
 
 class NeverStarts(Kind):
     key = "never-starts"
+    trait = "pods that did not get ready"
     category = "unexplained"
 
     def read(self, reading: Reading) -> Iterator[Mistake]:

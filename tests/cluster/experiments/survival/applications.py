@@ -105,6 +105,7 @@ class SimulatedBench:
 
     def keep(self, name, text):
         (self.folder / name).write_text(text)
+        return str(self.folder / name)
 
     def perform(self, trials):
         for trial in trials:

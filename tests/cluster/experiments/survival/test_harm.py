@@ -48,7 +48,7 @@ def test_a_service_is_down_only_after_the_stated_time_without_an_answer():
 
 
 def test_a_share_that_fails_for_good_is_down():
-    assert harm(between(10, 400, every=2), given_up=frozenset({"web"})) == "down, 50% fail for good"
+    assert harm(between(10, 400, every=2), given_up=frozenset({"web"})) == "down, 50% keep failing"
 
 
 def test_shortened_waits_are_converted_to_those_of_kubernetes():

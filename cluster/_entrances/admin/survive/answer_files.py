@@ -1,0 +1,39 @@
+"""Writes an answer into its folder, in the forms for people, for build servers and for programs."""
+
+from __future__ import annotations
+
+import json
+import os
+from pathlib import Path
+from urllib.parse import quote
+
+from cluster._entrances.admin.survive import kustomizations
+from cluster._entrances.admin.survive.settings_files import ANSWER
+from cluster._entrances.admin.survive.workshop import Workshop
+from cluster._experiments.survival import layout, page, records, sarif
+from cluster._experiments.survival.result import Survival
+
+JSON, JUNIT, MARKDOWN, PAGE, SARIF = ANSWER, "junit.xml", "summary.md", "survive.html", "survive.sarif"
+_PUBLIC = 0o644
+
+
+def write(survival: Survival, workshop: Workshop) -> None:
+    """None of these files holds a Secret. The JSON comes last, since it marks the folder as a whole answer."""
+    workshop.keep(JUNIT, records.junit(survival), _PUBLIC)
+    workshop.keep(MARKDOWN, layout.markdown(survival), _PUBLIC)
+    workshop.keep(PAGE, page.render(survival), _PUBLIC)
+    workshop.keep(SARIF, json.dumps(sarif.to_sarif(survival, _locate), indent=1) + "\n", _PUBLIC)
+    workshop.keep(JSON, json.dumps(records.to_data(survival), indent=1) + "\n", _PUBLIC)
+
+
+def _locate(place: str) -> tuple[str, int] | None:
+    """Returns the file of a place as its repository names it, and its line."""
+    name, _, line = place.rpartition(":")
+    if not line.isdecimal():
+        name, line = place, "1"
+    file = (kustomizations.file_in(Path(name)) if name else None) or Path(name)
+    if not os.path.isfile(file):
+        return None
+    whole = Path(os.path.abspath(file))
+    top = next((folder for folder in whole.parents if os.path.exists(folder / ".git")), Path.cwd())
+    return quote(whole.relative_to(top).as_posix()) if whole.is_relative_to(top) else whole.as_uri(), int(line)

@@ -1,0 +1,91 @@
+"""The texts of the user's files as a diff would leave them. Nothing here writes to those files."""
+
+from __future__ import annotations
+
+import difflib
+import json
+import os
+import re
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from cluster._base.errors import UsageError
+from cluster._entrances.admin.survive import yaml_edits
+
+
+class Unfit(Exception):
+    """A patch cannot be put into the user's files. The text completes "Not in the diff, because ..."."""
+
+
+class Files:
+    """`changed` has the new text of each file by its real path, since git applies nothing through a link."""
+
+    def __init__(self) -> None:
+        self.changed: dict[Path, str] = {}
+
+    def text(self, file: Path) -> str:
+        real = real_path(file)
+        return self.changed[real] if real in self.changed else _original(real)
+
+    def write(self, file: Path, text: str) -> None:
+        self.changed[real_path(file)] = text
+
+    def rewrite(self, file: Path, change: Callable[[Any], Any]) -> None:
+        try:
+            self.write(file, yaml_edits.rewritten(self.text(file), change))
+        except (ValueError, UsageError, yaml.YAMLError):
+            raise Unfit(f"{file} could not be changed in place") from None
+
+    def new_file(self, folder: Path, stem: str, suffix: str) -> Path:
+        """Returns a path that neither the user nor this draft has."""
+        names = (f"{stem}{f'-{number}' if number > 1 else ''}{suffix}" for number in range(1, 1000))
+        free = (folder / name for name in names if not os.path.lexists(folder / name))
+        return next(file for file in free if real_path(file) not in self.changed)
+
+    def copy_into(self, mirror: Path, files: set[Path]) -> None:
+        """Writes these files and the changed ones below `mirror`, each under its whole path."""
+        for file in files | self.changed.keys():
+            copy = mirrored(mirror, file)
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            copy.write_bytes(self.changed[file].encode() if file in self.changed else file.read_bytes())
+
+    def diff(self) -> tuple[str, Path]:
+        """Returns a unified diff, and the folder in which to apply it: the current one, if all files are below it."""
+        here = real_path(Path.cwd())
+        root = here
+        if not all(file.is_relative_to(here) for file in self.changed):
+            root = Path(os.path.commonpath([file.parent for file in self.changed]))
+        return "".join(line for file in sorted(self.changed) for line in self._diff_of(file, root)), root
+
+    def _diff_of(self, file: Path, root: Path) -> Iterator[str]:
+        # Without git's own header line, git takes the paths from the current folder, and not from the repository's top.
+        old, new = (_quoted(f"{side}/{file.relative_to(root)}") for side in "ab")
+        before, after = (re.findall(r"[^\n]*\n|[^\n]+", text) for text in (_original(file), self.changed[file]))
+        for line in difflib.unified_diff(before, after, old if file.exists() else "/dev/null", new):
+            yield line if line.endswith("\n") else f"{line}\n\\ No newline at end of file\n"
+
+
+def real_path(file: Path) -> Path:
+    return Path(os.path.realpath(file))
+
+
+def mirrored(mirror: Path, path: Path) -> Path:
+    return mirror / path.relative_to(path.anchor)
+
+
+def _original(file: Path) -> str:
+    try:
+        return file.read_bytes().decode()
+    except FileNotFoundError:
+        return ""
+    except (OSError, UnicodeError):
+        raise Unfit(f"{file.name} cannot be read as UTF-8") from None
+
+
+def _quoted(name: str) -> str:
+    if not name.isprintable() or set(name) & set('"\\'):
+        return json.dumps(name, ensure_ascii=False)
+    return f"{name}\t" if " " in name else name

@@ -1,0 +1,48 @@
+"""Puts patches into plain manifests, at the lines of their objects."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from cluster._entrances.admin.survive import yaml_edits
+from cluster._entrances.admin.survive.drafts import Files, Unfit
+from cluster._entrances.admin.survive.manifest_files import read_named
+from cluster._experiments.survival.application import Manifest, Ref
+from cluster._kubernetes.api import patch
+from cluster._kubernetes.api.meta import Object, dict_or_empty, name_of
+
+
+class PlainFile:
+    """One file. Its objects without a namespace are in `namespace`."""
+
+    def __init__(self, file: Path, namespace: str) -> None:
+        self._file = file
+        self._namespace = namespace
+
+    def mend(self, files: Files, patches: Mapping[Ref, Sequence[Object]], added: Sequence[Object]) -> list[Manifest]:
+        """Changes the draft, and returns the objects that it has now. Raises Unfit or UsageError."""
+        if not self._file.is_file():
+            raise Unfit("its manifest is in no file")
+        files.rewrite(self._file, lambda document: self._patched(document, patches))
+        written = [self._file]
+        for obj in added:
+            if yaml_edits.is_json(files.text(self._file)):
+                written.append(files.new_file(self._file.parent, f"{name_of(obj)}-{obj['kind'].lower()}", ".json"))
+                files.write(written[-1], json.dumps(obj, indent=2) + "\n")
+            else:
+                files.write(self._file, yaml_edits.with_document(files.text(self._file), obj))
+        texts = ((files.text(file).removeprefix("\ufeff"), str(file)) for file in written)
+        return [manifest for text in texts for manifest in read_named(*text, self._namespace).manifests]
+
+    def _patched(self, document: Any, patches: Mapping[Ref, Sequence[Object]]) -> Any:
+        obj = dict_or_empty(document)
+        if str(obj.get("kind")).endswith("List") and isinstance(obj.get("items"), list):
+            return {**obj, "items": [self._patched(item, patches) for item in obj["items"]]}
+        metadata = dict_or_empty(obj.get("metadata"))
+        ref = Ref(str(obj.get("kind")), str(metadata.get("namespace") or self._namespace), str(metadata.get("name")))
+        for change in patches.get(ref, ()):
+            document = patch.apply(document, {"spec": change["spec"]}, "strategic")
+        return document

@@ -1,0 +1,91 @@
+"""Puts patches into a kustomize folder, as files that its kustomization lists. Its bases stay as they are."""
+
+from __future__ import annotations
+
+import re
+import tempfile
+from collections.abc import Mapping, Sequence
+from functools import partial, reduce
+from pathlib import Path
+from typing import Any
+
+from cluster._base.documents import reader
+from cluster._entrances.admin.survive import kustomizations
+from cluster._entrances.admin.survive.drafts import Files, mirrored, real_path
+from cluster._experiments.survival.application import Manifest, Ref
+from cluster._experiments.survival.trials import to_yaml
+from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty, name_of
+
+_MERGE_KEYS = {"containers": "name", "initContainers": "name", "topologySpreadConstraints": "topologyKey"}
+
+
+class Overlay:
+    """One kustomize folder. `in_namespaces` are those of its objects that it renders with a namespace."""
+
+    def __init__(self, folder: Path, namespace: str, in_namespaces: set[Ref]) -> None:
+        self._folder = real_path(folder)
+        self._file = kustomizations.file_in(self._folder) or self._folder / kustomizations.FILE_NAMES[0]
+        self._fields = dict_or_empty(reader.load(reader.read_text(self._file), str(self._file)))
+        self._namespace = namespace
+        self._in_namespaces = in_namespaces
+
+    def mend(self, files: Files, patches: Mapping[Ref, Sequence[Object]], added: Sequence[Object]) -> list[Manifest]:
+        """Changes the draft, and returns the objects that it renders to. Raises Unfit or UsageError."""
+        entries: dict[str, list[Any]] = {"resources": [], "patches": []}
+        counts = {}
+        for ref, own in patches.items():
+            name, spec = self._name_before(ref.name), reduce(_combined, (change["spec"] for change in own))
+            file = files.new_file(self._folder, f"{name}-{ref.kind.lower()}", ".patch.yaml")
+            files.write(file, to_yaml({**own[0], "metadata": {"name": name}, "spec": spec}))
+            entries["patches"].append({"path": file.name, "target": self._target(ref)})
+            if "replicas" in spec:
+                counts[ref.name] = spec["replicas"]
+        for obj in added:
+            metadata = {**obj["metadata"], "name": self._name_before(name_of(obj))}
+            if self._fields.get("namespace"):
+                metadata.pop("namespace", None)
+            file = files.new_file(self._folder, f"{metadata['name']}-{obj['kind'].lower()}", ".yaml")
+            files.write(file, to_yaml({**obj, "metadata": metadata}))
+            entries["resources"].append(file.name)
+        files.rewrite(self._file, partial(self._listing, entries, counts))
+        return self._rendered(files)
+
+    def _name_before(self, name: str) -> str:
+        """A kustomization applies its patches before it changes names."""
+        prefix, suffix = (str(self._fields.get(key) or "") for key in ("namePrefix", "nameSuffix"))
+        return name.removeprefix(prefix).removesuffix(suffix)
+
+    def _target(self, ref: Ref) -> Object:
+        target = {"kind": ref.kind, "name": re.sub(r"\.", r"\\.", self._name_before(ref.name))}
+        if ref in self._in_namespaces and not self._fields.get("namespace"):
+            target["namespace"] = ref.namespace
+        return target
+
+    def _listing(self, entries: Mapping[str, list[Any]], counts: Mapping[str, int], fields: Object) -> Object:
+        fields = {**fields, **{key: [*list_or_empty(fields.get(key)), *own] for key, own in entries.items() if own}}
+        if isinstance(fields.get("replicas"), list):  # these numbers are set after the patches
+            fields["replicas"] = [self._recounted(dict_or_empty(entry), counts) for entry in fields["replicas"]]
+        return fields
+
+    def _recounted(self, entry: Object, counts: Mapping[str, int]) -> Object:
+        found = [count for name, count in counts.items() if entry.get("name") in (name, self._name_before(name))]
+        return {**entry, "count": found[0]} if found else entry
+
+    def _rendered(self, files: Files) -> list[Manifest]:
+        library = kustomizations.Kustomizations()
+        whole = library.at(self._folder)
+        markers = filter(None, map(kustomizations.file_in, whole.folders))
+        with tempfile.TemporaryDirectory(prefix="capstan-") as place:
+            mirror = real_path(Path(place))
+            files.copy_into(mirror, {*whole.files, *markers})
+            return library.at(mirrored(mirror, self._folder)).read(self._namespace, is_named=True).manifests
+
+
+def _combined(first: Any, second: Any, name: str = "") -> Any:
+    """Returns one strategic merge patch that does what the two do."""
+    if isinstance(first, dict) and isinstance(second, dict):
+        return first | {key: _combined(first.get(key), value, key) for key, value in second.items()}
+    if isinstance(first, list) and isinstance(second, list) and (key := _MERGE_KEYS.get(name)):
+        earlier, later = ({item[key]: item for item in items} for items in (first, second))
+        return list(_combined(earlier, later).values())
+    return second

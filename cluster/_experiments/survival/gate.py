@@ -1,0 +1,150 @@
+"""Decides which findings fail a team's job: those that are neither accepted nor known from an earlier answer."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from cluster._experiments.scenario.yaml_source import suggest
+from cluster._experiments.survival.baseline import Baseline, Earlier
+from cluster._experiments.survival.harm import Harm
+from cluster._experiments.survival.options import Accepted, Options
+from cluster._experiments.survival.result import Change, Finding, Gate, Incident, Stale, Standing, Survival
+
+_NEARLY = 0.8
+"""An outage that was this near the limit before has crossed it by chance."""
+
+
+def is_worse(now: Harm, before: Harm) -> bool:
+    """Returns whether a harm has grown by more than two runs of one application differ."""
+    if now.blocks and not before.blocks:
+        return True
+    if not before.recovered:
+        return False
+    if not now.recovered:
+        return True
+    if now.outcome == "down" and before.outcome == "down":
+        return now.silence > 1.5 * before.silence + 5
+    if now.outcome == "down":
+        return before.silence <= _NEARLY * now.silence
+    return before.outcome != "down" and now.share * now.seconds > 2 * before.share * before.seconds + 3
+
+
+def gate_for(survival: Survival, options: Options, baseline: Baseline | None) -> Gate | None:
+    """Returns None if the user has asked for none, so that any Service that is down fails the job."""
+    if baseline is None and not options.accepted and not options.fail_on:
+        return None
+    return _Judgement(survival, options, baseline).gate()
+
+
+class _Judgement:
+    def __init__(self, survival: Survival, options: Options, baseline: Baseline | None) -> None:
+        self._survival = survival
+        self._options = options
+        self._baseline = baseline
+        self._fail_on = options.fail_on or ("flaw" if baseline else "down")
+        earlier = baseline.findings if baseline else ()
+        self._gone = [old for old in earlier if not any(_is_same(old, finding) for finding in survival.findings)]
+
+    def gate(self) -> Gate:
+        findings = self._survival.findings
+        standings = [self._standing(finding) for finding in findings]
+        # A cell that a new finding has made worse says nothing of the old findings that share it.
+        new = (finding for finding, standing in zip(findings, standings, strict=True) if standing.word == "new")
+        explained = {(each.fault, each.service) for finding in new for each in _visible(finding)}
+        standings = [self._compared(*pair, explained) for pair in zip(findings, standings, strict=True)]
+        baseline = self._baseline.place if self._baseline else ""
+        mended = tuple(old.sentence for old in self._gone if self._could_have_shown(old))
+        changes = tuple(self._better_cells()), self._no_longer_asked()
+        return Gate(baseline, self._fail_on, tuple(standings), mended, *changes, tuple(self._stale()))
+
+    def _standing(self, finding: Finding) -> Standing:
+        if accepted := self._options.acceptance_of(finding.spellings):
+            beyond = next((each for each in _visible(finding) if _exceeds(each.harm, accepted)), None)
+            if beyond:
+                return Standing("worse", fails=True, incident=beyond, accepted=accepted)
+            return Standing("accepted", accepted=accepted)
+        if self._baseline is not None:
+            if finding.category == "inherent" or any(_is_same(old, finding) for old in self._baseline.findings):
+                return Standing("known")
+            if self._takes_a_place(finding):
+                return Standing("uncovered")
+        return Standing("new", self._weighs(finding), next(iter(finding.incidents), None))
+
+    def _compared(self, finding: Finding, standing: Standing, explained: set[tuple[str, str]]) -> Standing:
+        is_bounded = standing.accepted is not None and standing.accepted.up_to is not None
+        if self._baseline is None or standing.word not in ("known", "accepted") or is_bounded:
+            return standing
+        for incident in _visible(finding):
+            if (incident.fault, incident.service) not in explained and self._has_grown(incident):
+                fails = self._fail_on == "flaw" or self._options.strict or incident.harm.outcome == "down"
+                return Standing("worse", fails, incident, self._before(incident.fault, incident.service))
+        return standing
+
+    def _weighs(self, finding: Finding) -> bool:
+        harms = [incident.harm for incident in _visible(finding)]
+        if self._options.strict or any(harm.outcome == "down" for harm in harms):
+            return True
+        is_flaw = finding.category in ("flaw", "risk") or finding.is_fatal or any(harm.blocks for harm in harms)
+        return is_flaw and self._fail_on == "flaw"
+
+    def _takes_a_place(self, finding: Finding) -> bool:
+        """Returns whether it shows in the place of a finding that has gone, and leaves no Service worse off."""
+        harmed = {self._earlier_name(incident.service) for incident in finding.incidents}
+        has_predecessor = any(not old.harmed.isdisjoint(harmed) for old in self._gone)
+        compared = [each for each in _visible(finding) if self._before(each.fault, each.service) is not None]
+        return has_predecessor and not any(map(self._has_grown, compared))
+
+    def _has_grown(self, incident: Incident) -> bool:
+        before = self._before(incident.fault, incident.service)
+        return incident.harm.outcome == "down" if before is None else is_worse(incident.harm, before)
+
+    def _before(self, fault: str, service: str) -> Harm | None:
+        return self._baseline.harms.get((fault, self._earlier_name(service))) if self._baseline else None
+
+    def _earlier_name(self, service: str) -> str:
+        names, role = self._baseline.names if self._baseline else {}, self._survival.roles.get(service)
+        return names.get(role.full_name if role else service) or names.get(service, "")
+
+    def _no_longer_asked(self) -> tuple[str, ...]:
+        asked = set(map(self._earlier_name, self._survival.services))
+        return tuple(name for name in (self._baseline.services if self._baseline else ()) if name not in asked)
+
+    def _could_have_shown(self, old: Earlier) -> bool:
+        """A finding is not mended just because its fault was left out, or its Service is not asked any more."""
+        if not old.harmed:
+            return True
+        tried = (*self._survival.table, *self._survival.untried)
+        return not old.faults.isdisjoint(tried) and not old.harmed.issubset(self._no_longer_asked())
+
+    def _better_cells(self) -> Iterator[Change]:
+        for fault, row in self._survival.table.items():
+            for service, cell in row.items():
+                before = self._before(fault, service)
+                if before is not None and cell.harm is not None and is_worse(before, cell.harm):
+                    yield Change(service, fault, before, cell.harm)
+
+    def _stale(self) -> Iterator[Stale]:
+        findings = self._survival.findings
+        shown = {spelling for finding in findings for spelling in finding.spellings}
+        others = [each.id for each in findings if not self._options.acceptance_of(each.spellings)]
+        for accepted in self._options.accepted:
+            if accepted.finding not in shown:
+                alike = [id for id in others if id.partition("/")[0] == accepted.finding.partition("/")[0]]
+                yield Stale(accepted, suggest(accepted.finding, alike) if alike else "")
+
+
+def _is_same(old: Earlier, finding: Finding) -> bool:
+    if not old.full_id:
+        return old.id in finding.spellings
+    return old.full_id == finding.full_id or old.id == finding.id
+
+
+def _visible(finding: Finding) -> list[Incident]:
+    """Returns the harms that the application has as it is, and not only with patches."""
+    return [incident for incident in finding.incidents if not incident.behind]
+
+
+def _exceeds(harm: Harm, accepted: Accepted) -> bool:
+    if accepted.up_to is None or harm.outcome != "down":
+        return False
+    return not harm.recovered or harm.silence > accepted.up_to or not accepted.up_to
