@@ -6,7 +6,6 @@ A target that means no host or machine now is a UsageError, which lists those th
 
 from __future__ import annotations
 
-import asyncio
 import difflib
 import math
 from collections import Counter
@@ -15,12 +14,11 @@ from dataclasses import replace
 from random import Random
 from typing import Any, Literal
 
-from cluster._base.address_plan import USERS_MACHINE
-from cluster._base.addresses import MACHINE_NAME
 from cluster._base.cluster_names import HUB, MEMBERS, cluster_of, in_world, split
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import listed
 from cluster._experiments.execution import pod_answers
+from cluster._experiments.execution.host_names import addresses_of
 from cluster._experiments.execution.observer import Observer, leader_of
 from cluster._experiments.scenario.model import PodQuery, Target, TargetTerm
 from cluster._experiments.scenario.target import LEASES, describe, is_selector, may_be_pod, or_pod, parse
@@ -390,7 +388,7 @@ class TargetResolver:
             remedy = "use real containers on the pod network `private`"
             raise UsageError("no fault reaches a way out of this cluster", place=f"address:{text}", remedy=remedy)
         host, _, port = text.rpartition(":")
-        return [f"{ADDRESS}{ip}:{port}" for ip in await _addresses_of(host)]
+        return [f"{ADDRESS}{ip}:{port}" for ip in await addresses_of(host)]
 
     def _pod_name(self, pod: Mapping[str, Any]) -> str:
         """What rules call it; "" if it is on no node."""
@@ -497,16 +495,6 @@ def select_amount(names: list[str], target: Target, rng: Random) -> list[str]:
 
 def _rounded_up(share: float, count: int) -> int:
     return max(1, math.ceil(round(share * count, 9)))  # as floats, 28% of 25 are more than 7
-
-
-async def _addresses_of(host: str) -> list[str]:
-    if host == MACHINE_NAME:
-        return [USERS_MACHINE]
-    try:
-        found = await asyncio.get_running_loop().getaddrinfo(host, None)
-    except OSError as error:
-        raise UsageError(f"{host} has no address: {error.strerror}", remedy="name its IP address", status=1) from None
-    return sorted({str(each[4][0]) for each in found if ":" not in str(each[4][0])})
 
 
 LOOKUPS: Mapping[str, Lookup] = {

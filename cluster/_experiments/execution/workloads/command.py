@@ -7,6 +7,7 @@ by their names, as a client of the user's does.
 from __future__ import annotations
 
 import asyncio
+import uuid
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
@@ -18,6 +19,7 @@ from cluster._experiments.execution.workloads.own_process import CHUNK, GONE_WIT
 from cluster._experiments.history.run import ContainerLog
 from cluster._experiments.scenario.model import OwnClient
 from cluster._world.proc.supervisor.command import Command, CommandError
+from cluster._world.proc.supervisor.strays import MARK
 
 
 class Commands:
@@ -83,9 +85,11 @@ async def _start(client: WorkloadClient) -> Command:
     assert context.environment.folders is not None
     folder = client.option("folder", "") or context.scenario.folder
     program = OwnClient(command=tuple(client.option("command", ())), folder=folder)
-    request = on_machine(program, context.spec, client.site, {}, workload.name or workload.type)
+    socket = context.environment.folders.container_socket
+    marked = {MARK: f"{socket}/command/{uuid.uuid4().hex}"}  # by which what it leaves behind is found
+    request = on_machine(program, context.spec, client.site, marked, workload.name or workload.type)
     try:
-        return await Command.start(context.environment.folders.container_socket, request)
+        return await Command.start(socket, request)
     except CommandError as error:
         text = f"it cannot be started: {error.message}"
         raise StatusError("InternalError", text, {"seen": text}, definite=True) from None

@@ -133,14 +133,13 @@ class _Grpc:
         try:
             if was_used:
                 await channel.catch_up()
-            health = None
-            if not channel.is_dismissed:
-                health = await channel.check(request.host or host, request.grpc_service or "", metadata)
+            if channel.is_dismissed:
+                raise Dismissed
+            health = await channel.check(request.host or host, request.grpc_service or "", metadata)
         except H2Error:
-            if not channel.is_dismissed:
-                raise failure(NOT_GRPC) from None
+            raise failure(NOT_GRPC) from None
         if health is None:
-            raise Dismissed if was_used and channel.is_dismissed else failure(CLOSED)
+            raise Dismissed if was_used and channel.has_refused else failure(CLOSED)
         self.is_reusable = not channel.is_dismissed
         if health.complaint:
             raise failure(health.complaint, "ServiceUnavailable", definite=True)

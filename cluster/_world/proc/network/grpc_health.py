@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from h2 import events
 from h2.connection import H2Connection
+from h2.exceptions import FrameTooLargeError
 
 from cluster._base.protobuf import message_field
 
@@ -18,6 +19,7 @@ OK, UNIMPLEMENTED = b"0", b"12"
 MAX_ANSWER = 1024
 _PATH = "/grpc.health.v1.Health/Check"
 _CHUNK = 16 * 1024
+_FRAME_HEADER, _GOAWAY, _ANY_STREAM = 9, 7, 2**31 - 1
 
 
 class Health(NamedTuple):
@@ -41,11 +43,18 @@ class HealthChannel:
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, scheme: str = "http") -> None:
         self.is_dismissed = False
+        self._stream, self._last_stream = 0, _ANY_STREAM
+        self._unread = b""
         self._reader = reader
         self._writer = writer
         self._scheme = scheme
         self._connection = H2Connection()
         self._connection.initiate_connection()
+
+    @property
+    def has_refused(self) -> bool:
+        """Whether the server has said that it did not begin the last call, which may thus be sent again."""
+        return self._stream > self._last_stream
 
     async def catch_up(self) -> None:
         """Takes what the server has sent since the last call, without waiting. Raises H2Error or OSError."""
@@ -55,14 +64,14 @@ class HealthChannel:
 
     async def check(self, authority: str, service: str, metadata: Mapping[str, str]) -> Health | None:
         """Returns None if the connection ends first. Raises H2Error if the server does not speak HTTP/2."""
-        stream = self._connection.get_next_available_stream_id()
+        stream = self._stream = self._connection.get_next_available_stream_id()
         request = {":method": "POST", ":scheme": self._scheme, ":path": _PATH, ":authority": authority}
         request |= {"content-type": "application/grpc", "te": "trailers", **metadata}
         self._connection.send_headers(stream, list(request.items()))
         self._connection.send_data(stream, _request(service), end_stream=True)
         headers: dict[bytes, bytes] = {}
         body = b""
-        while not self.is_dismissed:
+        while not self.has_refused:
             self._writer.write(self._connection.data_to_send())
             if not (data := await self._reader.read(_CHUNK)):
                 break
@@ -82,9 +91,21 @@ class HealthChannel:
         self._writer.transport.abort()
 
     def _receive(self, data: bytes) -> list[events.Event]:
-        received = self._connection.receive_data(data)
-        if any(isinstance(event, events.ConnectionTerminated) for event in received):
-            self.is_dismissed = True
+        """Keeps GOAWAY from h2, which would refuse all later frames. A server that stops gracefully still answers."""
+        received: list[events.Event] = []
+        self._unread += data
+        while len(self._unread) >= _FRAME_HEADER:
+            length = int.from_bytes(self._unread[:3])
+            if length > self._connection.max_inbound_frame_size:
+                raise FrameTooLargeError(f"a frame of {length} bytes")
+            if len(self._unread) < (end := _FRAME_HEADER + length):
+                break
+            frame, self._unread = self._unread[:end], self._unread[end:]
+            if frame[3] == _GOAWAY:
+                self.is_dismissed = True
+                self._last_stream = int.from_bytes(frame[_FRAME_HEADER:][:4]) & _ANY_STREAM
+            else:
+                received += self._connection.receive_data(frame)
         return received
 
 

@@ -49,6 +49,7 @@ def ask(parts, **options):
             )
             workload = Workload("", "http", timeout=0.05 if HANG in parts else 60, options=options)
             context = SimpleNamespace(log=SimpleNamespace(traffic=SimpleNamespace(dials=lambda *_: None)))
+            context.environment = SimpleNamespace(name="proc")
             client = WorkloadClient(context, workload, 0, "c", "", 0, None, None, {"web": target})
             try:
                 result = (await http.get(client, None, "web")).result
