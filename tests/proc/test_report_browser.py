@@ -471,7 +471,7 @@ def test_rates_and_bars_are_drawn_at_their_time(browser: Browser, tmp_path: Path
     })"""
     assert browser.ask(drawn) == [True, True, False, False, True]
     assert browser.ask("capstan.Operations.until(51)") == 6e6
-    assert browser.ask("capstan.Operations.words(51)[1]") == "outcome unknown: still open when the clients stopped"
+    assert browser.ask("capstan.Operations.words(51)[1]") == "failed (no answer): still open when the clients stopped"
     assert "StreamBroken (the connection" in browser.ask("capstan.Operations.words(50)[1]")
     text = browser.ask("document.body.innerText")
     assert ["HTTP GET" in text, "serializable" in text, "1 master\n" in text] == [True, False, True]
@@ -516,7 +516,7 @@ def test_a_client_has_one_row_and_a_request_is_drawn_until_its_timeout(browser, 
     assert window(browser)[0] == 0
     assert browser.ask("capstan.Operations.names.rows") == ["web-client-0"]
     assert browser.ask("capstan.Operations.until(10)") == 5e6
-    assert browser.ask("capstan.Operations.words(10)[1]") == "outcome unknown after 2.000 s: no answer within 2 s"
+    assert browser.ask("capstan.Operations.words(10)[1]") == "failed (no answer) after 2.000 s: no answer within 2 s"
     assert "Space-time diagram" not in browser.ask("document.body.innerText")
     browser.click_on("#control-plane > summary")
     for name in ("raft", "spacetime"):

@@ -29,7 +29,7 @@ MAX_WORKLOADS, MAX_ROWS = 5, 12
 """Rows of workloads, and rows in all, that fit on the first screen of a laptop."""
 FEW_BARS, MOST_BARS, PER_BAR = 60, 240, 4
 """A bar stands for a second, unless that makes too few or too many, and for at least `PER_BAR` requests on average."""
-OUTCOME_WORDS = {"ok": "answered", "fail": "failed", "unknown": "no answer"}
+OUTCOME_WORDS = {"ok": "answered", "fail": "failed (error)", "unknown": "failed (no answer)"}
 
 Tone = Literal["ok", "unknown", "fail"]
 """The colour of a count: as many as usual, fewer, or none."""

@@ -8,6 +8,7 @@ from collections.abc import Callable, Sequence
 from cluster._base.address_plan import LOOPBACK
 from cluster._experiments.checkers.checker import CheckResult, Verdict
 from cluster._experiments.checkers.clients.requests import (
+    Request,
     by_group,
     format_answers,
     interrupted,
@@ -58,14 +59,15 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     head += [f"not real: {sentence}" for sentence in verdict.caveats]
     if not meta.complete and not could_not_start(verdict):
         head.append(f"the run did not finish: {meta.problem or 'it was interrupted'}")
-    rest = [*_faults(run), *_members(run), *_operations(run), *_failed_conditions(run, verdict)]
+    # That a check is unknown says nothing new about a run that could not start.
+    results = [r for r in verdict.results if r.finding.outcome != "unknown" or not could_not_start(verdict)]
+    checks = _checks(results, painted)
+    rest = [*_faults(run), *_members(run), *_operations(run, checks), *_failed_conditions(run, verdict)]
     rest += explanation_lines(run, verdict)
     if meta.replay:
         rest.append(f"replay: {meta.replay}")
-    # That a check is unknown says nothing new about a run that could not start.
-    results = [r for r in verdict.results if r.finding.outcome != "unknown" or not could_not_start(verdict)]
     first = f"{word}  " + printable(f"{meta.title or meta.scenario}: {reason(verdict)}{limits(verdict)}")
-    text = "\n".join([first, *map(printable, head), *_checks(results, painted), *map(printable, rest)])
+    text = "\n".join([first, *map(printable, head), *checks, *map(printable, rest)])
     return _each_error_once(text, run)
 
 
@@ -128,13 +130,22 @@ def _members(run: Run) -> list[str]:
     return ["members:", *lines, *more] if lines else []
 
 
-def _operations(run: Run) -> list[str]:
-    """Returns a line on all requests that were due, and one on each workload and site if that says more."""
+def _outcomes(requests: Sequence[Request]) -> str:
+    """Counts the requests, in the words of the check `availability`."""
+    counts = Counter(r.outcome for r in requests)
+    if all(r.operation.asks_service for r in requests):
+        return f"requests: {counts['ok']} answered, {len(requests) - counts['ok']} failed"
+    return f"operations: {counts['ok']} answered, {counts['fail']} refused, {counts['unknown']} got no answer"
+
+
+def _operations(run: Run, checks: Sequence[str]) -> list[str]:
+    """Returns a line on all requests that were due, and one on each workload and site if that says more.
+
+    It leaves out the answers that the lines of the `checks` have listed."""
     requests = list(requests_of(run.operations, interrupted(run)))
     if not requests:
         return []
-    counts = Counter(r.outcome for r in requests)
-    text = f"operations: {counts['ok']} answered, {counts['fail']} failed, {counts['unknown']} of unknown outcome"
+    text = _outcomes(requests)
     percentiles = latency.overall(run.operations)
     if percentiles:
         text += "; " + ", ".join(f"{name} {templates.duration(value)}" for name, value in percentiles.items())
@@ -146,7 +157,10 @@ def _operations(run: Run) -> list[str]:
     for group in sorted(groups, key=shares.__getitem__)[:_GROUPS]:
         found = groups[group]
         took = latency.overall({r.number: r.operation for r in found}.values())
-        parts = [f"{percent(shares[group])} of {len(found)} answered", format_answers(found)]
+        parts = [f"{percent(shares[group])} of {len(found)} answered"]
+        seen = format_answers(found)
+        if not any(f"{group}: " in line and line.endswith(f"({seen})") for line in checks):
+            parts.append(seen)
         parts += [f"p99 {templates.duration(took['p99'])}"] if took else []
         parts += (
             [f"no answer for {templates.duration(longest_silence(run, found).seconds)}"] if shares[group] < 1 else []

@@ -92,6 +92,8 @@ def _check_availability(run: Run, options: Options) -> Finding:
     figures = {"answered": found.answered, "refused": found.refused, "unanswered": found.unanswered}
     figures["silence"] = found.silence.seconds
     summary, sentences = _summary(found, options), _describe(run, found.requests, found.left_out)
+    if options["within"] is None and found.answered < 1:
+        sentences.append(_silence(found))
     if found.not_chosen:  # the summary is long already, and the scenario itself has asked for this
         sentences.append(f"left out: {LeftOut.NOT_CHOSEN.describe(found.not_chosen)}")
     finding = Finding("availability", "ok", summary, len(found.requests), sentences, {}, figures)
@@ -131,21 +133,36 @@ def _measure(run: Run, options: Options) -> _Measurement | None:
 
 
 def _summary(found: _Measurement, options: Options) -> str:
+    """Returns the sentence that may become the verdict. The causes are left to the sentences below it."""
     least, most, answered = options["atLeast"], options["atMost"], found.answered
-    of_service = all(r.operation.asks_service for r in found.requests)
-    text = (
-        f"{percent(answered, least, most)} of {len(found.requests)} operations were answered, "
-        f"{percent(found.refused)} {'failed' if of_service else 'were refused'}, "
-        f"{percent(found.unanswered)} got no answer"
-    )
-    text += f" ({format_answers(found.requests, 3)})" if of_service else ""
+    parts = [_shares(found, percent(answered, least, most))]
     if most is not None and answered > most and not found.too_many:
-        text += f"; {counted(found.late, 'answer')} came only when the fault was over"
-    text += f"; at least {percent(least, answered)} must be answered" if found.too_few else ""
-    text += f"; at most {percent(most, answered)} may be answered" if found.too_many else ""
-    text += f"; the longest time without an answer was {found.silence}"
-    text += f", more than {apart(options['within'], found.silence.seconds, digits=2)} s" if found.too_long else ""
+        parts.append(f"{counted(found.late, 'answer')} came only when the fault was over")
+    if found.too_few:
+        parts.append(f"at least {percent(least, answered)} must be answered")
+    if found.too_many:
+        parts.append(f"at most {percent(most, answered)} may be answered")
+    if found.too_long:
+        parts.append(f"{_silence(found)}, more than {apart(options['within'], found.silence.seconds, digits=2)} s")
+    elif options["within"] is not None:
+        parts.append(_silence(found))
+    return "; ".join(parts)
+
+
+def _shares(found: _Measurement, answered: str) -> str:
+    total = len(found.requests)
+    if not all(r.operation.asks_service for r in found.requests):
+        others = f"{percent(found.refused)} were refused, {percent(found.unanswered)} got no answer"
+        return f"{answered} of {total} operations were answered, {others}"
+    # To the user of a Service, an error and a timeout are the same harm.
+    text = f"{answered} of {total} requests were answered"
+    if failed := sum(r.outcome != "ok" for r in found.requests):
+        text += f", {failed} failed"
     return text
+
+
+def _silence(found: _Measurement) -> str:
+    return f"the longest time without an answer was {found.silence}"
 
 
 def _violation(run: Run, finding: Finding, found: _Measurement) -> Finding:
@@ -153,7 +170,9 @@ def _violation(run: Run, finding: Finding, found: _Measurement) -> Finding:
     since = -math.inf if found.too_few or found.too_many else found.silence.since
     shown = [r for r in found.requests if (r.outcome == "ok") is found.too_many and r.due >= since]
     evidence = {"operations": list(dict.fromkeys(r.number for r in shown))[:50]}
-    failures = [] if found.too_many else answers(r for r in found.requests if r.outcome != "ok")
+    # The sentence on each workload has the errors of its requests to Services already.
+    unexplained = (r for r in found.requests if r.outcome != "ok" and not r.operation.asks_service)
+    failures = [] if found.too_many else answers(unexplained)
     because = [*finding.because, *(f"{count} times {_explain(error)}" for error, count in failures[:5])]
     return replace(finding, outcome="violated", because=because, evidence=evidence, hosts=_sites(run, found))
 

@@ -25,7 +25,7 @@ const Charts = {
         ([label, colour]) => ({ label, stroke: Theme.get(colour), width: label === "p50" ? 2 : 1.4, spanGaps: false, value: (_, v) => (v == null ? "-" : duration(v)) }),
       )),
       this.plot($("rate-plot"), [times, rates.ok, rates.fail, rates.unknown], { x: { time: false }, y: { range: (_, low, high) => [0, Math.max(high, 1) * 1.1] } }, (value) => `${value}/s`, [
-        ["answered", "ok"], ["failed", "fail"], ["unknown", "unknown"],
+        ["answered", "ok"], ["failed (error)", "fail"], ["failed (no answer)", "unknown"],
       ].map(([label, colour]) => ({ label, stroke: Theme.get(colour), width: 1.8, paths: (...where) => this.steps(...where), value: (_, v) => (v == null ? "-" : `${v.toFixed(1)}/s`) }))),
     ];
     this.follow();

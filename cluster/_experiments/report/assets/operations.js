@@ -136,7 +136,7 @@ const Operations = {
     const { table, names } = this;
     const start = table.start[i] / 1e6;
     const kind = names.kinds[table.kind[i]];
-    const outcome = ["answered", "failed without effect", "outcome unknown"][table.outcome[i]];
+    const outcome = $("operations-outcomes").children[table.outcome[i]].textContent;
     const took = table.took[i] >= 0 ? ` after ${duration(table.took[i] / 1e6)}` : "";
     const value = names.texts[table.value[i]];
     const result = names.texts[table.result[i]];

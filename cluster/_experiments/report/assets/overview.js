@@ -5,7 +5,7 @@ const Overview = {
   // Pixels that the legend and the player take of the first screen.
   BELOW: 80,
   FEW_FAULTS: 12,
-  OUTCOMES: [["ok", "answered"], ["fail", "failed"], ["unknown", "no answer"]],
+  OUTCOMES: [["ok", "answered"], ["fail", "failed (error)"], ["unknown", "failed (no answer)"]],
 
   begin(head) {
     const canvas = $("overview-canvas");

@@ -100,8 +100,11 @@ def test_workloads_are_judged_apart_and_leave_the_checks_of_the_store_alone():
     assert [r.finding.outcome for r in verdict.results[:2]] == ["ok", "ok"]
     assert verdict.results[2].finding.outcome != "violated"
     assert run_check("availability", run, workload="front", atLeast=1).outcome == "ok"
-    assert "x connection reset" in run_check("availability", run, workload="back", atLeast=1).summary
-    assert "100.0% failed, 0.0% got no answer (20 x HTTP 200)" in run_check("availability", run, workload="odd").summary
+    assert "x connection reset" in run_check("availability", run, workload="back", atLeast=1).because[0]
+    odd = run_check("availability", run, workload="odd")
+    assert odd.summary.startswith("0.0% of 20 requests were answered, 20 failed;")
+    assert odd.because[0].endswith("0 of 20 answered (20 x HTTP 200)")
+    assert (odd.figures["refused"], odd.figures["unanswered"]) == (1, 0)
 
 
 def test_a_client_on_a_machine_that_is_off_sees_nothing():
@@ -241,3 +244,11 @@ def test_a_fault_that_strikes_at_once_is_blamed_for_its_outage_and_lasts_as_writ
 def test_clients_that_are_meant_to_get_no_answer_do_not_stop_a_fault():
     run, verdict = play("{kill: kubelet-0, for: 200ms}", clients("port: wrong"), checks="availability: {atMost: 0%}")
     assert (verdict.outcome, len(run.strikes)) == ("holds", 1)
+
+
+@pytest.mark.parametrize(("options", "is_harmed"), [("", True), ("keepAlive: true", False)])
+def test_a_kept_connection_outlasts_the_place_of_its_pod_in_the_service(options, is_harmed):
+    spec = "{selector: {app: none}, ports: [{port: 80}]}"
+    elsewhere = f"{{apiVersion: v1, kind: Service, metadata: {{name: web}}, spec: {spec}}}"
+    run, _ = play(f"wait: 1s, apply: {{object: {elsewhere}}}, wait: 2s", clients(options), seconds=3)
+    assert any(operation.error for operation in run.operations) == is_harmed

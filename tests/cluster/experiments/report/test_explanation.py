@@ -309,6 +309,23 @@ def test_the_reason_is_more_than_the_name_of_the_check():
     assert f"Violated availability: {sentence}" in read_page(render_report(run, verdict)).text
 
 
+@pytest.mark.parametrize("outcome", ["fail", "unknown"])
+def test_a_bad_request_has_one_name_and_one_count(outcome):
+    run = asked("api", "HTTP 500", shop().strikes[0].since, 999)
+    run = replace(run, operations=tuple(replace(o, outcome=outcome) if o.error else o for o in run.operations))
+    bad = sum(o.outcome != "ok" for o in run.operations)
+    verdict = evaluate(run, [ManualCheckRequest("availability", {"atLeast": "99%"})])
+    text, page = summary(run, verdict), read_page(render_report(run, verdict)).text
+    assert verdict.reason.endswith(f" requests were answered, {bad} failed; at least 99.0% must be answered")
+    assert len(verdict.reason) < 100
+    for report in (text, page):
+        assert set(re.findall(r"([\d.%]+)(?: of \d+ requests)? failed", report)) - {"0"} == {str(bad)}
+        assert "unknown outcome" not in report
+        assert "outcome unknown" not in report
+    assert f" answered, {bad} failed; p50" in text
+    assert text.count("HTTP 500") == 2  # under the check, and under the outage
+
+
 def test_a_deleted_pod_is_not_taken_for_one_of_its_name_in_another_namespace():
     (fault,) = shop().strikes
     run = asked("api", "HTTP 500", fault.since, fault.until)
