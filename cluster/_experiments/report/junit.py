@@ -4,6 +4,7 @@ run."""
 from __future__ import annotations
 
 import re
+from collections import Counter
 from xml.etree import ElementTree
 
 from cluster._base.address_plan import LOOPBACK
@@ -25,7 +26,7 @@ def junit(run: Run, verdict: Verdict) -> str:
     properties = ElementTree.SubElement(suite, "properties")
     for name, value in _properties(run, verdict).items():
         ElementTree.SubElement(properties, "property", name=name, value=_clean(value))
-    cases = [_case(suite, meta.scenario, judged) for judged in verdict.results]
+    cases = [_case(suite, meta.scenario, name, judged) for name, judged in _by_name(verdict).items()]
     cases.append(_whole(suite, run, verdict))
     counts = {
         "tests": len(cases),
@@ -40,6 +41,19 @@ def junit(run: Run, verdict: Verdict) -> str:
     root.append(suite)
     ElementTree.indent(root)
     return '<?xml version="1.0" encoding="UTF-8"?>\n' + ElementTree.tostring(root, encoding="unicode") + "\n"
+
+
+def _by_name(verdict: Verdict) -> dict[str, CheckResult]:
+    """Numbers the checks of one kind from the second on, because GitLab shows only the first case of each name."""
+    named: dict[str, CheckResult] = {}
+    seen = Counter[str]()
+    for judged in verdict.results:
+        name = judged.finding.check
+        seen[name] += 1
+        if seen[name] > 1:
+            name = f"{name} ({seen[name]})"
+        named[name] = judged
+    return named
 
 
 def _properties(run: Run, verdict: Verdict) -> dict[str, str]:
@@ -59,15 +73,15 @@ def _properties(run: Run, verdict: Verdict) -> dict[str, str]:
     optional = {"runtime": verdict.runtime, "subject": verdict.subject, "untested": "; ".join(verdict.untested)}
     optional["podNetwork"] = "" if meta.pod_network == LOOPBACK else meta.pod_network
     found |= {name: value for name, value in optional.items() if value}
-    for judged in verdict.results:
+    for check, judged in _by_name(verdict).items():
         for name, value in judged.finding.figures.items():
-            found[f"{judged.finding.check}.{name}"] = f"{value:g}"
+            found[f"{check}.{name}"] = f"{value:g}"
     return found
 
 
-def _case(suite: ElementTree.Element, scenario: str, judged: CheckResult) -> ElementTree.Element:
+def _case(suite: ElementTree.Element, scenario: str, name: str, judged: CheckResult) -> ElementTree.Element:
     finding = judged.finding
-    case = ElementTree.SubElement(suite, "testcase", classname=_clean(scenario), name=_clean(finding.check), time="0")
+    case = ElementTree.SubElement(suite, "testcase", classname=_clean(scenario), name=_clean(name), time="0")
     text = "\n".join([finding.sentence, *map(str, finding.because), f"examined: {finding.looked_at}"])
     expected = "" if judged.expected == "ok" else f" (expected: {judged.expected})"
     if judged.as_expected:

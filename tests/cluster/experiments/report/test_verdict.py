@@ -140,6 +140,21 @@ def test_an_await_that_did_not_hold_fails_the_run() -> None:
     assert counts(found) == ("2", "1", "0")
 
 
+def test_checks_of_one_kind_have_distinct_names_and_keep_their_figures() -> None:
+    first = Finding("availability", "ok", "enough", 1, figures={"answered": 1.0})
+    second = Finding("availability", "violated", "too few", 1, figures={"answered": 0.5})
+    found = suite(verdict(first, OK, second, outcome="violated"))
+    failures = [(case.get("name"), case.find("failure") is not None) for case in found.iter("testcase")]
+    assert failures == [
+        ("availability", False),
+        ("linearizable", False),
+        ("availability (2)", True),
+        ("the run", False),
+    ]
+    properties = {each.get("name"): each.get("value") for each in found.iter("property")}
+    assert (properties["availability.answered"], properties["availability (2).answered"]) == ("1", "0.5")
+
+
 def test_a_verdict_without_checks_is_an_error() -> None:
     assert counts(suite(verdict(outcome="unknown", reason="nothing was checked"))) == ("1", "0", "1")
 
