@@ -3,7 +3,7 @@
 import pytest
 
 from cluster._entrances.cli.main import main
-from cluster._entrances.cli.tour_parts import steps
+from cluster._entrances.cli.tour_parts import shop, steps
 from tests.proc.harness import SMALL, Command, running
 
 pytestmark = pytest.mark.proc
@@ -16,6 +16,7 @@ def test_the_tour_leaves_its_folder_only_if_it_failed(fails, tmp_path, monkeypat
 
     for name in ("_deployment", "_cap", "_failover", "_daemonset"):
         monkeypatch.setattr(steps, name, part)
+    monkeypatch.setattr(shop, "try_shop", lambda report: None)
     monkeypatch.chdir(tmp_path)
     assert main(["tour"]) == fails
     assert (tmp_path / ".capstan/tour").exists() == fails

@@ -175,6 +175,7 @@ def test_the_tour_passes(installed: Installed) -> None:
     assert ledger["majority", "write"]["answered"] > 0
     assert data["cap"]["linearizable"] == "ok"
     assert [s["name"] for s in data["failover"]["steps"] if s["seconds"] is None] == []
+    assert ["web", "api", "db"] in data["survive"]["chains"]
     assert max(data["daemonset"]["most_per_node"].values()) == 1
     assert (data["down"]["left"], data["down"]["ports"], data["down"]["sockets"]) == ([], [], [])
 

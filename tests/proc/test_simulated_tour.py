@@ -10,7 +10,7 @@ import pytest
 from cluster._entrances.admin.handle import AsyncCluster
 from cluster._entrances.cli import tour
 from cluster._entrances.cli.main import main
-from cluster._entrances.cli.tour_parts import steps
+from cluster._entrances.cli.tour_parts import shop, steps
 from tests.proc.test_without_linux import SITE
 
 pytestmark = pytest.mark.proc
@@ -31,7 +31,8 @@ def test_on_macos_the_tour_is_simulated_and_names_a_next_step_that_exists(tmp_pa
     done = subprocess.run([sys.executable, "-c", AS_ON_MACOS, "tour"], cwd=tmp_path, capture_output=True, text=True)
     assert done.stderr == "A cluster of real processes needs Linux, so this tour runs in the simulator.\n"
     assert done.returncode == 0, done.stdout
-    assert "15 of 15 expectations held" in done.stdout
+    assert "16 of 16 expectations held" in done.stdout
+    assert "   web needs api needs db, which has no liveness probe" in done.stdout
     assert list(tmp_path.iterdir()) == []
     ending = done.stdout.partition("── Next ──")[2]
     assert "scenarios/shop/k8s" in ending
@@ -48,6 +49,7 @@ def test_a_machine_that_keeps_its_power_fails_the_simulated_tour(monkeypatch, ca
 
     monkeypatch.setattr(steps, "_cap", nothing)
     monkeypatch.setattr(steps, "_daemonset", nothing)
+    monkeypatch.setattr(shop, "try_shop", lambda report: None)
     monkeypatch.setattr(AsyncCluster, "poweroff", harmless)
     assert main(["tour", "--world", "sim", "-o", "json"]) == 1
     data = json.loads(capsys.readouterr().out)

@@ -1,4 +1,5 @@
 """`tour`: a cluster from start to stop, with a Deployment, a partition, a failover and a DaemonSet on the way.
+Then `survive` finds what takes a small shop down.
 
 Each part does something, measures it, and compares the result with what was expected. Exit status 0 only if every
 expectation held.
@@ -22,12 +23,11 @@ from cluster._entrances.admin import boot
 from cluster._entrances.admin.running_cluster import opened
 from cluster._entrances.admin.session import STATE, suggest
 from cluster._entrances.cli import output as out
-from cluster._entrances.cli.tour_parts import stages
+from cluster._entrances.cli.tour_parts import shop, stages
 from cluster._entrances.cli.tour_parts.report import TourReport
 from cluster._entrances.cli.tour_parts.stages import fetch
 from cluster._entrances.cli.tour_parts.steps import LABELS, take_steps
 from cluster._entrances.cli.tour_parts.watcher import Listener, ObjectWatcher
-from cluster._experiments.scenario.parse_context import MANIFESTS
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.topology import Placement
 from cluster._world.proc.launch import down
@@ -38,7 +38,6 @@ __all__ = ["LABELS", "NAME", "Listener", "Object", "ObjectWatcher", "TourReport"
 """Earlier releases defined all of these here."""
 
 NAME = "tour"
-_SHOP = MANIFESTS.parent / "shop/k8s"
 
 
 @click.command("tour")
@@ -65,12 +64,15 @@ def tour_command(output: str, as_json: bool, world: str | None, keep: bool) -> i
         world = "sim"
     tour = TourReport(quiet=as_json or output == "json", data={"world": world or "proc"})
     where = Path.cwd() / STATE / NAME
-    tour.write_line("This tour starts a cluster, deploys to it, cuts its store in two, and powers a worker off.\n")
+    tour.write_line("This tour starts a cluster, deploys to it, cuts its store in two, and powers a worker off.")
+    tour.write_line("Then it finds out what takes a small shop down.\n")
     if world == "sim":
         _in_simulator(tour)
     else:
         _remove(where)
         asyncio.run(_on_processes(tour, where, keep))
+    with _errors_as_failures(tour):
+        shop.try_shop(tour)
     _sum_up(tour)
     if world != "sim" and tour.failed and (where / "log").exists():
         tour.write_line(f"The cluster's logs stay in {where / 'log'} until the next tour.")
@@ -149,8 +151,8 @@ def _next_steps() -> str:
         [
             "\n── Next ──",
             *first,
-            "   Find out what takes a small shop down, and what mends it:\n",
-            f"       {name} survive {_shown(_SHOP)}\n",
+            "   Put the shop through all faults, and see what mends it:\n",
+            f"       {name} survive {_shown(shop.SHOP)}\n",
             "   Then choose one of three ways in:\n",
             "       Break a cluster:         docs/start/getting-started.md",
             "       Test your application:   docs/start/tutorial.md",
