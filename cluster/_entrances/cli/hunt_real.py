@@ -36,6 +36,7 @@ from cluster._experiments.campaign.seeds import parse as parse_seeds
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.run_directory import REPORT
+from cluster._experiments.hunt.fault_model import key_of
 from cluster._experiments.hunt.realizing import faults_of
 from cluster._experiments.report.printable import printable
 from cluster._experiments.scenario import application, reader
@@ -191,7 +192,7 @@ def _result_line(result: Result) -> str:
 
 def _opening(hunt: RealHunt) -> str:
     model = hunt.model
-    pods = f"{counted(model.size, 'pod')} of {', '.join(each.key for each in model.groups)}"
+    pods = f"{counted(model.size, 'pod')} of {', '.join(map(key_of, model.groups))}"
     limits = f"{model.down} may be down at once, {model.lost_disks or 'none'} may lose a disk"
     clocks = f"a clock may be wrong by {format_duration(model.clock_error)}"
     return f"hunting in {pods}: {limits}, and {clocks}; the results go to {hunt.folder.path}"

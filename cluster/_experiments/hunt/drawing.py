@@ -46,7 +46,7 @@ def is_of_real_application(scenario: Scenario) -> bool:
     from cluster._experiments.hunt import clusters, fault_model, pod_faults
 
     foreign = {*clusters.CATALOGUE.themes, *(clusters.CATALOGUE.faults.keys() - pod_faults.FAULTS.keys())}
-    pods = sum(each.size for each in fault_model.all_groups(Stage(scenario, "proc")))
+    pods = sum(each.replicas for each in fault_model.all_groups(Stage(scenario, "proc")))
     return 0 < pods <= fault_model.MOST_PODS and foreign.isdisjoint(
         [*fields.get("themes", ()), *fields.get("without", ())]
     )

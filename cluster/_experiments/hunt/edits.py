@@ -7,6 +7,7 @@ from random import Random
 from typing import Any
 
 from cluster._experiments.hunt.catalogue import Entry, Fault, Stage
+from cluster._experiments.scenario.user_workloads import Ref
 from cluster._kubernetes.api.meta import dict_or_empty, list_or_empty, name_of, namespace_of
 
 Object = Mapping[str, Any]
@@ -35,20 +36,28 @@ def namespace(obj: Object) -> str:
     return namespace_of(obj) or "default"
 
 
+def ref_of(obj: Object) -> Ref:
+    return Ref(obj["kind"], namespace(obj), name_of(obj))
+
+
+def is_rolled_out(ref: Ref) -> str:
+    return f"{ref.kind.lower()} {ref.namespace}/{ref.name} is rolled out"
+
+
 def rolled_out(workloads: Sequence[Object]) -> list[str]:
     """Returns the conditions that these workloads are rolled out."""
-    return [f"{obj['kind'].lower()} {namespace(obj)}/{name_of(obj)} is rolled out" for obj in workloads]
+    return [is_rolled_out(ref_of(obj)) for obj in workloads]
 
 
 def replicas_restored(stage: Stage) -> list[Entry]:
     """Returns the entries that undo all scaling, since the user's steady state may count the replicas."""
-    entries = [scaled(obj, replicas(obj)) for obj in _scalable(stage)]
+    entries = [scaled(ref_of(obj), replicas(obj)) for obj in _scalable(stage)]
     return [{"parallel": entries, "mayMiss": True}] if entries and stage.allows("scale") else []
 
 
-def _named(obj: Object) -> Entry:
-    where = {} if namespace(obj) == "default" else {"namespace": namespace(obj)}
-    return {"object": f"{obj['kind'].lower()}/{name_of(obj)}", **where}
+def _named(ref: Ref) -> Entry:
+    where = {} if ref.namespace == "default" else {"namespace": ref.namespace}
+    return {"object": f"{ref.kind.lower()}/{ref.name}", **where}
 
 
 def replicas(obj: Object) -> int:
@@ -67,11 +76,11 @@ def _scale(rng: Random, stage: Stage) -> list[Entry]:
     if not (scalable := _scalable(stage)):
         return []
     obj = rng.choice(scalable)
-    return [scaled(obj, rng.randint(0, replicas(obj) + 2))]
+    return [scaled(ref_of(obj), rng.randint(0, replicas(obj) + 2))]
 
 
-def scaled(obj: Object, count: int) -> Entry:
-    return {"scale": {**_named(obj), "replicas": count}}
+def scaled(ref: Ref, count: int) -> Entry:
+    return {"scale": {**_named(ref), "replicas": count}}
 
 
 def _new_image(rng: Random, stage: Stage) -> list[Entry]:
@@ -79,16 +88,16 @@ def _new_image(rng: Random, stage: Stage) -> list[Entry]:
     rolling = [obj for obj in found if field(obj, "spec.updateStrategy.type") != "OnDelete" and containers(obj)]
     if not (rolling := [obj for obj in rolling if not field(obj, "spec.paused")]):
         return []
-    obj = rng.choice(rolling)
+    ref = ref_of(rng.choice(rolling))
     if stage.has("builtIn"):
-        return [{"setImage": {**_named(obj), "image": f"nginx:1.{rng.randint(20, 29)}"}}]
-    return [restarted(rng, obj)]  # no other tag of the user's image is known to exist
+        return [{"setImage": {**_named(ref), "image": f"nginx:1.{rng.randint(20, 29)}"}}]
+    return [restarted(rng, ref)]  # no other tag of the user's image is known to exist
 
 
-def restarted(rng: Random, obj: Object) -> Entry:
+def restarted(rng: Random, ref: Ref) -> Entry:
     """Returns the entry that changes a workload's template as `rollout restart` does."""
     template = {"metadata": {"annotations": {"capstan.io/rollout": str(rng.randrange(10**6))}}}
-    return {"patch": {**_named(obj), "patch": {"spec": {"template": template}}}}
+    return {"patch": {**_named(ref), "patch": {"spec": {"template": template}}}}
 
 
 def pods_of_one(rng: Random, stage: Stage) -> list[str]:

@@ -175,7 +175,7 @@ def _are_replaceable(c: Choice) -> bool:
 def _rollout(c: Choice) -> list[Entry]:
     allowed = range(c.model.down + 1)
     groups = [each for each in c.model.groups if each.is_replaceable and each.down_in_rollout in allowed]
-    return [edits.restarted(c.rng, c.rng.choice(groups).obj)] if groups else []
+    return [edits.restarted(c.rng, c.rng.choice(groups).ref)] if groups else []
 
 
 def _drained(c: Choice) -> list[Entry]:
@@ -189,8 +189,8 @@ def _scaled(c: Choice) -> list[Entry]:
     if not groups or not c.stage.get("nemesis.scaling"):
         return []
     group = c.rng.choice(groups)
-    there = edits.scaled(group.obj, group.size + c.rng.choice((-1, 1)))
-    return [there, {**edits.scaled(group.obj, group.size), "after": c.seconds}]
+    there = edits.scaled(group.ref, group.replicas + c.rng.choice((-1, 1)))
+    return [there, {**edits.scaled(group.ref, group.replicas), "after": c.seconds}]
 
 
 OVERLAPPING: Mapping[str, Fault] = {

@@ -12,12 +12,12 @@ from typing import Any
 
 from cluster._experiments.hunt import edits
 from cluster._experiments.hunt.catalogue import Catalogue, Entry, Scope, Stage, Theme, walk
-from cluster._experiments.hunt.fault_model import all_groups, model_of
+from cluster._experiments.hunt.fault_model import all_groups, key_of, model_of, names_of, readiness_of
 from cluster._experiments.hunt.plan import Move
 from cluster._experiments.hunt.pod_faults import FAULTS, OVERLAPPING
 from cluster._experiments.scenario.own_client import usual_checks
 from cluster._experiments.scenario.sections import WORKLOAD
-from cluster._kubernetes.api.meta import name_of
+from cluster._kubernetes.api.meta import list_or_empty, name_of
 
 _RECOVERY_LIMIT = 45
 """Seconds for which a move waits for the steady state. That covers a kubelet's third back-off."""
@@ -44,7 +44,7 @@ THEMES: Mapping[str, Theme] = {
 
 def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
     model = model_of(stage)
-    with_disks = [name for each in model.groups if each.has_disk for name in each.names]
+    with_disks = [name for each in model.groups if each.has_disk for name in names_of(each)]
     return {
         **({"application": model.selector} if len(model.groups) > 1 else {}),
         "worlds": ["proc"],
@@ -104,21 +104,22 @@ def _steady_state(stage: Stage) -> list[str]:
     always = [f"pods {model.selector} ready >= {model.size}"]
     always += [f"pods {model.selector} {model.query} >= 1"] * bool(model.query)
     if own := stage.get("steadyState.conditions"):
-        return list(dict.fromkeys([*(each.readiness for each in model.groups), *own, *always]))
+        return list(dict.fromkeys([*map(readiness_of, model.groups), *own, *always]))
     jobs = [f"job {edits.namespace(each)}/{name_of(each)} is complete" for each in edits.objects(stage, "Job")]
-    return [*(each.readiness for each in all_groups(stage)), *jobs, *always]
+    return [*map(readiness_of, all_groups(stage)), *jobs, *always]
 
 
 def _scope(stage: Stage) -> Scope:
     model, notes = model_of(stage), []
     for group in model.groups:
-        containers = edits.field(group.pod, "spec.containers") or ()
+        containers = list_or_empty(group.pod.get("containers"))
         is_probed = stage.has("steadyState") or any(edits.field(each, "readinessProbe") for each in containers)
         if not is_probed and model.down < model.size:
-            notes.append(f"{group.key} has no readiness probe, so a fault may come before a pod has recovered")
+            notes.append(f"{key_of(group)} has no readiness probe, so a fault may come before a pod has recovered")
         if not group.is_replaceable:
-            why = "nothing would make it again" if group.kind == "Pod" else "its data is on no claim"
-            notes.append(f"no pod is deleted and no node is drained, and {group.key} is not rolled out, because {why}")
+            why = "nothing would make it again" if group.ref.kind == "Pod" else "its data is on no claim"
+            key = key_of(group)
+            notes.append(f"no pod is deleted and no node is drained, and {key} is not rolled out, because {why}")
     if stage.adds_checks() and not stage.get("checks") and _checks(stage, ()) == ["steady-state"]:
         notes.append("only the recovery of the pods is checked; give a workload a `client`, or name `checks`")
     return Scope(notes)

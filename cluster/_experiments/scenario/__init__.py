@@ -5,5 +5,6 @@
 `reader` our own, `chaosmesh` and `chaostoolkit` those of others. `semantics` and `target_semantics` find what cannot
 work before a run, and `target_kinds` says which targets each action takes; `writer` writes a scenario again, and
 `components` does so with another engine or other programs;
-`generated` makes the JSON schema and the reference tables. `cluster._experiments.execution` runs scenarios.
+`generated` makes the JSON schema and the reference tables. `user_workloads` is the model of the workloads among a
+user's objects. `cluster._experiments.execution` runs scenarios.
 """

@@ -5,12 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from cluster._base.errors import UsageError
-from cluster._containers.simulated.manifest import claimed_ports
+from cluster._experiments.scenario.user_workloads import Ref as Ref
+from cluster._experiments.scenario.user_workloads import Workload as Workload
+from cluster._experiments.scenario.user_workloads import lasting_containers as lasting_containers
+from cluster._experiments.scenario.user_workloads import notices_hangs as notices_hangs
 from cluster._experiments.survival.refusals import refuse_all
-from cluster._kubernetes.api import patch, views
+from cluster._kubernetes.api import patch
 from cluster._kubernetes.api.batch.strategy import prepare_job
 from cluster._kubernetes.api.defaults import default
 from cluster._kubernetes.api.field_errors import UNKNOWN_FIELD, FieldError
@@ -35,18 +38,6 @@ ADDRESS = "Address"
 """The kind of a Ref whose name is the HOST:PORT of a dependency outside of the cluster."""
 
 
-class Ref(NamedTuple):
-    """Names one object."""
-
-    kind: str
-    namespace: str
-    name: str
-
-    @classmethod
-    def of(cls, obj: Mapping[str, Any]) -> Ref:
-        return cls(obj["kind"], namespace_of(obj), name_of(obj))
-
-
 @dataclass(frozen=True, slots=True)
 class Manifest:
     """One object as the user wrote it, with its namespace. `place_of` finds a field such as "spec.replicas" in the
@@ -59,76 +50,6 @@ class Manifest:
     stands_for: str = ""
     names_namespace: bool = True
     source: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class Workload:
-    """An object that keeps pods running. `spec` and `pod` have their defaults. `pods` selects its pods and no
-    others, as a target does. With an `autoscaler`, `replicas` is the least that it allows."""
-
-    ref: Ref
-    spec: Object
-    pod: Object
-    labels: Mapping[str, str]
-    replicas: int
-    pods: str = ""
-    autoscaler: Ref | None = None
-
-    @property
-    def pod_path(self) -> str:
-        return "spec" if self.ref.kind == "Pod" else "spec.template.spec"
-
-    @property
-    def selector(self) -> Object:
-        """Returns its selector in the form of a Deployment's."""
-        if self.ref.kind == "Pod":
-            return {"matchLabels": dict(self.labels)}
-        if self.ref.kind == "ReplicationController":
-            return {"matchLabels": self.spec["selector"]}
-        return dict(self.spec["selector"])
-
-    @property
-    def containers(self) -> Sequence[Object]:
-        containers: Sequence[Object] = self.pod["containers"]
-        return containers
-
-    @property
-    def lasting_containers(self) -> list[Object]:
-        return lasting_containers(self.pod)
-
-    @property
-    def claim_names(self) -> list[str]:
-        """The claims that all its pods share."""
-        own = {name_of(template) for template in self.spec.get("volumeClaimTemplates") or ()}
-        volumes = (volume for volume in self.pod.get("volumes") or () if volume["name"] not in own)
-        claims = (volume.get("persistentVolumeClaim") for volume in volumes)
-        return [claim["claimName"] for claim in claims if claim]
-
-    @property
-    def has_claims(self) -> bool:
-        return bool(self.claim_names or self.spec.get("volumeClaimTemplates"))
-
-    def probes(self, kind: str) -> list[Object]:
-        """Returns the probes of one kind, such as "readinessProbe", of all its containers."""
-        return [container[kind] for container in self.lasting_containers if kind in container]
-
-    def asking_probes(self, kind: str) -> list[Object]:
-        """Returns those of its probes of one kind that notice a program that hangs."""
-        return [probe for probe in self.probes(kind) if notices_hangs(probe)]
-
-    def path_of(self, container: Object) -> str:
-        """Returns the field that holds one of its containers."""
-        if container in self.containers:
-            return f"{self.pod_path}.containers[{self.containers.index(container)}]"
-        return f"{self.pod_path}.initContainers[{self.pod['initContainers'].index(container)}]"
-
-    def container_at(self, port: int | str) -> Object | None:
-        """Returns the container that declares or probes a port, which is a number or a name."""
-        for container in self.lasting_containers:
-            names = [declared.get("name") for declared in container.get("ports") or ()]
-            if port in names or port in claimed_ports(container):
-                return container
-        return None
 
 
 @dataclass(frozen=True, slots=True)
@@ -311,11 +232,6 @@ def template_of(obj: Object) -> Object:
     return template
 
 
-def lasting_containers(pod: Object) -> list[Object]:
-    """Returns the containers of a pod's spec that run for as long as the pod does, which includes its sidecars."""
-    return [*pod["containers"], *filter(views.is_sidecar, pod.get("initContainers") or ())]
-
-
 def selects(selector: Object | None, workload: Workload) -> bool:
     return from_label_selector(selector).matches(workload.labels)
 
@@ -357,11 +273,6 @@ def patience(probe: Object) -> float:
     if probe["timeoutSeconds"] >= each_try:  # the kubelet then waits a whole period after each timeout
         each_try += probe["timeoutSeconds"]
     return float((probe["failureThreshold"] + 1) * each_try)
-
-
-def notices_hangs(probe: Object | None) -> bool:
-    """Returns whether a probe asks for an answer. The kernel accepts a mere connection for a program that hangs."""
-    return probe is not None and "tcpSocket" not in probe
 
 
 def pre_stop_hook(container: Object) -> Object:

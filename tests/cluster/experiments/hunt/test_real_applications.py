@@ -9,8 +9,9 @@ import pytest
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers.registry import CHECKS, evaluate
 from cluster._experiments.execution.runner import simulate
-from cluster._experiments.hunt.catalogue import action_of
+from cluster._experiments.hunt.catalogue import Stage, action_of
 from cluster._experiments.hunt.drawing import catalogue_of, possible_faults
+from cluster._experiments.hunt.fault_model import all_groups
 from cluster._experiments.hunt.plan import LEADER, Move
 from cluster._experiments.hunt.pod_faults import FAULTS
 from cluster._experiments.hunt.real_applications import THEMES
@@ -125,6 +126,43 @@ def test_no_operation_takes_data_or_more_pods_than_it_may():
     assert "its data is on no claim" in scope_of(forgetful).notes[0]
     at_once = workload(kind="Deployment", strategy={"type": "Recreate"})
     assert possible(hunt(at_once, down="all")) - possible(hunt(at_once)) == {"rollout"}
+
+
+@pytest.mark.parametrize(
+    ("kind", "replicas", "rolling", "down"),
+    [
+        ("Deployment", 3, {}, 0),
+        ("Deployment", 5, {}, 1),
+        ("Deployment", 5, {"maxUnavailable": "50%"}, 2),
+        ("Deployment", 8, {"maxUnavailable": 0}, 0),
+        ("Deployment", 3, {"maxSurge": 0}, 1),
+        ("Deployment", 3, {"maxUnavailable": 9}, 3),
+        ("Deployment", 3, {"maxUnavailable": "many"}, None),
+        ("StatefulSet", 5, {}, 1),
+        ("StatefulSet", 5, {"maxUnavailable": "10%"}, 1),
+        ("StatefulSet", 5, {"maxUnavailable": "50%"}, 2),
+    ],
+)
+def test_a_rollout_takes_as_many_pods_down_as_its_controller_does(kind, replicas, rolling, down):
+    name = "strategy" if kind == "Deployment" else "updateStrategy"
+    scenario = hunt(workload(kind=kind, replicas=replicas, **{name: {"rollingUpdate": rolling}}))
+    assert [each.down_in_rollout for each in all_groups(Stage(scenario, "proc"))] == [down]
+
+
+def test_a_deployment_that_loses_only_a_minority_in_a_rollout_is_rolled_out():
+    half = workload(kind="Deployment", strategy={"rollingUpdate": {"maxUnavailable": "50%"}})
+    assert "rollout" in possible(hunt(half))
+
+
+@pytest.mark.parametrize("wrong", [7, "text", [7, {"metadata": 7, "name": [], "persistentVolumeClaim": 7}], {"a": 7}])
+def test_objects_that_the_apiserver_will_refuse_give_a_plan(wrong):
+    fields = dict.fromkeys(("volumeClaimTemplates", "ordinals"), wrong)
+    inside = workload(**fields, updateStrategy={"rollingUpdate": {"maxUnavailable": wrong}})
+    inside["spec"]["template"]["spec"] = {"containers": wrong, "volumes": wrong}
+    outside = workload("web", kind="Deployment", template=wrong, strategy=wrong)
+    scenario = hunt(inside, outside, {**workload("other"), "spec": wrong}, down="minority")
+    assert "killed" in possible(scenario)
+    assert scope_of(scenario).notes
 
 
 def test_pods_of_clients_and_bystanders_are_spared():
