@@ -52,6 +52,7 @@ nav:
           - reference/survive.md
           - reference/survive-inputs.md
           - reference/survive-causes.md
+          - reference/survive-gate.md
           - reference/python.md
           - reference/ui.md
       - Scenarios:

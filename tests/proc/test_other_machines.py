@@ -20,6 +20,9 @@ pytestmark = pytest.mark.proc
 ROOT = Path(__file__).resolve().parents[2]
 GUIDE = (ROOT / "docs/guides/ci.md").read_text()
 (WORKFLOW,) = re.findall(r"```yaml\n(.*?)```", GUIDE, re.DOTALL)
+STEPS = yaml.safe_load(WORKFLOW)["jobs"]["survive"]["steps"]
+TWO_PODS = (ROOT / "scenarios/manifests/deployment-nginx.yaml").read_text().replace("nginx:", "own:")
+ONE_POD = TWO_PODS.replace("replicas: 2", "replicas: 1")
 CAPSTAN = shlex.join([sys.executable, str(ROOT / "launch.py")])
 RECORD = 'echo "${0##*/} $*" >> calls'
 
@@ -39,37 +42,53 @@ def shell(line, folder, environment):
 
 
 @pytest.mark.skipif(not shutil.which("actionlint"), reason="actionlint is not on PATH")
-@pytest.mark.parametrize(("text", "status"), [(WORKFLOW, 0), (WORKFLOW.replace("vars.", "war."), 1)], ids=["", "wrong"])
+@pytest.mark.parametrize(("text", "status"), [(WORKFLOW, 0), (WORKFLOW.replace(".temp", ".tmp"), 1)], ids=["", "wrong"])
 def test_actionlint_accepts_the_workflow(text, status, tmp_path):
     done = subprocess.run(["actionlint", "-"], input=text, cwd=tmp_path, capture_output=True, text=True)
     assert done.returncode == status, done.stdout + done.stderr
 
 
-def run_workflow(manifest, tmp_path):
-    """Runs the workflow's commands for one manifest. Returns its steps, their results and their environment."""
-    (tmp_path / "k8s").mkdir()
-    (tmp_path / "k8s/web.yaml").write_text(manifest)
+def commit(manifest, folder):
+    """Commits the repository with this manifest, or with none if it is empty."""
+    if manifest:
+        (folder / "k8s").mkdir(exist_ok=True)
+        (folder / "k8s/web.yaml").write_text(manifest)
+    line = "git init -q; git add -A; git -c user.name=a -c user.email=a@example.test commit -qm a --allow-empty"
+    assert shell(line, folder, os.environ).returncode == 0
+
+
+def run_workflow(manifest, tmp_path, base=""):
+    """Runs the workflow's commands for a change from the manifest `base`. Returns the results of its steps."""
+    commit(base, tmp_path)
+    commit(manifest, tmp_path)
     one_fault = f'exec {CAPSTAN} "$@" --faults power --jobs 1'
     environment = stand_ins(tmp_path, sudo=RECORD, pipx=RECORD, capstan=one_fault) | {
-        "CAPSTAN_SOURCE": "./a folder",
         "RUNNER_TEMP": str(tmp_path / "runner temp"),
         "GITHUB_STEP_SUMMARY": str(tmp_path / "page.md"),
     }
     (tmp_path / "runner temp").mkdir()
-    steps = [step for step in yaml.safe_load(WORKFLOW)["jobs"]["survive"]["steps"] if "run" in step]
-    return steps, [shell(step["run"], tmp_path, environment) for step in steps], environment
+    return [shell(step["run"], tmp_path, environment) for step in STEPS if "run" in step]
 
 
-def test_the_workflow_fails_for_an_outage_and_still_shows_the_summary(tmp_path):
-    manifest = (ROOT / "scenarios/manifests/deployment-nginx.yaml").read_text()
-    manifest = manifest.replace("replicas: 2", "replicas: 1").replace("nginx:", "own:")
-    steps, done, environment = run_workflow(manifest, tmp_path)
-    assert [each.returncode for each in done] == [0, 1, 0], [each.stderr for each in done]
-    assert steps[-1]["if"] == "${{ !cancelled() }}"
-    assert (tmp_path / "calls").read_text().splitlines() == ["pipx install ./a folder"]
-    assert "Deployment nginx has one replica" in (tmp_path / "page.md").read_text()
-    unset = shell(steps[0]["run"], tmp_path, environment | {"CAPSTAN_SOURCE": ""})
-    assert (unset.returncode != 0, "CAPSTAN_SOURCE: set this variable" in unset.stderr) == (True, True)
+@pytest.mark.parametrize(
+    ("base", "status", "verdict"),
+    [(TWO_PODS, 1, "FAILS"), (ONE_POD, 0, "PASSES"), ("", 1, "DOWN")],
+    ids=["new", "known", "no answer for the base"],
+)
+def test_the_workflow_fails_unless_the_base_had_the_outage_and_always_shows_it(base, status, verdict, tmp_path):
+    done = run_workflow(ONE_POD, tmp_path, base)
+    assert [each.returncode for each in done] == [0, 0, status, 0], [each.stderr for each in done]
+    assert (tmp_path / "calls").read_text().splitlines() == ["pipx install git+URL@COMMIT"]
+    summary = (tmp_path / "page.md").read_text()
+    assert summary.startswith(f"## Capstan: {verdict}")
+    assert "Deployment nginx has one replica" in summary
+    assert [step["if"] for step in STEPS[-2:]] == ["${{ !cancelled() }}"] * 2
+    sarif = Path(STEPS[-1]["with"]["sarif_file"].replace("${{ runner.temp }}", str(tmp_path / "runner temp")))
+    assert '"uri": "k8s/web.yaml"' in sarif.read_text()
+
+
+def test_the_workflow_needs_nothing_that_a_fork_lacks():
+    assert not re.search(r"\b(vars|secrets)\.", WORKFLOW)
 
 
 def test_the_workflow_runs_no_command_of_a_manifest_whose_images_are_built_in(tmp_path):
@@ -78,7 +97,7 @@ def test_the_workflow_runs_no_command_of_a_manifest_whose_images_are_built_in(tm
         call = f"curl -sm1 http://host.capstan.internal:{server.getsockname()[1]}/; true"
         first = {"name": "prepare", "image": "busybox", "command": ["sh", "-c", call]}
         deployment["spec"]["template"]["spec"]["initContainers"] = [first]
-        _, done, _ = run_workflow(yaml.safe_dump_all([deployment, *others]), tmp_path)
+        done = run_workflow(yaml.safe_dump_all([deployment, *others]), tmp_path)
         server.setblocking(False)
         with pytest.raises(BlockingIOError):  # nothing has connected
             server.accept()[0].close()

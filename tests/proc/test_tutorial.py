@@ -8,7 +8,6 @@ import re
 import shutil
 import subprocess
 from contextlib import ExitStack
-from pathlib import Path
 
 import pytest
 
@@ -109,8 +108,7 @@ def test_the_shop_fails_for_the_reason_on_the_page_and_holds_after_the_mend(tmp_
 
 
 @pytest.mark.proc
-def test_survive_finds_the_flaws_of_its_guide_and_kustomize_takes_the_patch(tmp_path, monkeypatch):
-    monkeypatch.setenv("PATH", f"{Path(found()).parent}{os.pathsep}{os.environ['PATH']}")
+def test_survive_finds_the_flaws_of_its_guide_and_git_takes_the_diff(tmp_path, monkeypatch):
     monkeypatch.setenv("COLUMNS", "120")
     reader = Reader(tmp_path)
     for block in blocks("guides/survive.md"):
