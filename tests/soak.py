@@ -79,6 +79,10 @@ cluster/experiments/survival/test_flaws.py the_kept_scenario blocking-budget
 proc/test_survive.py all_faults_on_real
 proc/test_survive.py a_flaw_of_a_program liveness address
 
+# Diffs that need many renderings or a study. Those of plain files, of an overlay and of a chart's values stay.
+cluster/entrances/test_survive_diff.py a_study_proves
+cluster/entrances/test_survive_diff.py a_patch_that_the_overlay_overrides
+
 # Further studies of `survive`. A lost node, a lost zone, a hang, a blocked drain and a stalled rollout stay.
 cluster/experiments/survival/test_flaws.py a_fault_shows_its_flaws power zone drain
 cluster/experiments/survival/test_outages.py a_rollout_that_does_not_end

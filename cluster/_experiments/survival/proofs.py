@@ -100,6 +100,11 @@ class Prover:
             proof = self._proof(lead, mended, outcomes)
             if not proof.helped:
                 failures[lead.cause] = f"in this form it did not help{f': {proof.problem}' if proof.problem else ''}"
+        return failures | self._blame_stalls(leads, outcomes)
+
+    def _blame_stalls(self, leads: Sequence[Lead], outcomes: Sequence[Outcome]) -> dict[Cause, str]:
+        """A new stall counts against the patches of the workloads near it, or else against all."""
+        failures: dict[Cause, str] = {}
         for victim, _, what in (stall for outcome in outcomes for stall in self._new_stalls(outcome)):
             near = [lead for lead in leads if victim in self._room_of(lead)]
             failures |= {lead.cause: f"with it {what}" for lead in near or leads}
@@ -108,7 +113,8 @@ class Prover:
     def _is_concerned(self, lead: Lead, mended: Setup, changed: Collection[Ref]) -> bool:
         """In the simulator nothing but its own objects can change what a patch does."""
         workload = mended.application.workloads[lead.cause.workload]
-        own = {workload.ref, workload.autoscaler, *(service.ref for service in mended.asked_services(workload.ref))}
+        own = {workload.ref, workload.autoscaler, lead.cause.other}
+        own.update(service.ref for service in mended.asked_services(workload.ref))
         own.update(map(Ref.of, mended.application.budgets(workload)))
         own.update(
             Ref.of(patch) for each in self._patched() if each.cause.workload in own for patch in each.mend.patches

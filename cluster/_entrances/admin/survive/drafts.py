@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import difflib
-import json
 import os
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -36,8 +35,10 @@ class Files:
     def rewrite(self, file: Path, change: Callable[[Any], Any]) -> None:
         try:
             self.write(file, yaml_edits.rewritten(self.text(file), change))
+        except yaml_edits.Shared:
+            raise Unfit(f"an anchor in {file.name} would carry it to another place") from None
         except (ValueError, UsageError, yaml.YAMLError):
-            raise Unfit(f"{file} could not be changed in place") from None
+            raise Unfit(f"{file.name} could not be changed in place") from None
 
     def new_file(self, folder: Path, stem: str, suffix: str) -> Path:
         """Returns a path that neither the user nor this draft has."""
@@ -45,12 +46,15 @@ class Files:
         free = (folder / name for name in names if not os.path.lexists(folder / name))
         return next(file for file in free if real_path(file) not in self.changed)
 
-    def copy_into(self, mirror: Path, files: set[Path]) -> None:
+    def touches(self, files: Iterable[Path]) -> bool:
+        return any(real_path(file) in self.changed for file in files)
+
+    def copy_into(self, mirror: Path, files: Iterable[Path]) -> None:
         """Writes these files and the changed ones below `mirror`, each under its whole path."""
-        for file in files | self.changed.keys():
+        for file in {*files, *self.changed}:
             copy = mirrored(mirror, file)
             copy.parent.mkdir(parents=True, exist_ok=True)
-            copy.write_bytes(self.changed[file].encode() if file in self.changed else file.read_bytes())
+            copy.write_bytes(self.text(file).encode() if self.touches([file]) else file.read_bytes())
 
     def diff(self) -> tuple[str, Path]:
         """Returns a unified diff, and the folder in which to apply it: the current one, if all files are below it."""
@@ -87,5 +91,6 @@ def _original(file: Path) -> str:
 
 def _quoted(name: str) -> str:
     if not name.isprintable() or set(name) & set('"\\'):
-        return json.dumps(name, ensure_ascii=False)
+        escaped = re.sub(rb'[^ -~]|["\\]', lambda byte: b"\\%03o" % byte[0][0], os.fsencode(name))
+        return f'"{escaped.decode()}"'
     return f"{name}\t" if " " in name else name

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 
 from cluster._base.errors import StatusError, UsageError
@@ -18,6 +20,15 @@ from cluster._experiments.survival.mending import Draft, Value, Wish, differing
 from cluster._kubernetes.api.meta import Object, name_of
 
 _MISRENDERED = "your files did not give the patched object when they were read again with it"
+_Form = Chart | Overlay | PlainFile
+
+
+class _Failed(Exception):
+    """At least one of the `suspects` does not fit."""
+
+    def __init__(self, suspects: Sequence[Wish], reason: str) -> None:
+        super().__init__(reason)
+        self.suspects = suspects
 
 
 class Editor:
@@ -37,20 +48,52 @@ class Editor:
     def draft(self, wishes: Sequence[Wish]) -> Draft:
         left_out: dict[str, str] = {}
         while wishes := [wish for wish in wishes if wish.id not in left_out]:
-            files, values, unfit = Files(), dict[str, Value](), dict[str, str]()
-            rendered = dict(self._by_source)
-            for source, own in self._wishes_by_source(wishes).items():
-                try:
-                    rendered[source] = self._mend(source, own, files, values, unfit)
-                except (Unfit, UsageError, StatusError, OSError) as error:
-                    reason = str(error) if isinstance(error, Unfit) else f"{source} does not render with it"
-                    unfit |= {wish.id: reason for wish in own if wish.id not in unfit}
-            application = None if unfit else self._read(rendered, wishes, unfit)
-            left_out |= unfit
-            if application is not None and not unfit:
-                diff, root = files.diff()
-                return Draft(diff, str(root), application, left_out, values)
+            try:
+                attempt = self._attempt(wishes)
+            except _Failed as failure:
+                left_out |= self._culprits(failure)
+                continue
+            if isinstance(attempt, Draft):
+                return replace(attempt, left_out=left_out)
+            left_out |= attempt
         return Draft("", "", self._application, left_out)
+
+    def _culprits(self, failure: _Failed) -> dict[str, str]:
+        """Returns at least one wish with its reason. Halves are tried, so that one wish does not cost all of a file."""
+        middle = len(failure.suspects) // 2
+        halves = failure.suspects[:middle], failure.suspects[middle:]
+        found: dict[str, str] = {}
+        for half in halves if middle else ():
+            try:
+                self._attempt(half)
+            except _Failed as inner:
+                found |= self._culprits(inner)
+        return found or {failure.suspects[-1].id: str(failure)}
+
+    def _attempt(self, wishes: Sequence[Wish]) -> Draft | dict[str, str]:
+        """Returns the draft with all wishes, or else those that no value of a chart reaches. Raises _Failed."""
+        files, values, unreached = Files(), dict[str, Value](), dict[str, str]()
+        by_source, forms = self._wishes_by_source(wishes), dict[str, _Form]()
+        for source, own in by_source.items():
+            with _blaming(own, source):
+                form = forms[source] = self._form_of(source)
+                own = [wish._replace(patches=tuple(self._patches_in(source, wish))) for wish in own]
+                if isinstance(form, Chart):
+                    unreached |= _unreached(form, own)
+                    values |= form.mend(files)
+                else:
+                    form.mend(files, *self._sorted_out(own))
+        if unreached:
+            return unreached
+        rendered = dict(self._by_source)
+        for source in self._by_source:  # one without a wish may share a base or a file of values with another
+            with _blaming(by_source.get(source, wishes), source):
+                form = forms.get(source) or self._form_of(source)
+                if form.is_touched(files):
+                    rendered[source] = form.read(files)
+        application = self._read(rendered, wishes)
+        diff, root = files.diff()
+        return Draft(diff, str(root), application, {}, values)
 
     def _wishes_by_source(self, wishes: Sequence[Wish]) -> dict[str, list[Wish]]:
         found: dict[str, list[Wish]] = {}
@@ -61,27 +104,13 @@ class Editor:
 
     def _homes_of(self, change: Object, wish: Wish) -> list[str]:
         """A new object goes to the workload that it is for."""
-        return self._homes.get(Ref.of(change)) or self._homes[wish.workload][:1]
+        return self._homes.get(Ref.of(change)) or [self._application.manifests[wish.workload].source]
 
-    def _mend(
-        self, source: str, wishes: Sequence[Wish], files: Files, values: dict[str, Value], unfit: dict[str, str]
-    ) -> list[Manifest]:
-        own = [wish._replace(patches=tuple(self._patches_in(source, wish))) for wish in wishes]
-        if helm := self._sources.charts.get(source):
-            chart = Chart(Path(source), helm, self._by_source[source], self._renderings)
-            for wish in own:
-                try:
-                    chart.take(wish, own)
-                except Unfit as error:
-                    unfit[wish.id] = str(error)
-            if unfit:
-                return []
-            manifests, found = chart.mend(files)
-            values |= found
-            return manifests
+    def _sorted_out(self, wishes: Sequence[Wish]) -> tuple[dict[Ref, list[Object]], list[Object]]:
+        """Returns the patches of each object, and the new objects."""
         patches: dict[Ref, list[Object]] = {}
         added = []
-        for wish in own:
+        for wish in wishes:
             for change in wish.patches:
                 if Ref.of(change) in self._homes:
                     patches.setdefault(Ref.of(change), []).append(change)
@@ -89,33 +118,56 @@ class Editor:
                     added.append(change)
                 else:  # the user chooses the namespace when they install
                     added.append({**change, "metadata": {"name": name_of(change)}})
-        return self._form_of(source).mend(files, patches, added)
+        return patches, added
 
     def _patches_in(self, source: str, wish: Wish) -> Iterator[Object]:
         return (change for change in wish.patches if source in self._homes_of(change, wish))
 
-    def _form_of(self, source: str) -> Overlay | PlainFile:
-        if not kustomizations.file_in(Path(source)):
-            return PlainFile(Path(source), self._sources.namespace)
-        named = {Ref.of(manifest.object) for manifest in self._by_source[source] if manifest.names_namespace}
-        return Overlay(Path(source), self._sources.namespace, named)
+    def _form_of(self, source: str) -> _Form:
+        if helm := self._sources.charts.get(source):
+            return Chart(Path(source), helm, self._by_source[source], self._renderings)
+        if kustomizations.file_in(Path(source)):
+            return Overlay(Path(source), self._sources.namespace, self._by_source[source])
+        return PlainFile(Path(source), self._sources.namespace)
 
-    def _read(
-        self, rendered: dict[str, list[Manifest]], wishes: Sequence[Wish], unfit: dict[str, str]
-    ) -> Application | None:
-        """Returns the application of the draft, and adds the wishes to `unfit` whose objects are not as they should be.
+    def _read(self, rendered: dict[str, list[Manifest]], wishes: Sequence[Wish]) -> Application:
+        """Returns the application of the draft. Raises _Failed if its objects are not as they should be.
 
         A chart may make more of a value than was asked, and that is for the runs to judge."""
         try:
             application = take_in(as_installed([each for own in rendered.values() for each in own])[0])[0]
-        except UsageError:
-            unfit |= {wish.id: _MISRENDERED for wish in wishes}
-            return None
-        by_source = self._wishes_by_source(wishes)
-        exact = [wish for source, own in by_source.items() if source not in self._sources.charts for wish in own]
-        wrong = differing(application, self._application.patched(each for wish in wishes for each in wish.patches))
-        blamed = [wish for wish in exact if any(Ref.of(change) in wrong for change in wish.patches)]
-        for source in {home for ref in wrong for home in self._homes.get(ref, ())} - self._sources.charts.keys():
-            blamed = blamed or by_source.get(source, [])  # an anchor has carried a change to another object
-        unfit |= {wish.id: _MISRENDERED for wish in blamed}
+            meant = self._application.patched(each for wish in wishes for each in wish.patches)
+        except (UsageError, StatusError):
+            raise _Failed(wishes, _MISRENDERED) from None
+        of_charts = {Ref.of(each.object) for source in self._sources.charts for each in rendered.get(source, ())}
+        for source, own in self._wishes_by_source(wishes).items():
+            if source in self._sources.charts:  # its budgets have names of the chart's choosing
+                of_charts.update(Ref.of(change) for wish in own for change in self._patches_in(source, wish))
+        if wrong := differing(application, meant) - of_charts:
+            suspects = [wish for wish in wishes if any(Ref.of(change) in wrong for change in wish.patches)]
+            if suspects:
+                raise _Failed(suspects, _MISRENDERED)
+            raise _Failed(wishes, f"it would also change {meant.title_of(min(wrong))}")
         return application
+
+
+def _unreached(chart: Chart, wishes: Sequence[Wish]) -> dict[str, str]:
+    reasons = {}
+    for wish in wishes:
+        try:
+            chart.take(wish, wishes)
+        except Unfit as error:
+            reasons[wish.id] = str(error)
+    return reasons
+
+
+@contextmanager
+def _blaming(wishes: Sequence[Wish], source: str) -> Iterator[None]:
+    try:
+        yield
+    except Unfit as error:
+        raise _Failed(wishes, str(error)) from None
+    except (UsageError, StatusError):
+        raise _Failed(wishes, f"{source} does not render with it") from None
+    except OSError as error:
+        raise _Failed(wishes, f"{source} could not be copied ({error.strerror or 'a file is unreadable'})") from None

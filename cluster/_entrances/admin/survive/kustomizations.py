@@ -33,6 +33,8 @@ class Kustomization:
     is_component: bool
     folders: set[Path] = field(default_factory=set)
     files: set[Path] = field(default_factory=set)
+    links: dict[Path, Path] = field(default_factory=dict)
+    """The real path of each entry that leads through a link."""
     obstacles: list[Unusable] = field(default_factory=list)
     """What keeps it from being rendered from the files on this machine."""
 
@@ -43,7 +45,7 @@ class Kustomization:
                 raise obstacle
         text = rendering.render(self.path, "kubectl", "kustomize", os.path.abspath(self.path))
         documents = read_rendered(text, f"{self.path} as rendered")
-        origins, found = Origins(self.path, self.files), []
+        origins, found = Origins(self.path, self.files, file_in(self.path)), []
         for manifest in (manifest_of(document, namespace) for document in documents):
             found.append(replace(manifest, place_of=partial(origins.place_of, manifest.object), source=str(self.path)))
         return Reading(found, list(invalid(found)))
@@ -82,6 +84,8 @@ class Kustomizations:
                 found.obstacles.append(_obstacle(Reason.REMOTE, found.path))
             return
         path = Path(os.path.realpath(folder / entry.replace("\0", "")))
+        if (named := Path(os.path.normpath(folder / entry))) != path and os.path.exists(named):
+            found.links[named] = path
         if _REMOTE.match(entry):
             found.obstacles.append(_obstacle(Reason.REMOTE, found.path))
         elif os.path.isdir(path):

@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import json
+import os
+import re
 import shutil
 import tempfile
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from cluster._base.documents import reader
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.objects.manifests import Document
-from cluster._entrances.admin.survive import chart_values
+from cluster._entrances.admin.survive import chart_values, yaml_edits
 from cluster._entrances.admin.survive.chart_values import VALUES, Key
 from cluster._entrances.admin.survive.charts import DEFAULT_RELEASE, Helm
 from cluster._entrances.admin.survive.drafts import Files, Unfit
@@ -29,6 +31,7 @@ _MOST_TRIES = 8
 _SPREAD = "topologySpreadConstraints"
 _FOR_A_BUDGET = ("pdb", "disruptionbudget")
 _SWITCHES = ("enabled", "create")
+_ELSE = "the chart did not give the patched object when it was rendered with your file of values"
 
 
 class _Field(NamedTuple):
@@ -52,99 +55,187 @@ class Chart:
         self._values: Object = {}
         self._keys: dict[str, Key] = {}
         """The first key that each wish has needed."""
+        self._steps: list[tuple[Key, Objects]] = [((), self._objects)]
+        """Each key that was set, with the objects that this gave."""
+        self._further: list[Path] = []
+        """The new file of values for a packaged chart."""
 
     @cached_property
     def _known(self) -> dict[Key, Any]:
+        self._refuse_pipes()
         known = chart_values.known_values(self._chart)
         for file in self._given_files:
-            known |= dict(chart_values.keys_in(reader.load(reader.read_text(file), str(file))))
+            for node in reader.parse(reader.read_text(file), str(file)).documents:
+                known |= dict(chart_values.keys_in(reader.value_of(node, str(file))))
         return known
 
     @property
     def _given_files(self) -> list[Path]:
         return [Path(name) for name in ",".join(self._helm.values).split(",") if name]
 
+    def _refuse_pipes(self) -> None:
+        if not all(file.is_file() for file in self._given_files):
+            raise Unfit("the values of its chart are in no file")
+
     def take(self, wish: Wish, others: Sequence[Wish]) -> None:
         """Finds the values for all of a wish. Raises Unfit if one is missing, and then keeps none of them.
 
         A value may also change the workloads of the `others`, if they ask for the same field."""
-        before = self._objects, self._values
+        before = self._objects, self._values, self._steps
         try:
             for change in wish.patches:
-                if Ref.of(change) in self._objects:
+                if change["kind"] == BUDGET and "maxUnavailable" in change["spec"]:
+                    self._take_budget(wish, change)  # its two limits exclude each other, so they change at once
+                elif Ref.of(change) in self._objects:
                     self._take_patch(wish, change, others)
                 else:
-                    self._take_budget(wish, change)
+                    raise Unfit(f"no value of the chart was found that makes such a {change['kind']}")
         except Unfit:
-            self._objects, self._values = before
+            self._objects, self._values, self._steps = before
             self._keys.pop(wish.id, None)
             raise
 
-    def mend(self, files: Files) -> tuple[list[Manifest], dict[str, Value]]:
-        """Writes the values into the draft. Returns what that renders to, and the value of each wish."""
+    def mend(self, files: Files) -> dict[str, Value]:
+        """Writes the values into the draft. Returns the value of each wish."""
+        if not self._values:
+            return {}
         given = self._given_files
         is_own = not given and self._chart.is_dir()
         file = given[-1] if given else self._chart / VALUES
         if not given and not is_own:
             file = files.new_file(self._chart.parent, "survive-values", ".yaml")
-        places = {id: Value(".".join(key), _place_in(files.text(file), file, key)) for id, key in self._keys.items()}
-        # In a file that is laid over the chart's own, a null is what removes a default.
-        files.rewrite(file, lambda old: patch.merge(old, self._values) if is_own else _laid_over(old, self._values))
+            files.write(file, f"# Install the chart with --values {file.name}\n")
+            self._further = [file]
+        places = {id: Value(".".join(key), self._place_of(key, file)) for id, key in self._keys.items()}
+        files.rewrite(file, self._as_defaults if is_own else lambda old: _laid_over(old, self._values))
+        return places
+
+    def _as_defaults(self, old: Any) -> Any:
+        """A null removes a default. Among a chart's own, helm ignores one for a subchart, so that value is emptied."""
+        new = patch.merge(old, self._values)
+        removed = [key for key, value in chart_values.keys_in(self._values) if value is None]
+        inherited = chart_values.defaults_of_subcharts(self._chart) if removed else set()
+        for key in filter(inherited.__contains__, removed):
+            new = _laid_over(new, _nested(key, ""))
+        return new
+
+    def _place_of(self, key: Key, written: Path) -> str:
+        """Returns the line that decides the value now, or else the place at which the diff adds it."""
+        files = [file for file in (*reversed(self._given_files), self._chart / VALUES) if file.is_file()]
+        nearest = str(written if written.is_file() else self._chart)
+        for file in files:
+            for node in reader.parse(reader.read_text(file), str(file)).documents:
+                document, field = Document({}, str(file), node), ".".join(key)
+                depth, is_whole = document.depth_of(field)
+                if is_whole:
+                    return document.place_of(field)
+                if depth and file == written:
+                    nearest = document.place_of(field)
+        return nearest
+
+    def is_touched(self, files: Files) -> bool:
+        return files.touches([*self._given_files, *self._further]) or bool(self._changed_within(files))
+
+    def _changed_within(self, files: Files) -> list[Path]:
+        if not self._chart.is_dir():
+            return []
+        return [
+            file for file in (self._chart / VALUES, *self._chart.glob(f"charts/*/{VALUES}")) if files.touches([file])
+        ]
+
+    def read(self, files: Files) -> list[Manifest]:
+        """Returns the objects that the draft renders to. Raises Unfit if the values have not arrived, or UsageError."""
         with tempfile.TemporaryDirectory(prefix="capstan-") as place:
-            if is_own:
-                copy = Path(shutil.copytree(self._chart, Path(place, "chart"), ignore=shutil.ignore_patterns(".git")))
-                (copy / VALUES).unlink(missing_ok=True)
-                (copy / VALUES).write_text(files.text(file), "utf-8")
-                return self._helm.read(copy).manifests, places
-            Path(place, VALUES).write_text(files.text(file), "utf-8")
-            helm = replace(self._helm, values=[*map(str, given[:-1]), str(Path(place, VALUES))])
-            return helm.read(self._chart).manifests, places
+            chart, values = self._chart, []
+            if changed := self._changed_within(files):
+                chart = Path(place, "chart")
+                # The copies must not inherit the modes of files that are only for reading.
+                shutil.copytree(
+                    self._chart, chart, ignore=shutil.ignore_patterns(".git"), copy_function=shutil.copyfile
+                )
+            for file in changed:
+                copy = chart / file.relative_to(self._chart)
+                os.chmod(copy.parent, 0o700)
+                copy.write_bytes(files.text(file).encode())
+            for number, file in enumerate((*self._given_files, *self._further)):
+                values.append(Path(place, f"{number}.yaml"))
+                values[-1].write_bytes(files.text(file).encode() if files.touches([file]) else file.read_bytes())
+            manifests = replace(self._helm, values=list(map(str, values))).read(chart).manifests
+        if self._changed({Ref.of(each.object): each.object for each in manifests}):
+            raise Unfit(f"its value does not act from {VALUES}; name a file for it with --values" if changed else _ELSE)
+        return manifests
 
     def _take_patch(self, wish: Wish, change: Object, others: Sequence[Wish]) -> None:
         ref = Ref.of(change)
         wanted = patch.apply(self._objects[ref], {"spec": change["spec"]}, "strategic")
+        wanted = yaml_edits.in_order_of(self._objects[ref], wanted)
         fields = [_Field(ref, path, _at(wanted, path)) for path in _paths(change["spec"])]
         for field in fields:
-            sharing = {other.workload for other in others if _asks_for(other, field.path[-1])}
-            is_optional = field.path[-1] == _SPREAD and (len(fields) > 1 or len(wish.patches) > 1)
-            if _has(self._objects, field):
-                continue
-            if self._helm.release == DEFAULT_RELEASE and f'"{DEFAULT_RELEASE}"' in json.dumps(field.wanted):
-                reason = "its value would hold the name of the release; give that with --release"
-            elif self._reach(wish, field, sharing):
-                continue
-            else:
-                reason = f"no value of the chart was found that sets {field.path[-1]}"
-            if not is_optional:  # without a spread of its own, a second replica has the scheduler's default one
-                raise Unfit(reason)
+            name = field.path[-1]
+            sharing = {Ref.of(each) for other in others for each in other.patches if _asks_for(each, name)}
+            try:
+                self._reach(wish, field, sharing)
+            except Unfit:
+                # Without a spread of its own, a second replica has the scheduler's default one.
+                if name != _SPREAD or len(fields) == len(wish.patches) == 1:
+                    raise
 
-    def _reach(self, wish: Wish, field: _Field, sharing: set[Ref]) -> bool:
+    def _reach(self, wish: Wish, field: _Field, sharing: set[Ref]) -> None:
+        if self._is_there(wish, partial(_has, field=field)):
+            return
+        if self._helm.release == DEFAULT_RELEASE and f'"{DEFAULT_RELEASE}"' in json.dumps(field.wanted):
+            raise Unfit("its value would hold the name of the release; give that with --release")
+        reasons = []
         for key, value in list(self._candidates(field))[:_MOST_TRIES]:
             objects = self._render(key, value)
-            if _has(objects, field) and self._changed(objects) <= {field.ref, *sharing}:
-                self._keep(wish, key, value, objects)
-                return True
-        return False
-
-    def _take_budget(self, wish: Wish, budget: Object) -> None:
-        if self._has_budget(self._objects, wish.workload, budget):
-            return  # many charts add one as soon as there are two replicas
-        for key in self._ranked(wish.workload, *_FOR_A_BUDGET)[:_MOST_TRIES]:
-            switches = {name: True for name in _SWITCHES if (*key, name) in self._known}
-            value = switches | {"maxUnavailable": budget["spec"]["maxUnavailable"]}
-            if self._known.get((*key, "minAvailable")) not in (None, ""):
-                value["minAvailable"] = None
-            objects = self._render(key, value)
-            if self._has_budget(objects, wish.workload, budget) and not self._changed(objects):
+            if not _has(objects, field):
+                reasons += self._overriding(key)
+            elif further := sorted(self._changed(objects) - {field.ref, *sharing}):
+                reasons.append(f"the value {'.'.join(key)} would also change {further[0].kind} {further[0].name}")
+            else:
                 self._keep(wish, key, value, objects)
                 return
-        raise Unfit("no value of the chart was found that makes such a budget")
+        raise Unfit(reasons[0] if reasons else f"no value of the chart was found that sets {field.path[-1]}")
+
+    def _overriding(self, key: Key) -> list[str]:
+        name = ".".join(key)
+        is_set = any(re.search(rf"(^|,){re.escape(name)}[=.\[]", setting) for setting in self._helm.settings)
+        return [f"--set decides {name}, and no file can override that"] if is_set else []
+
+    def _is_there(self, wish: Wish, holds: Callable[[Objects], bool]) -> bool:
+        """Returns whether the values so far do what is asked, and credits the one that has brought it about."""
+        if not holds(self._objects):
+            return False
+        if key := next(key for key, objects in self._steps if holds(objects)):
+            self._keys.setdefault(wish.id, key)
+        return True
+
+    def _take_budget(self, wish: Wish, budget: Object) -> None:
+        has_budget = partial(self._has_budget, workload=wish.workload, wanted=budget)
+        if self._is_there(wish, has_budget):
+            return  # many charts add one as soon as there are two replicas
+        reasons = []
+        for key, value in self._for_a_budget(wish.workload, budget["spec"]["maxUnavailable"]):
+            objects = self._render(key, value)
+            if has_budget(objects) and self._changed(objects) <= _budgets(objects, wish.workload).keys():
+                self._keep(wish, key, value, objects)
+                return
+            reasons += self._overriding(key)
+        raise Unfit(reasons[0] if reasons else "no value of the chart was found that makes such a budget")
+
+    def _for_a_budget(self, workload: Ref, most: int) -> Iterator[tuple[Key, Any]]:
+        for key in self._ranked(workload, *_FOR_A_BUDGET)[:_MOST_TRIES]:
+            value: Object = {name: True for name in _SWITCHES if (*key, name) in self._known}
+            if self._known.get((*key, "minAvailable")) not in (None, ""):
+                value["minAvailable"] = None
+            yield key, value | {"maxUnavailable": most}
+        # Some charts keep the limit beside the replicas.
+        yield from ((key, most) for key in self._ranked(workload, "maxunavailable")[:_MOST_TRIES])
 
     def _has_budget(self, objects: Objects, workload: Ref, wanted: Object) -> bool:
-        labels = labels_of(objects[workload]["spec"]["template"]) if workload in objects else {}
-        specs = [dict_or_empty(obj.get("spec")) for ref, obj in objects.items() if ref.kind == BUDGET]
-        own = [spec for spec in specs if from_label_selector(spec.get("selector")).matches(labels)]
-        limits = [(spec.get("maxUnavailable"), spec.get("minAvailable")) for spec in own]
+        limits = [
+            (spec.get("maxUnavailable"), spec.get("minAvailable")) for spec in _budgets(objects, workload).values()
+        ]
         return limits == [(wanted["spec"]["maxUnavailable"], None)]
 
     def _candidates(self, field: _Field) -> Iterator[tuple[Key, Any]]:
@@ -171,7 +262,9 @@ class Chart:
 
     def _render(self, key: Key, value: Any) -> Objects:
         """Returns the objects with this value too, or none if the chart refuses it."""
-        values = json.dumps(_laid_over(self._values, _nested(key, value)))
+        return self._remembered(json.dumps(_laid_over(self._values, _nested(key, value))))
+
+    def _remembered(self, values: str) -> Objects:
         if (asked := f"{self._chart} {values}") not in self._renderings:
             self._renderings[asked] = self._render_with(values)
         return self._renderings[asked]
@@ -187,12 +280,28 @@ class Chart:
         return {} if reading.errors else {Ref.of(each.object): each.object for each in reading.manifests}
 
     def _changed(self, objects: Objects) -> set[Ref]:
-        specs = {ref: dict_or_empty(objects.get(ref)).get("spec") for ref in self._objects}
-        return {ref for ref, spec in specs.items() if essence(spec) != essence(self._objects[ref].get("spec"))}
+        """Leaves out the objects that differ in each rendering, as those do that have a random password."""
+        changed = _differing(self._objects, objects)
+        return changed and changed - _differing(self._steps[0][1], self._remembered("{}"))
 
     def _keep(self, wish: Wish, key: Key, value: Any, objects: Objects) -> None:
         self._values, self._objects = _laid_over(self._values, _nested(key, value)), objects
+        self._steps = [*self._steps, (key, objects)]
         self._keys.setdefault(wish.id, key)
+
+
+def _budgets(objects: Objects, workload: Ref) -> dict[Ref, Object]:
+    """Returns the specs of the budgets that select its pods. A Deployment may stand for a Rollout."""
+    own = objects.get(workload) or objects.get(workload._replace(kind="Rollout")) or {}
+    labels = labels_of(dict_or_empty(_at(own, ("spec", "template"))))
+    near = (ref for ref in objects if ref[:2] == (BUDGET, workload.namespace))
+    specs = {ref: dict_or_empty(objects[ref].get("spec")) for ref in near}
+    return {ref: spec for ref, spec in specs.items() if from_label_selector(spec.get("selector")).matches(labels)}
+
+
+def _differing(old: Objects, new: Objects) -> set[Ref]:
+    specs = {ref: dict_or_empty(new.get(ref)).get("spec") for ref in old}
+    return {ref for ref, spec in specs.items() if essence(spec) != essence(old[ref].get("spec"))}
 
 
 def _paths(spec: Object) -> Iterator[Key]:
@@ -206,8 +315,8 @@ def _paths(spec: Object) -> Iterator[Key]:
         yield from ((*path, container["name"], field) for container in value for field in container if field != "name")
 
 
-def _asks_for(wish: Wish, name: str) -> bool:
-    return any(path[-1] == name for change in wish.patches for path in _paths(change["spec"]))
+def _asks_for(change: Object, name: str) -> bool:
+    return any(path[-1] == name for path in _paths(change["spec"]))
 
 
 def _at(value: Any, path: Key) -> Any:
@@ -238,8 +347,3 @@ def _laid_over(old: Any, new: Any) -> Any:
     if not isinstance(old, dict) or not isinstance(new, dict):
         return new
     return old | {name: _laid_over(old.get(name), value) for name, value in new.items()}
-
-
-def _place_in(text: str, file: Path, key: Key) -> str:
-    nodes = reader.parse(text, str(file)).documents
-    return Document({}, str(file), nodes[0]).place_of(".".join(key)) if nodes else str(file)

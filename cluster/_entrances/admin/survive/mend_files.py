@@ -21,20 +21,29 @@ class PlainFile:
     def __init__(self, file: Path, namespace: str) -> None:
         self._file = file
         self._namespace = namespace
+        self._beside: list[Path] = []
+        """A file of JSON holds one object, so each new one gets its own."""
 
-    def mend(self, files: Files, patches: Mapping[Ref, Sequence[Object]], added: Sequence[Object]) -> list[Manifest]:
-        """Changes the draft, and returns the objects that it has now. Raises Unfit or UsageError."""
+    def mend(self, files: Files, patches: Mapping[Ref, Sequence[Object]], added: Sequence[Object]) -> None:
+        """Changes the draft. Raises Unfit."""
         if not self._file.is_file():
             raise Unfit("its manifest is in no file")
-        files.rewrite(self._file, lambda document: self._patched(document, patches))
-        written = [self._file]
+        if patches:
+            files.rewrite(self._file, lambda document: self._patched(document, patches))
         for obj in added:
             if yaml_edits.is_json(files.text(self._file)):
-                written.append(files.new_file(self._file.parent, f"{name_of(obj)}-{obj['kind'].lower()}", ".json"))
-                files.write(written[-1], json.dumps(obj, indent=2) + "\n")
+                file = files.new_file(self._file.parent, f"{name_of(obj)}-{obj['kind'].lower()}", ".json")
+                files.write(file, json.dumps(obj, indent=2) + "\n")
+                self._beside.append(file)
             else:
                 files.write(self._file, yaml_edits.with_document(files.text(self._file), obj))
-        texts = ((files.text(file).removeprefix("\ufeff"), str(file)) for file in written)
+
+    def is_touched(self, files: Files) -> bool:
+        return files.touches([self._file, *self._beside])
+
+    def read(self, files: Files) -> list[Manifest]:
+        """Returns the objects that it has in the draft. Raises UsageError."""
+        texts = ((files.text(file).removeprefix("\ufeff"), str(file)) for file in (self._file, *self._beside))
         return [manifest for text in texts for manifest in read_named(*text, self._namespace).manifests]
 
     def _patched(self, document: Any, patches: Mapping[Ref, Sequence[Object]]) -> Any:
@@ -45,4 +54,4 @@ class PlainFile:
         ref = Ref(str(obj.get("kind")), str(metadata.get("namespace") or self._namespace), str(metadata.get("name")))
         for change in patches.get(ref, ()):
             document = patch.apply(document, {"spec": change["spec"]}, "strategic")
-        return document
+        return yaml_edits.in_order_of(obj, document)

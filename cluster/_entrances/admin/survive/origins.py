@@ -11,13 +11,14 @@ from cluster._base.documents import reader
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.objects import manifests
 from cluster._entrances.admin.objects.manifests import Document
-from cluster._kubernetes.api.meta import Object, dict_or_empty, name_of
+from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty, name_of
 
 
 class Origins:
     """Reads the `files` only when it is first asked."""
 
-    def __init__(self, folder: Path, files: Collection[Path]) -> None:
+    def __init__(self, folder: Path, files: Collection[Path], kustomization: Path | None) -> None:
+        self._kustomization = kustomization
         self._folder = folder
         self._files = files
 
@@ -37,6 +38,8 @@ class Origins:
         """Returns the line of the file that has most of the field's path, or else the folder.
 
         An overlay only adds to a name. Of equals, a patch in the folder itself counts, which is applied last."""
+        if field == "spec.replicas" and (place := self._place_of_count(name_of(obj))):
+            return place
         alike = [each for each in self._documents if each.object.get("kind") == obj["kind"]]
         named = [each for each in alike if str(name_of(each.object)) in name_of(obj)]
         if not named:
@@ -44,6 +47,24 @@ class Origins:
         longest = max(len(str(name_of(each.object))) for each in named)
         own = [each for each in named if len(str(name_of(each.object))) == longest]
         return max(own, key=lambda each: self._fit(each, field)).place_of(field)
+
+    def _place_of_count(self, name: str) -> str:
+        """The kustomization's own `replicas` override all files."""
+        if self._kustomization is None:
+            return ""
+        file = str(self._kustomization)
+        try:
+            (node,) = reader.parse(reader.read_text(self._kustomization), file).documents
+            fields = dict_or_empty(reader.value_of(node, file))
+        except (UsageError, ValueError):
+            return ""
+        before = name.removeprefix(str(fields.get("namePrefix") or "")).removesuffix(
+            str(fields.get("nameSuffix") or "")
+        )
+        for number, entry in enumerate(list_or_empty(fields.get("replicas"))):
+            if dict_or_empty(entry).get("name") in (name, before):
+                return Document(fields, file, node).place_of(f"replicas[{number}].count")
+        return ""
 
     def _fit(self, document: Document, field: str) -> tuple[int, bool, int]:
         depth, is_whole = document.depth_of(field)

@@ -5,19 +5,22 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Iterator, Sequence
-from itertools import accumulate
-from typing import Any, NamedTuple
+from contextlib import suppress
+from typing import Any, NamedTuple, cast
 
 import yaml
 
 from cluster._base.documents import reader
-from cluster._base.documents.composer import NULL
 from cluster._base.documents.dumper import Dumper
+from cluster._base.errors import UsageError
 
 _LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 _INDENTED_LIST = re.compile(r"^( *)(?:- )?[\w./-]+:[ \t]*\r?\n\1(?:  )? +- ", re.MULTILINE)
 _FLUSH_LIST = re.compile(r"^( *)[\w./-]+:[ \t]*\r?\n\1- ", re.MULTILINE)
 _MERGE_KEYS = ("name", "topologyKey")
+_LINE_END = re.compile("\r\n|[\n\r\x85\u2028\u2029]")
+"""All at which the parser begins to count a new line."""
+_ALIAS = "*"
 
 
 class _Edit(NamedTuple):
@@ -30,27 +33,31 @@ class _AsWhole(Exception):
     """A node cannot be changed piece by piece, so the entry that holds it is written anew."""
 
 
+class Shared(ValueError):
+    """A change would also act in another place, through an anchor."""
+
+
 def rewritten(text: str, change: Callable[[Any], Any]) -> str:
     """Returns the text in which each document has the value that `change` returns for it.
 
-    An anchor can make one change act in several places, so the caller has to read the result again. Raises UsageError
-    or YAMLError for a text that does not parse, and ValueError if a document cannot be changed."""
+    Raises UsageError or YAMLError for a text that does not parse, and ValueError if a document cannot be changed."""
     mark, text = ("\ufeff", text[1:]) if text.startswith("\ufeff") else ("", text)
-    values = [reader.value_of(node, "") for node in reader.parse(text, "").documents]
-    nodes = [node for node in yaml.compose_all(text, _LOADER) if node.tag != NULL]
+    old = _values(text)
     source = _Source(text)
-    if not values:  # a file of values may be empty, or have only comments
-        return mark + source.appended(source.block(change({})))
-    try:
-        edits = [edit for node, old in zip(nodes, values, strict=True) for edit in source.edits(node, old, change(old))]
-    except _AsWhole:
-        raise ValueError("a whole document would have to be written anew") from None
-    # Of two insertions at one place, that of the inner node was made first, and has to stay first.
-    pieces, done = [mark], 0
-    for edit in sorted(edits, key=lambda edit: edit.start):
-        pieces += [text[done : edit.start], edit.text]
-        done = edit.end
-    return "".join([*pieces, text[done:]])
+    if not old:  # a file of values may be empty, or have only comments
+        new = [change({})]
+        result = source.appended(source.block(new[0]))
+    else:
+        new = list(map(change, old))
+        result = source.changed(old, new)
+    with suppress(UsageError):
+        if _values(result) == new:
+            return mark + result
+    raise Shared if source.has_changed_anchor else ValueError("the text has not got the new values")
+
+
+def _values(text: str) -> list[Any]:
+    return [reader.value_of(node, "") for node in reader.parse_manifest(text, "").documents]
 
 
 def with_document(text: str, value: Any) -> str:
@@ -66,19 +73,64 @@ def is_json(text: str) -> bool:
 
 class _Source:
     def __init__(self, text: str) -> None:
-        self._text = text
-        self._starts = [0, *accumulate(map(len, re.findall(r"[^\n]*\n", text)))]
         self._newline = "\r\n" if "\r\n" in text else "\n"
+        self._lacks_end = bool(text) and not text.endswith("\n")
+        self._text = text + self._newline if self._lacks_end else text
+        self._starts = [0, *(end.end() for end in _LINE_END.finditer(self._text))]
         self._is_json = is_json(text)
         self._list_indent = "  " if len(_INDENTED_LIST.findall(text)) > len(_FLUSH_LIST.findall(text)) else ""
+        self._anchored: set[yaml.Node] = set()
+        self.has_changed_anchor = False
 
-    def edits(self, node: yaml.Node, old: Any, new: Any) -> list[_Edit]:
+    def changed(self, old: Sequence[Any], new: Sequence[Any]) -> str:
+        try:
+            edits = [edit for each in zip(self._documents(), old, new, strict=True) for edit in self._edits(*each)]
+        except _AsWhole:
+            raise ValueError("a whole document would have to be written anew") from None
+        # Of two insertions at one place, that of the inner node was made first, and has to stay first.
+        pieces, done = [], 0
+        for edit in sorted(edits, key=lambda edit: (edit.start, edit.end)):
+            pieces += [self._text[done : edit.start], edit.text]
+            done = edit.end
+        text = "".join([*pieces, self._text[done:]])
+        return text.removesuffix(self._newline) if self._lacks_end else text
+
+    def _documents(self) -> list[yaml.Node]:
+        """Returns the nodes as they are written. A composer would put an anchor's node in the place of its alias."""
+        levels: list[list[Any]] = [[]]
+        for event in yaml.parse(self._text, _LOADER):
+            if isinstance(event, yaml.NodeEvent):
+                levels[-1].append(self._node(event))
+            if isinstance(event, yaml.CollectionStartEvent):
+                levels.append([])
+            elif isinstance(event, yaml.CollectionEndEvent):
+                inner = levels.pop()
+                node = levels[-1][-1]
+                node.end_mark = event.end_mark
+                node.value = list(zip(inner[::2], inner[1::2], strict=True)) if node.id == "mapping" else inner
+        return [node for node in levels[0] if isinstance(node, yaml.CollectionNode)]
+
+    def _node(self, event: Any) -> yaml.Node:
+        node: yaml.Node
+        if isinstance(event, yaml.AliasEvent):
+            return yaml.ScalarNode("", _ALIAS, cast(Any, event.start_mark), cast(Any, event.end_mark), _ALIAS)
+        if isinstance(event, yaml.CollectionStartEvent):
+            kind = yaml.MappingNode if isinstance(event, yaml.MappingStartEvent) else yaml.SequenceNode
+            node = kind("", [], cast(Any, event.start_mark), None, event.flow_style)
+        else:
+            node = yaml.ScalarNode("", event.value, event.start_mark, event.end_mark, event.style)
+        if event.anchor:
+            self._anchored.add(node)
+        return node
+
+    def _edits(self, node: yaml.Node, old: Any, new: Any) -> list[_Edit]:
         if old == new:
             return []
+        self.has_changed_anchor |= node in self._anchored
         if isinstance(node, yaml.MappingNode) and isinstance(new, dict) and old and new:
             return list(self._of_mapping(node, old, new))
         if isinstance(node, yaml.SequenceNode) and isinstance(new, list) and 0 < len(old) <= len(new):
-            return list(self._of_sequence(node, old, _in_order_of(old, new)))
+            return list(self._of_sequence(node, old, new))
         is_written = isinstance(node, yaml.ScalarNode) and node.value and node.style not in ("|", ">")
         if is_written and not _is_nested(new):
             return [_Edit(self._at(node.start_mark), self._end(node), self._flow(new))]
@@ -92,15 +144,15 @@ class _Source:
             elif name in pairs:
                 yield from self._of_entry(node, *pairs[name], old[name], new[name])
         added = {name: value for name, value in new.items() if name not in pairs and old.get(name, ...) != value}
-        if node.flow_style:
-            entries = "".join(f", {self._flow(name)}: {self._flow(value)}" for name, value in added.items())
-            yield _Edit(self._end(node.value[-1][1]), self._end(node.value[-1][1]), entries)
-            return
         first = node.value[0][0]
-        # A number such as `replicas` would be lost to the eye below a long template.
-        plain = {name: value for name, value in added.items() if not _is_nested(value)}
+        if node.flow_style:
+            entries = [f"{self._flow(name)}: {self._flow_beside(first, value)}" for name, value in added.items()]
+            yield self._behind(node.value[-1][1], first, entries)
+            return
+        # A number such as `replicas` would be lost to the eye below a long template. But `<<` overrides what is above.
+        plain = {name: value for name, value in added.items() if not _is_nested(value) and "<<" not in pairs}
         if plain and self._begins_its_line(first) and first.start_mark.column:
-            start = self._starts[first.start_mark.line]
+            start = self._above_comments(first)
             yield _Edit(start, start, self._lines(self.block(plain), first.start_mark.column))
             added = {name: value for name, value in added.items() if name not in plain}
         if added:
@@ -108,13 +160,18 @@ class _Source:
 
     def _of_entry(self, node: yaml.MappingNode, key: yaml.Node, value: yaml.Node, old: Any, new: Any) -> list[_Edit]:
         try:
-            return self.edits(value, old, new)
+            return self._edits(value, old, new)
         except _AsWhole:
             start, end = self._at(key.start_mark), self._end(value)
-            if node.flow_style:
-                return [_Edit(start, end, f"{self._flow(key.value)}: {self._flow(new)}")]
-            text = self._lines(self.block({key.value: new}), key.start_mark.column).lstrip(" ")
-            return [_Edit(start, end, text if self._text[end - 1] == "\n" else text.removesuffix(self._newline))]
+        name = self._text[start : self._end(key)]
+        if node.flow_style:
+            return [_Edit(start, end, f"{name}: {self._flow_beside(key, new)}")]
+        if isinstance(value, yaml.CollectionNode) and value.flow_style and old:
+            return [_Edit(start, end, f"{name}: {self._flow(new)}")]
+        first, *rest = self.block({key.value: new})
+        comment = self._text[end : self._next_line(value)].rstrip("\r\n")
+        lines = self._lines([first + comment, *rest], key.start_mark.column)
+        return [_Edit(start, self._next_line(value), lines.lstrip(" "))]
 
     def _without(self, node: yaml.MappingNode, key: yaml.Node | None, value: yaml.Node | None) -> _Edit:
         if key is None or value is None or node.flow_style or not self._begins_its_line(key):
@@ -123,15 +180,14 @@ class _Source:
 
     def _of_sequence(self, node: yaml.SequenceNode, old: list[Any], new: list[Any]) -> Iterator[_Edit]:
         for item, before, after in zip(node.value, old, new, strict=False):
-            yield from self.edits(item, before, after)
+            yield from self._edits(item, before, after)
         if not (added := new[len(old) :]):
             return
         if node.flow_style:
-            end = self._end(node.value[-1])
-            yield _Edit(end, end, "".join(f", {self._flow(item)}" for item in added))
+            first = node.value[0]
+            yield self._behind(node.value[-1], first, [self._flow_beside(first, item) for item in added])
         else:
-            line = self._text[self._starts[node.value[0].start_mark.line] : self._at(node.value[0].start_mark)]
-            yield self._below(node, self.block(added), len(line) - len(line.lstrip(" ")))
+            yield self._below(node, self.block(added), self._column_of_dashes(node))
 
     # ── places ───────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -149,20 +205,45 @@ class _Source:
         end = self._text.find("\n", self._end(node) - 1)
         return len(self._text) if end < 0 else end + 1
 
+    def _before(self, node: yaml.Node) -> str:
+        return self._text[self._starts[node.start_mark.line] : self._at(node.start_mark)]
+
     def _begins_its_line(self, node: yaml.Node) -> bool:
-        return not self._text[self._starts[node.start_mark.line] : self._at(node.start_mark)].strip()
+        return not self._before(node).strip()
+
+    def _above_comments(self, key: yaml.Node) -> int:
+        line = int(key.start_mark.line)
+        while line and self._text[self._starts[line - 1] : self._starts[line]].lstrip().startswith("#"):
+            line -= 1
+        return self._starts[line]
+
+    def _column_of_dashes(self, node: yaml.SequenceNode) -> int:
+        """An anchor can stand before the first dash, and the first item can begin on the line below it."""
+        start = self._at(node.start_mark)
+        if self._text[start] == "-":
+            return int(node.start_mark.column)
+        dash = re.compile(r"^ *(?=-\s)", re.MULTILINE).search(self._text, start)
+        return len(dash[0]) if dash else 0
 
     # ── new text ─────────────────────────────────────────────────────────────────────────────────────────────
 
     def _below(self, node: yaml.Node, lines: Sequence[str], column: int) -> _Edit:
-        place, text = self._next_line(node), self._lines(lines, column)
-        if self._text[place - 1] != "\n":  # the file's last line has no end, and neither will the new one
-            text = self._newline + text.removesuffix(self._newline)
-        return _Edit(place, place, text)
+        place = self._next_line(node)
+        return _Edit(place, place, self._lines(lines, column))
+
+    def _behind(self, last: yaml.Node, first: yaml.Node, entries: Sequence[str]) -> _Edit:
+        """Adds entries between brackets, each on a line of its own if the `first` one has that."""
+        gap = self._newline + self._before(first) if self._begins_its_line(first) else " "
+        return _Edit(self._end(last), self._end(last), "".join(f",{gap}{entry}" for entry in entries))
+
+    def _flow_beside(self, sibling: yaml.Node, value: Any) -> str:
+        if not self._is_json or not self._begins_its_line(sibling):
+            return self._flow(value)
+        step = re.search(r"\n([ \t]+)", self._text)
+        return json.dumps(value, indent=step[1] if step else 0).replace("\n", self._newline + self._before(sibling))
 
     def appended(self, lines: Sequence[str]) -> str:
-        gap = self._newline if self._text and not self._text.endswith("\n") else ""
-        return self._text + gap + self._lines(lines, 0)
+        return self._text + self._lines(lines, 0)
 
     def _lines(self, lines: Sequence[str], column: int) -> str:
         return "".join(f"{' ' * column}{line}{self._newline}" for line in lines)
@@ -193,10 +274,16 @@ def _is_nested(value: Any) -> bool:
     return isinstance(value, dict | list) and bool(value)
 
 
-def _in_order_of(old: list[Any], new: list[Any]) -> list[Any]:
-    """A strategic merge puts new entries first, and the user's own should stay where they are."""
+def in_order_of(old: Any, new: Any) -> Any:
+    """Returns `new` with its lists in the old order. A strategic merge puts new entries first, and the user's own
+    should stay where they are."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        return {name: in_order_of(old.get(name), value) for name, value in new.items()}
+    if not isinstance(old, list) or not isinstance(new, list) or old == new:
+        return new
     for key in _MERGE_KEYS:
         if all(isinstance(item, dict) and key in item for item in (*old, *new)):
             names = [item[key] for item in old]
-            return sorted(new, key=lambda item: names.index(item[key]) if item[key] in names else len(names))
+            new = sorted(new, key=lambda item: names.index(item[key]) if item[key] in names else len(names))
+            return [*map(in_order_of, old, new), *new[len(old) :]]
     return new
