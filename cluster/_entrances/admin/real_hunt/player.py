@@ -35,7 +35,7 @@ class Order:
     text: str
     is_alone: bool = False
     """No other runs beside it, as after an overloaded machine has spoiled its first run."""
-    arguments: Mapping[str, Any] = field(default_factory=dict)
+    arguments: Mapping[str, Any] = field(default_factory=dict, hash=False)
     """What else its job needs. With a `target`, that is another job than the hunts'."""
 
 
