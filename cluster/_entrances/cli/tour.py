@@ -53,7 +53,7 @@ def tour_command(output: str, as_json: bool, world: str | None, keep: bool) -> i
     """Start a cluster, use it, break it, and stop it, with an explanation of each step.
 
     It takes about a minute: a Deployment behind a Service, a partition of the store, the failover of a worker, a
-    DaemonSet. Exit status 0 if everything went as expected."""
+    DaemonSet, and `survive` on a small shop. Exit status 0 if everything went as expected."""
     if keep and world == "sim":
         remedy = "leave out --keep or --world sim"
         raise UsageError("a simulated cluster ends with its command", place="--keep", remedy=remedy)
