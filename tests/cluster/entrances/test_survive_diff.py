@@ -143,6 +143,13 @@ def test_json_keeps_its_indentation():
     assert Path("web.json").read_text() == json.dumps(deployment(container=HOOK), indent="\t")
 
 
+def test_a_list_in_json_takes_a_new_object_as_an_item():
+    items = [deployment(container={"args": ["\N{SHOPPING TROLLEY}"]})]
+    write("all.json", json.dumps({"apiVersion": "v1", "kind": "List", "items": items}, indent=4))
+    assert not applied(["all.json"], sleep(), guard()).left_out
+    assert json.loads(Path("all.json").read_text())["items"][1] == budget()
+
+
 def test_a_first_field_can_give_way_to_another():
     write("web.yaml", deployment(), budget(minAvailable=2))
     change = wish("budget", {"minAvailable": None, "maxUnavailable": 1}, kind="PodDisruptionBudget")

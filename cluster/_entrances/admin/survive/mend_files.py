@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from cluster._base.documents import reader
 from cluster._entrances.admin.survive import yaml_edits
 from cluster._entrances.admin.survive.drafts import Files, Unfit
 from cluster._entrances.admin.survive.manifest_files import read_named
@@ -31,12 +32,22 @@ class PlainFile:
         if patches:
             files.rewrite(self._file, lambda document: self._patched(document, patches))
         for obj in added:
-            if yaml_edits.is_json(files.text(self._file)):
-                file = files.new_file(self._file.parent, f"{name_of(obj)}-{obj['kind'].lower()}", ".json")
-                files.write(file, json.dumps(obj, indent=2) + "\n")
-                self._beside.append(file)
-            else:
-                files.write(self._file, yaml_edits.with_document(files.text(self._file), obj))
+            self._add(files, obj)
+
+    def _add(self, files: Files, obj: Object) -> None:
+        text = files.text(self._file)
+        if not yaml_edits.is_json(text):
+            files.write(self._file, yaml_edits.with_document(text, obj))
+        elif self._kinds_in(text) == ["List"]:
+            files.rewrite(self._file, lambda whole: {**whole, "items": [*whole["items"], obj]})
+        else:
+            file = files.new_file(self._file.parent, f"{name_of(obj)}-{obj['kind'].lower()}", ".json")
+            files.write(file, json.dumps(obj, indent=2) + "\n")
+            self._beside.append(file)
+
+    def _kinds_in(self, text: str) -> list[Any]:
+        nodes = reader.parse(text.removeprefix("\ufeff"), str(self._file)).documents
+        return [dict_or_empty(reader.value_of(node, str(self._file))).get("kind") for node in nodes]
 
     def is_touched(self, files: Files) -> bool:
         return files.touches([self._file, *self._beside])

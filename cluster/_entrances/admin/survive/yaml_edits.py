@@ -21,6 +21,7 @@ _MERGE_KEYS = ("name", "topologyKey")
 _LINE_END = re.compile("\r\n|[\n\r\x85\u2028\u2029]")
 """All at which the parser begins to count a new line."""
 _ALIAS = "*"
+_SURROGATE = re.compile(r"\\u[dD][89a-fA-F][0-9a-fA-F]{2}")
 
 
 class _Edit(NamedTuple):
@@ -98,7 +99,8 @@ class _Source:
     def _documents(self) -> list[yaml.Node]:
         """Returns the nodes as they are written. A composer would put an anchor's node in the place of its alias."""
         levels: list[list[Any]] = [[]]
-        for event in yaml.parse(self._text, _LOADER):
+        # libyaml refuses the halves in which JSON escapes an emoji, and only their length matters here.
+        for event in yaml.parse(_SURROGATE.sub(r"\\u0020", self._text), _LOADER):
             if isinstance(event, yaml.NodeEvent):
                 levels[-1].append(self._node(event))
             if isinstance(event, yaml.CollectionStartEvent):
