@@ -5,19 +5,22 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import yaml
 
 from bench._harness.tutorial import MANIFESTS, build_images
+from bench.boot import LAUNCH
 from bench.rows import Options, Row, missing, row
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.survive.request import survive
-from cluster._experiments.survival import wording
+from cluster._experiments.survival import records, wording
 from cluster._experiments.survival.result import Survival
 from cluster._world.proc.sandbox import support
 
@@ -26,6 +29,7 @@ COPIES = 10
 FAULTS: tuple[str, ...] = ()
 """The faults that are tried, or none for all."""
 _REAL = "three tiers on real containers"
+_MANY = "thirty Services in the simulator"
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +49,8 @@ def run(options: Options) -> list[Row]:
     with tempfile.TemporaryDirectory(prefix="capstan-") as place:
         folder = Path(place)
         if "sim" in parts or "copies" in parts:
-            rows += _simulated(MANIFESTS, folder, rounds, with_copies="copies" in parts)
+            rows.append(row("survive", "first line of progress", [_first_line(folder) for _ in range(rounds)], "s"))
+            rows += _simulated(folder, rounds, with_copies="copies" in parts)
         if obstacle:
             rows.append(missing(_REAL, f"namespaces are forbidden ({obstacle}); {support.remedy()}", "s"))
         elif "containers" in parts:
@@ -55,27 +60,65 @@ def run(options: Options) -> list[Row]:
     return rows
 
 
-def _simulated(shop: Sequence[Path], folder: Path, rounds: int, *, with_copies: bool) -> list[Row]:
-    one, many = [], []
+def _first_line(folder: Path) -> float:
+    """Returns the seconds from the start of the command until it says what it does."""
+    words = [sys.executable, str(LAUNCH), "survive", *map(str, MANIFESTS), "--world", "sim", "--faults", "kill"]
+    began = time.monotonic()
+    with subprocess.Popen(words, cwd=_empty(folder), stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as command:
+        assert command.stderr is not None
+        command.stderr.readline()
+        seconds = time.monotonic() - began
+        command.communicate()
+    return seconds
+
+
+def _simulated(folder: Path, rounds: int, *, with_copies: bool) -> list[Row]:
+    one, many, again = [], [], []
     for _ in range(rounds):
-        one.append(_measure(shop, "sim", folder))
+        one.append(_measure(MANIFESTS, "sim", _empty(folder)))
         if with_copies:
-            many.append(_measure([_write_copies(shop, folder)], "sim", folder))
+            home = _empty(folder)
+            many.append(_measure([_write_copies(MANIFESTS, folder)], "sim", home))
+            again.append(_after_a_change(folder, home))
     rows = [_row("three tiers in the simulator", one)]
     if many:
-        what, ratios = f"{COPIES} times the Services", [b.whole / a.whole for a, b in zip(one, many, strict=True)]
-        rows += [_row(f"{what} in the simulator", many), row("survive", f"{what}, of the time for three", ratios, "x")]
+        rows += [
+            _row(_MANY, many),
+            row("survive", f"{COPIES} times the Services, of the time for three", _ratios(many, one), "x"),
+            row("survive", "again after one change, of the first time", _ratios(again, many), "x"),
+        ]
     return rows
 
 
-def _write_copies(shop: Sequence[Path], folder: Path) -> Path:
-    """Writes the shop once for each of many namespaces into one file, and returns that."""
+def _after_a_change(folder: Path, home: Path) -> _Timing:
+    """Raises UsageError unless the answer equals that of a run which has nothing to go by."""
+    changed = [_write_copies(MANIFESTS, folder, more_pods=1)]
+    again, fresh = _measure(changed, "sim", home), _measure(changed, "sim", _empty(folder))
+    if records.to_data(replace(again.answer, folder=fresh.answer.folder)) != records.to_data(fresh.answer):
+        raise UsageError("the second answer differs from a fresh one", place="bench survive", remedy="report this")
+    return again
+
+
+def _ratios(timings: Sequence[_Timing], bases: Sequence[_Timing]) -> list[float]:
+    return [timing.whole / base.whole for timing, base in zip(timings, bases, strict=True)]
+
+
+def _empty(folder: Path) -> Path:
+    """Returns a folder in which nothing has been simulated, since a run would not be made again."""
+    return Path(tempfile.mkdtemp(dir=folder))
+
+
+def _write_copies(shop: Sequence[Path], folder: Path, more_pods: int = 0) -> Path:
+    """Writes the shop once for each of many namespaces into one file, and returns that.
+
+    The first Deployment gets `more_pods`."""
     copies = [
         {**each, "metadata": {**each["metadata"], "namespace": f"shop-{number}"}}
         for number in range(COPIES)
         for file in shop
         for each in yaml.safe_load_all(file.read_text("utf-8"))
     ]
+    next(each for each in copies if each["kind"] == "Deployment")["spec"]["replicas"] += more_pods
     (folder / "copies.yaml").write_text(yaml.safe_dump_all(copies), "utf-8")
     return folder / "copies.yaml"
 

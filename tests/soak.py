@@ -79,6 +79,13 @@ cluster/experiments/survival/test_flaws.py the_kept_scenario blocking-budget
 proc/test_survive.py all_faults_on_real
 proc/test_survive.py a_flaw_of_a_program liveness address
 
+# A team's own traffic and its gate. A judge that fails without a fault stays, and a known outage.
+proc/test_survive_traffic.py a_hook_spares
+proc/test_survive_traffic.py the_judges_exit_status
+proc/test_survive_traffic.py a_judge_that_does_not_pass hangs
+proc/test_survive_traffic.py a_call_without_a_timeout
+cluster/entrances/cli/test_survive_gate.py a_changed_workload
+
 # Diffs that need many renderings or a study. Those of plain files, of an overlay and of a chart's values stay.
 cluster/entrances/test_survive_diff.py a_study_proves
 cluster/entrances/test_survive_diff.py a_patch_that_the_overlay_overrides

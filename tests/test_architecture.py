@@ -267,7 +267,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._base.errors",
         "cluster._base.formats",
         "cluster._base.units",
-        "cluster._containers.simulated.manifest",
+        "cluster._containers.simulated",
         "cluster._experiments.checkers",
         "cluster._experiments.history",
         "cluster._experiments.report",
@@ -305,6 +305,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         *LIBRARY,
     ),
     "cluster._entrances.admin.real_hunt": ("cluster._entrances.admin", "cluster._experiments.campaign", *LIBRARY),
+    "cluster._entrances.admin.survive": ("cluster._entrances.admin", "cluster._experiments.campaign", *LIBRARY),
     "cluster._entrances.testing": (
         "cluster._entrances.admin",
         "cluster._kubernetes.apiserver.registry.reads.INITIAL_END",
@@ -430,8 +431,10 @@ REAL_BY_NATURE = (
     "cluster/_experiments/execution/user_function.py",
     "cluster/_experiments/execution/user_program.py",
     "cluster/_experiments/execution/workloads/clients/",
+    "cluster/_experiments/execution/workloads/http_connections.py",
     "cluster/_experiments/execution/workloads/http_real.py",
     "cluster/_experiments/execution/workloads/own_process.py",
+    "cluster/_experiments/execution/workloads/secret_headers.py",
     "cluster/_entrances/gym/state.py",
     "cluster/_course/maelstrom/",
     "cluster/_entrances/testing/",
@@ -497,13 +500,13 @@ SHELLS_BY_FOLDER = {
     "cluster/_kubernetes/controllers/federation": "manager probe runner watches",
     "cluster/_kubernetes/controllers/cloud": "manager",
     "cluster/_experiments/execution": "container_logs federation injector membership pod_answers cluster_setup "
-    "cluster_hosts conditions context cordons final_state followed_object known_secrets observer register runner "
-    "timeline",
+    "cluster_hosts conditions context cordons final_state followed_object host_names known_secrets observer register "
+    "runner timeline",
     "cluster/_experiments/execution/cap": "clients experiment pacelc",
     "cluster/_experiments/execution/nemesis": "store clock containers disk evictions machine objects power process",
     "cluster/_experiments/execution/nemesis/ambush": "action elections logs members reads scene",
     "cluster/_experiments/execution/inspection": "inspector member recovery",
-    "cluster/_experiments/execution/workloads": "mixed own own_final generator past client services lock objects "
+    "cluster/_experiments/execution/workloads": "command mixed own own_final generator past client services lock objects "
     "runner watch",
     "cluster/_experiments/failures": "trial",
     "cluster/_entrances/gym": "health",

@@ -186,7 +186,13 @@ PARTS = {
     "survive": Part(
         "--rounds 5",
         (
+            Figure("`survive` until its first line of progress", "first line of progress"),
             Figure("`survive` on three tiers, in the simulator", "three tiers in the simulator"),
+            Figure("`survive` on thirty Services, in the simulator", "thirty Services in the simulator"),
+            Figure(
+                "The same again after one Deployment has changed, as a share of that time",
+                "again after one change, of the first time",
+            ),
             Figure(
                 "`survive` on ten times the Services, as a multiple of the time for three",
                 "10 times the Services, of the time for three",

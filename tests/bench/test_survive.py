@@ -25,10 +25,11 @@ def measured(monkeypatch, capsys, only):
 
 @pytest.mark.proc
 def test_the_shop_and_its_copies_in_the_simulator(monkeypatch, capsys):
-    one, copies, ratio = measured(monkeypatch, capsys, "sim,copies")
+    first, one, copies, ratio, again = measured(monkeypatch, capsys, "sim,copies")
     assert (one["detail"][:12], copies["detail"][:12], one["bar"]) == ("Services: 3,", "Services: 6,", "<= 20")
     assert ratio["value"] == pytest.approx(copies["value"] / one["value"])
     assert ratio["what"].replace("2", "10") in bars()["survive"]
+    assert (first["bar"], again["bar"]) == ("<= 1", "<= 0.2")
 
 
 def test_the_shipped_shop_is_an_application_and_each_bar_is_in_the_table(tmp_path):
@@ -44,4 +45,4 @@ def test_the_shop_on_real_containers(monkeypatch, capsys):
         pytest.skip(why)
     whole, first = measured(monkeypatch, capsys, "containers")
     assert 0 < first["value"] < whole["value"]
-    assert (whole["bar"], first["bar"]) == ("<= 240", "<= 30")
+    assert (whole["bar"], first["bar"]) == ("<= 150", "<= 30")

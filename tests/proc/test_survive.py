@@ -13,9 +13,10 @@ pytestmark = pytest.mark.proc
 
 
 @pytest.fixture
-def shell(tmp_path, own_network):
+def shell(tmp_path, own_network, monkeypatch):
     if why := support.unavailable():
         pytest.skip(f"namespaces are forbidden: {why}")
+    monkeypatch.setenv("CAPSTAN_OVERLOAD", "ignore")  # other tests run beside this one
     return Shell(tmp_path)
 
 

@@ -456,10 +456,10 @@ class AsyncCluster:
         urls: Sequence[str] = (),
         skip: Sequence[str] = (),
         namespace: str = "",
-        within: float | str = 10.0,
-        timeout: float | str = 3.0,
+        within: float | str | None = None,
+        timeout: float | str | None = None,
         strict: bool = False,
-        seed: int = 0,
+        seed: int | None = None,
         out: PathLike | None = None,
         on_progress: Callable[[Step], None] | None = None,
     ) -> Survival:

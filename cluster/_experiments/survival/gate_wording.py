@@ -22,24 +22,30 @@ def verdict(survival: Survival) -> tuple[str, str]:
 
 
 def _gate_sentences(survival: Survival, gate: Gate) -> Iterator[str]:
-    failing = [standing.word for standing in gate.standings if standing.fails]
-    if failing:
+    yield _decision(survival, gate)
+    weighty = [standing.word for finding, standing in survival.standings if finding.category != "inherent"]
+    for word in ("known", "accepted"):
+        if count := weighty.count(word):
+            yield f"{_are(count, 'finding')} {word}."
+    down = [name for name in survival.services if any(row[name].outcome == "down" for row in survival.table.values())]
+    if down and not survival.status:
+        yield f"{counted(len(down), 'Service')} can still go down."
+
+
+def _decision(survival: Survival, gate: Gate) -> str:
+    if failing := [standing.word for standing in gate.standings if standing.fails]:
         counts = ((failing.count(word), word) for word in ("new", "worse"))
         names = {"new": "new" if gate.baseline else "not accepted", "worse": "worse"}
         parts = [f"{_are(count, 'finding')} {names[word]}" for count, word in counts if count]
-        yield f"{' and '.join(parts)}{f', compared with {gate.baseline}' if gate.baseline else ''}."
-    elif survival.status:
-        yield wording.doubt(survival)
-    elif gate.baseline and not any(standing.word in ("new", "worse") for standing in gate.standings):
-        yield f"Nothing is new or worse, compared with {gate.baseline}."
-    else:
-        what = "flaw was found, and no Service went down" if gate.fail_on == "flaw" else "Service went down"
-        is_excused = any(standing.word != "new" for standing in gate.standings)
-        yield f"No {what}{f', apart from what is {_excuse(gate)}' if is_excused else ''}."
-    for word, meaning in (("known", "known"), ("accepted", "accepted")):
-        weighty = (standing for finding, standing in survival.standings if finding.category != "inherent")
-        if count := sum(standing.word == word for standing in weighty):
-            yield f"{_are(count, 'finding')} {meaning}."
+        return f"{' and '.join(parts)}{f', compared with {gate.baseline}' if gate.baseline else ''}."
+    if survival.status:
+        return wording.doubt(survival)
+    words = {standing.word for standing in gate.standings}
+    if gate.baseline and words.isdisjoint(("new", "worse")):
+        return f"Nothing is new or worse, compared with {gate.baseline}."
+    what = "flaw was found, and no Service went down" if gate.fail_on == "flaw" else "Service went down"
+    exception = f", apart from what is {_excuse(gate)}" if words - {"new"} else ""
+    return f"No {what}{exception}."
 
 
 def _excuse(gate: Gate) -> str:
@@ -105,7 +111,10 @@ def threat_text(survival: Survival, threats: Sequence[Threat]) -> str:
     causes = {finding.id: finding.cause for finding in survival.findings}
     traits = list(dict.fromkeys(CAUSES[causes[threat.finding]].trait for threat in threats))
     worst = threats[0]
-    subject = f"{' needs '.join(worst.chain)}, which" if len(worst.chain) > 1 else worst.chain[0]
+    ends = list(dict.fromkeys(threat.chain[-1] for threat in threats))
+    subject = " needs ".join([*worst.chain[:-1], listed(ends)])
+    if len(worst.chain) > 1:
+        subject += ", each of which" if len(ends) > 1 else ", which"
     mark = wording.MARK if worst.assumes or worst.incident.assumes else ""
     harm = wording.harm_text(worst.incident.harm)
     return f"{subject} has {listed(traits)}. When {worst.incident.moment}: {harm}{mark}."

@@ -76,10 +76,17 @@ def role_of(survival: Survival, name: str) -> Role:
 
 
 def threats_by_chain(survival: Survival) -> list[list[Threat]]:
-    """Returns the threats that come through one chain together, the worst first."""
-    found: dict[tuple[str, ...], list[Threat]] = {}
+    """Returns the threats that come through one chain together, the worst first.
+
+    Chains count as one if they part only at their last Service, and these Services have the same causes."""
+    causes = {finding.id: finding.cause for finding in survival.findings}
+    chains: dict[tuple[str, ...], list[Threat]] = {}
     for threat in survival.threats:
-        found.setdefault(threat.chain, []).append(threat)
+        chains.setdefault(threat.chain, []).append(threat)
+    found: dict[object, list[Threat]] = {}
+    for chain, threats in chains.items():
+        kinds = frozenset(causes[threat.finding] for threat in threats)
+        found.setdefault((chain[:-1], kinds) if len(chain) > 1 else chain, []).extend(threats)
     return list(found.values())
 
 

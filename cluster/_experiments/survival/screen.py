@@ -31,7 +31,7 @@ def text(survival: Survival, ending: Sequence[tuple[str, str]], width: int = 120
     tail = [_ending(survival, ending, width)]
     table = _table(survival, MOST_LINES - _length([*head, *tail]) - _LEAST_FOR_CAUSES - 2, width)
     room = MOST_LINES - _length([*head, table, *tail]) - 1
-    causes = _causes(survival, others, max(1, room - 3), width)
+    causes = _causes(survival, others, max(1, room - 3), width, first=len(failing) + 1)
     remarks = _remarks(survival, MOST_LINES - _length([*head, table, causes, *tail]) - 1, width)
     return "\n\n".join("\n".join(block) for block in (*head, table, causes, remarks, *tail) if block)
 
@@ -73,9 +73,9 @@ def _table(survival: Survival, room: int, width: int) -> list[str]:
     return [*layout.brief_table(survival, width, max(2, min(_MOST_ROWS, room - len(legend) - 1))), *legend]
 
 
-def _causes(survival: Survival, found: Sequence[Group], room: int, width: int) -> list[str]:
+def _causes(survival: Survival, found: Sequence[Group], room: int, width: int, first: int = 1) -> list[str]:
     """Gives each group its sentence, and as many of the first as there is room for their details."""
-    sentences = [_sentence(survival, group, number, width) for number, group in enumerate(found, 1)]
+    sentences = [_sentence(survival, group, number, width) for number, group in enumerate(found, first)]
     shown = len(found)
     while shown > 1 and sum(map(len, sentences[:shown])) + (shown < len(found)) > room:
         shown -= 1

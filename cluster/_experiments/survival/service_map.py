@@ -100,10 +100,22 @@ def _arrows(survival: Survival, boxes: dict[str, Box], width: float) -> Iterator
     for caller, box in boxes.items():
         role = survival.roles[caller]
         for other in map(boxes.__getitem__, role.needs):
-            x, y, end = box.x + width, box.y + HEIGHT / 2, other.y + HEIGHT / 2
-            path = f"M{x:g} {y:g}C{x + _GAP / 2:g} {y:g} {other.x - _GAP / 2:g} {end:g} {other.x - 2:g} {end:g}"
-            if other.x <= box.x:  # a call in a circle comes back from the right
-                back = other.x + width
-                path = f"M{x:g} {y:g}C{x + _GAP / 2:g} {y:g} {back + _GAP / 2:g} {end:g} {back + 2:g} {end:g}"
             hint = f"{caller} needs {other.name}"
-            yield Arrow(path, hint, (caller, other.name) in threatened, role.ground == "assumed")
+            yield Arrow(_path(box, other, width), hint, (caller, other.name) in threatened, role.ground == "assumed")
+
+
+def _path(box: Box, other: Box, width: float) -> str:
+    x, y, end = box.x + width, box.y + HEIGHT / 2, other.y + HEIGHT / 2
+    start, near = f"M{x:g} {y:g}", other.x - _GAP
+    if other.x <= box.x:  # a call in a circle comes back from the right
+        back = other.x + width
+        return f"{start}C{x + _GAP / 2:g} {y:g} {back + _GAP / 2:g} {end:g} {back + 2:g} {end:g}"
+    if near - x < _GAP:
+        return start + _curve(x, y, other.x - 2, end)
+    lane = other.y + (HEIGHT + _ROW) / 2  # between two rows, since behind a box it would seem to start there
+    return f"{start}{_curve(x, y, x + _GAP, lane)}H{near:g}{_curve(near, lane, other.x - 2, end)}"
+
+
+def _curve(x: float, y: float, to_x: float, to_y: float) -> str:
+    middle = (x + to_x) / 2
+    return f"C{middle:g} {y:g} {middle:g} {to_y:g} {to_x:g} {to_y:g}"

@@ -243,7 +243,7 @@ def group_details(findings: Sequence[Finding], standing: Standing | None) -> dic
     places = list(dict.fromkeys(filter(None, map(_place_text, findings))))
     helped, advice = sum(map(_has_helped, findings)), first.advice
     if len({finding.advice for finding in findings}) > 1:
-        advice = f"For {first.workload or first.object}: {advice}"
+        advice = f"For {first.workload or first.object}, as an example: {advice}"
     if helped:
         is_assumed = any(finding.mend_ground == "assumed" for finding in findings if _has_helped(finding))
         how_many = "" if helped == len(findings) else f" for {helped} of them"

@@ -11,10 +11,20 @@ kustomizations finds what a kustomize folder includes, and renders it
 rendering      runs helm or kubectl for those two
 exported       turns objects that a cluster has returned into manifests
 left_out       the account of what was read and what was not, and its notes
+origins        finds the line of a rendered field among the files of a kustomize folder
+settings_files reads survive.yaml, and an earlier answer
+arguments      checks the user's arguments, and joins them with survive.yaml
 standing       reads the application of a running cluster
 world          chooses between real containers and the simulator, and the pod network
-workers        the processes that run the trials side by side
-worker         one of these processes
+workshop       has the trials made by the pool of the hunts, or by Dask
+job            one trial in a worker, with parcels to pack what it observed
+cache          keeps what simulated trials observed
+editor         drafts one diff of the user's files, and reads the application from it again
+drafts         the user's files as that diff would leave them, with yaml_edits to change a text
+mend_files     puts patches into plain manifests
+mend_overlay   puts patches into a kustomize folder
+mend_chart     turns patches into values of a chart, with chart_values to list these
+answer_files   writes the answer into its folder
 request        the whole job, from the user's arguments to the files of the answer
 answer         what that job returns, with its HTML for a notebook
 background     that job for a running cluster, called from an event loop

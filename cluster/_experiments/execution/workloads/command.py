@@ -7,7 +7,7 @@ by their names, as a client of the user's does.
 from __future__ import annotations
 
 import asyncio
-import uuid
+import itertools
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
@@ -28,6 +28,7 @@ class Commands:
     def __init__(self) -> None:
         self._is_finishing = False
         self._running: set[asyncio.Future[object]] = set()
+        self._starts = itertools.count()
         self._logs: dict[str, ErrorLog] = {}
 
     async def run_client(self, client: WorkloadClient) -> None:
@@ -54,7 +55,7 @@ class Commands:
 
     async def _run(self, client: WorkloadClient) -> OperationResult:
         log, timeout = ErrorLog(client.context.log.now), client.workload.timeout
-        command = await _start(client)
+        command = await _start(client, next(self._starts))
         streams = filter(None, (command.stdout, command.stderr))
         reading = [asyncio.ensure_future(_copy_lines(stream, log)) for stream in streams]
         status = None
@@ -80,13 +81,14 @@ class Commands:
         raise StatusError("InternalError", text, {"seen": text, "failure": "status", "status": status}, definite=True)
 
 
-async def _start(client: WorkloadClient) -> Command:
+async def _start(client: WorkloadClient, number: int) -> Command:
     context, workload = client.context, client.workload
     assert context.environment.folders is not None
     folder = client.option("folder", "") or context.scenario.folder
     program = OwnClient(command=tuple(client.option("command", ())), folder=folder)
     socket = context.environment.folders.container_socket
-    marked = {MARK: f"{socket}/command/{uuid.uuid4().hex}"}  # by which what it leaves behind is found
+    # By this mark, the fork server finds what the program leaves behind.
+    marked = {MARK: f"{socket}/command-{context.environment.started_at}-{context.deadline}/{number}"}
     request = on_machine(program, context.spec, client.site, marked, workload.name or workload.type)
     try:
         return await Command.start(socket, request)

@@ -142,7 +142,7 @@ def _word(spec: FieldSpec) -> Schema:
 
 def _words(spec: FieldSpec) -> Schema:
     item: Schema = {"type": "string", "enum": list(spec.choices)} if spec.choices else {"type": ["string", "number"]}
-    return {"anyOf": [{"type": "string"}, {"type": "array", "items": item}]}
+    return {"anyOf": [{"type": "string" if spec.choices else item["type"]}, {"type": "array", "items": item}]}
 
 
 def _groups(_: FieldSpec) -> Schema:

@@ -120,7 +120,7 @@ class NoDisruptionBudget(Kind):
         metadata = {"name": f"{it.ref.name}-pods" if is_taken else it.ref.name, "namespace": it.ref.namespace}
         spec = {"maxUnavailable": 1, "selector": selector}
         budget = {"apiVersion": "policy/v1", "kind": BUDGET, "metadata": metadata, "spec": spec}
-        advice += " The patch is a new object, to be added to your manifests."
+        advice += " The patch is a new object."
         condition = "No other budget selects these pods, because two would block every drain. Many charts add their "
         condition += "own as soon as there are two replicas."
         return Mend(advice, (budget,), condition, _SLOWER, guards=_guards(it))

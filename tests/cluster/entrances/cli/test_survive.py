@@ -37,6 +37,7 @@ def write(name, *objects):
 
 
 RECREATE = """\
+DEGRADED  No Service went down; portal was harmed under 1 of the 2 faults tried. 1 flaw was found, and its patch helped.
 ...
                    portal
 a pod is deleted   unharmed
@@ -55,13 +56,11 @@ a rollout          degraded, 100% for ...
 ...
 * Assumed: a program needs 3 s to start. State it with --start-time 20s, or --start-time NAME=20s.
 ...
-DEGRADED  No Service went down; portal was harmed under 1 of the 2 faults tried. 1 flaw was found, and its patch helped.
-...
 """
 
 
 def test_one_flaw_is_printed_with_its_cause_and_proof_and_written_into_files(capsys):
-    command = "survive scenarios/survive/recreate/flawed.yaml --world sim --faults delete,rollout"
+    command = "survive scenarios/survive/recreate/flawed.yaml --world sim --faults delete,rollout --details"
     shutil.copytree(SHIPPED / "recreate", "scenarios/survive/recreate")
     before = Path("scenarios/survive/recreate/flawed.yaml").read_bytes()
     assert main(command.split()) == 0

@@ -311,7 +311,7 @@ def test_the_trial_of_a_zone_is_valid_for_a_running_cluster_that_has_zones():
     app = application(deployment(), service())
     asked = dict.fromkeys(app.services, questions.Question("http", 80, {"path": "/"}))
     setup = Setup(app, Stage(4, ("a", "b")), Options("proc"), asked)
-    trial = trials.trial_of(setup, "zone", setup.workloads)
+    trial = trials.trial_of(setup, "zone", [each.ref for each in setup.workloads])
     assert reader.read(trials.to_yaml(trial.document), trial.name).shape.zones == ("a", "b")
 
 

@@ -1,0 +1,270 @@
+"""The gate, the chains and the forms of an answer, from answers that are written by hand."""
+
+import re
+from dataclasses import replace
+from pathlib import Path
+from xml.etree import ElementTree
+
+import jsonschema
+import pytest
+import yaml
+
+from cluster._base.errors import UsageError
+from cluster._experiments.survival import baseline, gate_wording, layout, page, records, sarif, screen, settings
+from cluster._experiments.survival.causes import CAUSES
+from cluster._experiments.survival.entrances import roles_of, threats_to
+from cluster._experiments.survival.faults import FAULTS
+from cluster._experiments.survival.gate import gate_for, is_worse
+from cluster._experiments.survival.harm import Harm
+from cluster._experiments.survival.options import Accepted, Options, Stated
+from cluster._experiments.survival.parts import components
+from cluster._experiments.survival.questions import Question
+from cluster._experiments.survival.result import Cell, Finding, Incident, Role, Survival
+from cluster._experiments.survival.setup import Setup
+from cluster._experiments.survival.staging import Stage
+from tests.cluster.experiments.survival.applications import apart, application, budget, deployment, obj, service
+
+BLIP, BLOCKS = Harm("degraded", 4, 0.5, 1.0, 0.3), Harm(blocks="drain")
+
+
+def down(seconds):
+    return Harm("down", 100, 1.0, seconds, seconds)
+
+
+def answer(*found, services=("web", "db"), before=None, **options):
+    """Each of `found` is a cause, a Service, a fault and a harm."""
+    table, findings = {fault: dict.fromkeys(services, Cell(Harm())) for fault in FAULTS}, []
+    for cause, name, fault, harm in found:
+        table[fault][name] = Cell(harm)
+        category, incident = CAUSES[cause].category, Incident(name, fault, "it strikes", harm, "a.yaml")
+        facts = {"place": "app.yaml:3", "category": category, "services": (name,), "object": f"Deployment {name}"}
+        facts |= {"id": f"{cause}/{name}", "full_id": f"{cause}/{name}.default"}
+        sentence = f"Deployment {name} has {CAUSES[cause].trait}."
+        findings.append(Finding(cause, category == "flaw", sentence, "Mend it. " * 20, (incident,), name, **facts))
+    roles = {name: Role(f"{name}.default", "it is one") for name in services}
+    survival = Survival(
+        "sim", 10.0, False, dict.fromkeys(services, "GET /"), table, tuple(findings), {}, (), roles=roles
+    )
+    earlier = None if before is None else baseline.read(records.to_data(before), "old.json")
+    gate = gate_for(survival, Options(**options), earlier)
+    return replace(survival, gate=gate, threats=threats_to(roles, findings, "sim"))
+
+
+def standings(survival):
+    return {finding.id: standing.word for finding, standing in survival.standings}, survival.status
+
+
+LONE_DB = ("single-instance", "db", "power", down(360))
+HASTY_WEB = ("no-graceful-shutdown", "web", "delete", BLIP)
+
+
+def test_what_the_baseline_knows_passes_and_a_new_flaw_fails_without_any_outage():
+    before = answer(LONE_DB)
+    assert (before.gate, before.status) == (None, 1)
+    assert standings(answer(LONE_DB, before=before)) == ({"single-instance/db": "known"}, 0)
+    now = answer(LONE_DB, HASTY_WEB, before=before)
+    assert standings(now) == ({"single-instance/db": "known", "no-graceful-shutdown/web": "new"}, 1)
+    assert [case.get("name") for case in ElementTree.fromstring(records.junit(now)).findall("*/*[failure]")] == [
+        "no-graceful-shutdown/web"
+    ]
+    assert answer(LONE_DB, HASTY_WEB, before=before, fail_on="down").status == 0
+
+
+def test_a_finding_that_has_grown_fails_and_one_that_has_gone_is_named():
+    before = answer(("one-replica", "web", "delete", down(12)), LONE_DB)
+    now = answer(("one-replica", "web", "delete", down(70)), before=before)
+    assert standings(now) == ({"one-replica/web": "worse"}, 1)
+    assert now.gate.mended == (before.findings[1].sentence,)
+    assert [(change.service, change.fault) for change in now.gate.better] == [("db", "power")]
+
+
+def test_a_mend_that_uncovers_a_lesser_flaw_passes_but_its_reverse_fails():
+    alone, two = answer(("one-replica", "web", "delete", down(14))), answer(HASTY_WEB)
+    assert standings(answer(HASTY_WEB, before=alone)) == ({"no-graceful-shutdown/web": "uncovered"}, 0)
+    assert answer(("one-replica", "web", "delete", down(14)), before=two).status == 1
+
+
+@pytest.mark.parametrize(
+    ("now", "before", "expected"),
+    [
+        (down(14), down(10), False),
+        (down(10), Harm("degraded", 90, 1.0, 9.0, 9.0), False),
+        (down(10), BLIP, True),
+        (replace(down(20), recovered=False), down(400), True),
+        (Harm("degraded", 60, 0.57, 54.0), Harm("degraded", 40, 0.4, 55.0), False),
+        (Harm("degraded", 200, 0.5, 180.0), Harm("degraded", 30, 0.5, 30.0), True),
+        (BLOCKS, BLIP, True),
+    ],
+)
+def test_chance_is_not_worse(now, before, expected):
+    assert is_worse(now, before) is expected
+
+
+def test_an_accepted_risk_hides_no_other_finding_and_no_longer_outage():
+    accepted = (Accepted("single-instance/db", "a cache", "survive.yaml:4", up_to=400.0),)
+    assert standings(answer(LONE_DB, accepted=accepted)) == ({"single-instance/db": "accepted"}, 0)
+    assert answer(LONE_DB, ("no-liveness-probe", "db", "hang", down(60)), accepted=accepted).status == 1
+    assert answer(("single-instance", "db", "power", down(500)), accepted=accepted).status == 1
+
+
+def test_an_accepted_risk_that_has_gone_is_named_with_its_place_and_fails_nothing():
+    survival = answer(HASTY_WEB, accepted=(Accepted("no-graceful-shutdown/wbe", "soon", "survive.yaml:4"),))
+    (warning,) = gate_wording.warnings(survival.gate)
+    assert re.match(r"survive.yaml:4: .* Remove the entry .* did you mean 'no-graceful-shutdown/web'", warning)
+    assert survival.status == 0
+
+
+def test_a_budget_that_blocks_every_drain_fails_only_if_flaws_do():
+    blocking = ("blocking-budget", "web", "drain", BLOCKS)
+    assert (answer(blocking).status, answer(blocking, fail_on="flaw").status) == (0, 1)
+
+
+def test_an_answer_of_the_first_release_is_a_baseline():
+    data = records.to_data(answer(LONE_DB))
+    del data["roles"], data["findings"][0]["id"], data["findings"][0]["fullId"]
+    survival = answer(LONE_DB)
+    assert gate_for(survival, Options(), baseline.read(data, "old.json")).standings[0].word == "known"
+
+
+@pytest.mark.parametrize(
+    ("change", "said"),
+    [
+        ({"format": 2}, "has format 2.* use a newer Capstan"),
+        ({"table": 3}, "it is no answer of `survive`"),
+        ({"services": {"shop": ""}, "roles": {}}, "another application, with the Services shop"),
+        ({"world": "proc"}, "made with --world proc"),
+        ({"table": []}, "knows nothing of the fault kill"),
+    ],
+)
+def test_a_baseline_that_does_not_fit_is_refused(change, said):
+    with pytest.raises(UsageError, match=f"old.json: .*{said}") as raised:
+        baseline.read(records.to_data(answer()) | change, "old.json").check_fits(
+            application(deployment(), service()), "sim", ["kill"]
+        )
+    assert raised.value.status == 2
+
+
+def test_thirty_services_with_every_cause_fit_on_one_screen():
+    names = [f"service-with-a-long-name-{number}" for number in range(30)]
+    found = [(cause, names[at % 30], [*FAULTS][at % 12], down(20 + at)) for at, cause in enumerate(CAUSES)]
+    for before in (None, answer(*found[20:], LONE_DB, services=[*names, "db"])):
+        survival = replace(answer(*found[:30], services=names, before=before), notes=("A long note. " * 30,) * 9)
+        for width in (80, 120):
+            lines = screen.text(survival, [("Page", "survive.html"), ("Mend", "git apply")], width).splitlines()
+            assert lines[0].startswith("DOWN" if before is None else "FAILS")
+            assert len(lines) <= 60
+
+
+def test_the_page_and_sarif_keep_the_users_text_as_text():
+    hostile = "<script>[a](b)</script>"
+    survival = answer(LONE_DB, HASTY_WEB, accepted=(Accepted("single-instance", hostile, "survive.yaml:4"),))
+    survival = replace(survival, findings=tuple(replace(each, sentence=hostile) for each in survival.findings))
+    assert "<script" not in page.render(survival) + layout.markdown(survival).replace("\\<", "")
+    accepted, other = sarif.to_sarif(survival, lambda place: ("app.yaml", 3))["runs"][0]["results"]
+    assert (accepted["level"], accepted["suppressions"][0]["justification"]) == ("note", hostile)
+    assert other["message"]["text"].startswith("<script>\\[a\\](b)")
+    assert other["partialFingerprints"] == {"capstanFinding/v1": "no-graceful-shutdown/web.default"}
+
+
+# ── entrances and chains ─────────────────────────────────────────────────────────────────────────────────────
+
+
+def roles(*objects, **options):
+    app = application(*objects)
+    return roles_of(Setup(app, Stage(6, ()), Options(**options), dict.fromkeys(app.services, Question("tcp", 80))))
+
+
+@pytest.mark.parametrize(
+    ("container", "is_named"),
+    [
+        ({"env": [{"name": "STORE", "value": "postgres://shop:secret@db/shop"}]}, True),
+        ({"env": [{"name": "STORE", "value": "db-0.db.default.svc.cluster.local"}]}, True),
+        ({"env": [{"name": "PGHOST", "value": "db"}]}, True),
+        ({"args": ["--server", "db.default"]}, True),
+        ({"envFrom": [{"configMapRef": {"name": "settings"}}]}, True),
+        ({"env": [{"name": "TEAM", "valueFrom": {"configMapKeyRef": {"name": "settings", "key": "team"}}}]}, False),
+        ({"env": [{"name": "USER", "value": "db"}, {"name": "URL", "value": "https://db.example.com:443"}]}, False),
+    ],
+)
+def test_a_call_is_read_only_from_where_a_host_stands(container, is_named):
+    files = obj("v1", "ConfigMap", "settings", data={"app.conf": "upstream {\n  server db:5432;\n}", "team": "db"})
+    found = roles(deployment(container=container), service(), deployment("db"), service("db"), files)
+    assert (found["web"].needs, found["web"].ground) == (("db",) if is_named else (), "assumed")
+
+
+def test_an_entrance_is_told_what_takes_it_down_and_metrics_are_none():
+    backend = {"service": {"name": "web", "port": {"number": 80}}}
+    objects = [each for name in ("stats", "db", "api", "web") for each in (deployment(name), service(name))]
+    objects[1] = service("stats", {"name": "metrics", "port": 80}, type="NodePort")
+    objects.append(obj("networking.k8s.io/v1", "Ingress", "shop", spec={"defaultBackend": backend}))
+    found = roles(*objects, services={"web": Stated(needs=("api",)), "api": Stated(needs=("db",))})
+    assert [(name, role.rank) for name, role in found.items()] == [("web", 0), ("db", 1), ("api", 1), ("stats", 2)]
+    survival = answer(
+        ("one-replica", "db", "power", down(360)), ("one-replica", "stats", "kill", down(20)), services=found
+    )
+    survival = replace(survival, roles=found, threats=threats_to(found, survival.findings, "sim"))
+    assert [*gate_wording.entrance_lines(survival)] == [
+        "web needs api needs db, which has one pod. When it strikes: down for 6 min*."
+    ]
+
+
+def test_workloads_that_can_affect_each_other_stay_in_one_part():
+    app = application(
+        *(deployment("a"), deployment("b", labels={"app": "a", "canary": "yes"}), service("a")),
+        *(deployment("c", pod=apart("kubernetes.io/hostname", "d")), deployment("d")),
+        *(deployment("e"), budget("e"), service("e")),
+    )
+    assert ["".join(sorted(ref.name for ref in group)) for group in components(app)] == ["ab", "cd", "e"]
+
+
+# ── survive.yaml ─────────────────────────────────────────────────────────────────────────────────────────────
+
+WHOLE = """\
+survive: 1
+paths: [k8s]
+cluster: {zones: 2}
+startTime: 20s
+workloads: {api: {startTime: 1m}}
+services:
+  web:
+    entrance: true
+    within: 30s
+    request: {method: POST, status: 201, headers: {Host: shop.test, Authorization: Bearer sesame, X-Key: "${KEY}"}}
+  stats: {skip: true}
+judge: {command: [k6, run, load.js], within: 3m}
+accepted:
+- {finding: single-instance/db, reason: It is a cache., upTo: 7m}
+"""
+
+
+def test_the_file_fits_its_schema_and_its_token_leaves_the_request():
+    jsonschema.validate(yaml.safe_load(WHOLE), settings.schema())
+    read = settings.read(WHOLE, Path("shop/survive.yaml"))
+    assert (read.given["paths"], read.given["zones"], read.start_times) == (("shop/k8s",), 2, {"": 20, "api": 60})
+    assert (read.skipped, read.judge.within, read.accepted[0].up_to) == (("stats",), 180, 420)
+    request = read.services["web"].request
+    assert request["secretHeaders"] == {"Authorization": "${SURVIVE_WEB_AUTHORIZATION}", "X-Key": "${KEY}"}
+    assert (request["headers"], read.variables) == (
+        {"Host": "shop.test"},
+        {"SURVIVE_WEB_AUTHORIZATION": "Bearer sesame"},
+    )
+    assert "sesame" not in repr(read)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "said"),
+    [
+        ("survive: 1", "survive: 2", ":1: it has the version 2.* use a newer Capstan"),
+        ("entrance:", "entrence:", ":8: .*unknown field 'entrence'; did you mean 'entrance'"),
+        ("accepted:", "acepted:", ":13: .*did you mean 'accepted'"),
+        ("single-instance/", "single-instanse/", ":14: .*did you mean 'single-instance'"),
+        (" reason: It is a cache.,", "", ":14: .*'reason' is missing"),
+        ("7m", "long", ":14: .*write degraded, or a time"),
+        ("Bearer sesame", '"Bearer\\nsesame"', ":10: .*'Authorization' with its value is no header"),
+        ("method: POST", "send: PING", ":10: .*a request by TCP has no headers"),
+    ],
+)
+def test_a_mistake_in_the_file_has_its_line_and_its_remedy(old, new, said):
+    with pytest.raises(UsageError, match=f"survive.yaml{said}") as raised:
+        settings.read(WHOLE.replace(old, new), Path("survive.yaml"))
+    assert "sesame" not in str(raised.value)
