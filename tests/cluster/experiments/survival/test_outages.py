@@ -187,9 +187,9 @@ def test_chance_does_not_tell_equal_services_apart(tmp_path):
     objects = [each for name in "abcd" for each in inside(name, deployment(container=HASTY), service())]
     bench = SimulatedBench(tmp_path)
     survival = study(application(*objects), Options(faults=("delete",)), bench)
-    measured = [harm.weight for harm in bench.steps[0].harms.values()]
-    assert min(measured) < max(measured)
-    assert {cell.harm.weight for cell in survival.table["delete"].values()} == {max(measured)}
+    (measured,) = bench.steps[0].harms.values()
+    assert measured.weight > Harm().weight
+    assert [cell.harm.weight for cell in survival.table["delete"].values()] == [measured.weight] * 4
 
 
 @pytest.mark.parametrize(
