@@ -42,6 +42,7 @@ MODULES = {
     "run folder": "cluster._experiments.execution.run_directory",
     "verdict": "cluster._experiments.report.verdict",
     "answer of survive": "cluster._experiments.survival.records",
+    "`survive.yaml`": "cluster._experiments.survival.settings",
     "hunt on real containers": "cluster._entrances.admin.real_hunt.folder",
     "history in JSON lines": "cluster._experiments.history.record",
     "history in msgpack": "cluster._experiments.history.msgpack_format",

@@ -134,7 +134,7 @@ def _availability(setup: Setup, ref: Ref, harm: Harm) -> dict[str, Any]:
     service, within = setup.application.services[ref], setup.options.within_of(ref)
     limit = {"within": format_duration(within)}
     # An outage that counts as down only at the worst phase of the timers would pass a check of its length.
-    if harm.outcome == "degraded" or (harm.outcome == "down" and harm.silence - harm.luck <= within):
+    if harm.outcome == "degraded" or (harm.outcome == "down" and harm.silence - harm.luck < within):
         limit = {"atLeast": "100%"}
     clients = trials.kept_name(service) if harm.is_of_kept else service.name
     return {"availability": {"workload": clients, "during": "aftermath", **limit}}

@@ -72,7 +72,7 @@ def stretches(seen: Observation, *, default_toleration: bool) -> list[Stretch]:
 
 @dataclass(frozen=True, slots=True)
 class Yardstick:
-    """How requests are judged. A Service is down after more than `within` seconds without an answer.
+    """How requests are judged. A Service is down after `within` seconds without an answer.
 
     With `withheld`, a prompt error during the fault ends a silence. With `has_pods`, each workload that the clients
     need has kept a pod. The few requests until a lost node is noticed may then all fail by chance, which those of the
@@ -117,7 +117,7 @@ def _measure(requests: Sequence[Request], seen: Observation, yardstick: Yardstic
     during = sum(since <= request.due <= until for request in requests)
     until = next((request.due for request in requests if request.due > until), until)
     seconds = _true_length(since, until, yardstick.waits, _MOSTLY) + yardstick.luck
-    outcome: Outcome = "down" if silence > yardstick.within or not recovered else "degraded"
+    outcome: Outcome = "down" if silence >= yardstick.within or not recovered else "degraded"
     return Harm(outcome, len(failed), len(failed) / max(during, 1), seconds, silence, recovered, luck=yardstick.luck)
 
 

@@ -56,7 +56,7 @@ class Accepted:
 class Options:
     """Holds what the user has asked of a study.
 
-    `within` is the longest time without an answer after which a Service is not yet down, and `timeout` how long
+    `within` is the time without an answer after which a Service is down, and `timeout` how long
     a client waits for one. `faults` are the names of those to try, or empty for all. `on` names a running cluster,
     and `stamp` is a text that no earlier rollout in it has used.
 

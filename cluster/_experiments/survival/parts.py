@@ -78,7 +78,7 @@ def split(setup: Setup, wanted: Collection[Ref]) -> list[Setup]:
 
 
 def _merged(groups: list[set[Ref]]) -> list[set[Ref]]:
-    """Its name alone decides where a group goes, so that a new or changed one disturbs only one part."""
+    """Joins the groups by their names alone, so that a new or changed one disturbs only one part."""
     merged: dict[int, set[Ref]] = {}
     for group in groups:
         merged.setdefault(zlib.crc32("/".join(min(group)).encode()) % _MOST_PARTS, set()).update(group)

@@ -111,7 +111,7 @@ class Prover:
         return failures
 
     def _is_concerned(self, lead: Lead, mended: Setup, changed: Collection[Ref]) -> bool:
-        """In the simulator nothing but its own objects can change what a patch does."""
+        """Returns whether the proof may differ now. In the simulator, only a patch's own objects matter."""
         workload = mended.application.workloads[lead.cause.workload]
         own = {workload.ref, workload.autoscaler, lead.cause.other}
         own.update(service.ref for service in mended.asked_services(workload.ref))

@@ -61,5 +61,5 @@ def _level(survival: Survival, finding: Finding, standing: Standing | None) -> s
 
 
 def _literal(text: str) -> str:
-    """In a message, square brackets would make a link."""
+    """Escapes square brackets, which would make a link in a message."""
     return text.replace("\\", "\\\\").replace("[", "\\[").replace("]", "\\]")

@@ -18,7 +18,7 @@ _LEAST_FOR_CAUSES = 4
 
 
 def text(survival: Survival, ending: Sequence[tuple[str, str]], width: int = 120) -> str:
-    """`ending` has the labels and texts of the last lines, which name files and are never broken."""
+    """Returns the screen. `ending` has the labels and texts of the last lines, which are never broken."""
     word, sentences = gate_wording.verdict(survival)
     everything = groups.groups_of(survival)
     failing, others = [each for each in everything if each.fails], [each for each in everything if not each.fails]

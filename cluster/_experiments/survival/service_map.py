@@ -15,7 +15,7 @@ _LETTER, _LONGEST_NAME, _LEAST_WIDTH = 7.6, 30, 120
 
 @dataclass(frozen=True, slots=True)
 class Box:
-    """`outcome` is the worst of the Service's own cells."""
+    """One Service on the map. Its `outcome` is the worst of its own cells."""
 
     name: str
     label: str

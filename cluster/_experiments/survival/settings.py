@@ -31,7 +31,8 @@ from cluster._experiments.survival.questions import OF_TCP
 from cluster._experiments.survival.refusals import refuse_all
 from cluster._experiments.survival.topology import MOST_NODES, MOST_ZONES
 
-NAME, VERSION, FORMAT = "survive.yaml", "survive", 1
+NAME, VERSION = "survive.yaml", "survive"
+FORMAT = 1
 LONGEST, LONGEST_START = 3600.0, 600.0
 _PUBLIC_HEADERS = ("host", "accept", "accept-encoding", "accept-language", "content-type", "user-agent")
 """Any other header may hold a token."""

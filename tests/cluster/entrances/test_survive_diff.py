@@ -193,22 +193,22 @@ def test_a_budget_joins_the_custom_resource_that_it_is_for():
     assert not applied(["web.yaml"], guard()).left_out
 
 
-def random_value(dice, depth=3):
-    if not depth or dice.random() < 0.25:
-        return dice.choice([1, True, None, "a b", "1", "no", "x: #y", "é", "two\nlines\n", "", {}, []])
-    if dice.random() < 0.3:
-        return [random_value(dice, depth - 1) for _ in range(dice.randint(1, 3))]
-    return {name: random_value(dice, depth - 1) for name in dice.sample("abcde", dice.randint(1, 3))}
+def random_value(rng, depth=3):
+    if not depth or rng.random() < 0.25:
+        return rng.choice([1, True, None, "a b", "1", "no", "x: #y", "é", "two\nlines\n", "", {}, []])
+    if rng.random() < 0.3:
+        return [random_value(rng, depth - 1) for _ in range(rng.randint(1, 3))]
+    return {name: random_value(rng, depth - 1) for name in rng.sample("abcde", rng.randint(1, 3))}
 
 
-def random_change(dice, value):
-    if dice.random() < 0.15:
-        return random_value(dice, 2)
+def random_change(rng, value):
+    if rng.random() < 0.15:
+        return random_value(rng, 2)
     if isinstance(value, list):
-        return [random_change(dice, item) for item in value] + [random_value(dice, 2)] * dice.randint(0, 1)
+        return [random_change(rng, item) for item in value] + [random_value(rng, 2)] * rng.randint(0, 1)
     if isinstance(value, dict):
-        kept = {name: random_change(dice, item) for name, item in value.items() if dice.random() < 0.85}
-        return kept | {name: random_value(dice, 2) for name in dice.sample("fg", dice.randint(0, 1))}
+        kept = {name: random_change(rng, item) for name, item in value.items() if rng.random() < 0.85}
+        return kept | {name: random_value(rng, 2) for name in rng.sample("fg", rng.randint(0, 1))}
     return value
 
 
@@ -222,13 +222,13 @@ class BlockScalars(yaml.SafeDumper):
 
 def test_any_change_of_any_text_gives_the_new_value():
     for seed in range(100):
-        dice = random.Random(seed)
-        old = {"top": random_value(dice), "end": random_value(dice, 1)}
-        new = {name: random_change(dice, value) for name, value in old.items()}
-        layout = {"default_flow_style": dice.choice([False, False, None, True]), "indent": dice.choice([2, 4])}
+        rng = random.Random(seed)
+        old = {"top": random_value(rng), "end": random_value(rng, 1)}
+        new = {name: random_change(rng, value) for name, value in old.items()}
+        layout = {"default_flow_style": rng.choice([False, False, None, True]), "indent": rng.choice([2, 4])}
         text = yaml.dump(old, Dumper=BlockScalars, sort_keys=False, width=30, allow_unicode=True, **layout)
-        text = dice.choice([f"# first\n{text}# last", text, json.dumps(old, indent=2)])
-        text = text.replace("\n", dice.choice(["\n", "\r\n"]))
+        text = rng.choice([f"# first\n{text}# last", text, json.dumps(old, indent=2)])
+        text = text.replace("\n", rng.choice(["\n", "\r\n"]))
         result = yaml_edits.rewritten(text, lambda _, new=new: new)
         assert yaml.safe_load(result) == new, seed
         assert result.count("# first") + result.count("# last") == 2 * text.startswith("#"), seed

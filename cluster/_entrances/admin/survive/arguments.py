@@ -24,7 +24,7 @@ _MOST_JOBS = 64
 
 @dataclass(frozen=True, slots=True)
 class Arguments:
-    """As `survive` gets them. One that is empty or None is taken from the file, or else has its default."""
+    """The arguments of `survive`. One that is empty or None is taken from the file, or else has its default."""
 
     paths: Sequence[str]
     on: str

@@ -24,7 +24,7 @@ _Form = Chart | Overlay | PlainFile
 
 
 class _Failed(Exception):
-    """At least one of the `suspects` does not fit."""
+    """Raised if at least one of the `suspects` does not fit."""
 
     def __init__(self, suspects: Sequence[Wish], reason: str) -> None:
         super().__init__(reason)

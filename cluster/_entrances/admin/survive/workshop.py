@@ -80,7 +80,7 @@ class Workshop:
         return self._player.spoiled if self._player else 0
 
     def keep(self, name: str, text: str, mode: int = 0o600) -> str:
-        """By default only its owner can read the file, since it may hold the application's Secrets."""
+        """Writes a file, by default for its owner alone, since it may hold the application's Secrets."""
         replace_file(self.folder / name, text.encode(), mode, sync=False)
         self._texts[name] = text
         return str(self.folder / name)

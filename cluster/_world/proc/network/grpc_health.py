@@ -23,7 +23,7 @@ _FRAME_HEADER, _GOAWAY, _ANY_STREAM = 9, 7, 2**31 - 1
 
 
 class Health(NamedTuple):
-    """`code` is the call's grpc-status, and `status` what the server has said of its health if that is OK."""
+    """An answer. `code` is its grpc-status, and `status` what the server has said of its health if that is OK."""
 
     code: bytes
     status: str

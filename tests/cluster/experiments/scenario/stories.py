@@ -175,7 +175,9 @@ HTTP_OPTIONS = {
     "host": ["shop.test"],
     "port": ["80", "web"],
     "headers": [{"Accept": "*/*", "X-Try": 2}],
+    "secretHeaders": [{"Authorization": "Bearer ${TOKEN}"}],
     "sendHex": [""],
+    "command": [("k6", "run", "a b.js")],
     "status": [("200",), ("200-299", "4xx")],
 }
 
@@ -188,8 +190,11 @@ def workloads(draw: st.DrawFn) -> Workload:
     options = {
         name: draw(st.sampled_from(HTTP_OPTIONS[name]) if name in HTTP_OPTIONS else _value("", name, spec))
         for name, spec in WORKLOADS[kind].options.items()
-        if name not in ("keysOf", "pods") and draw(st.booleans())
+        if name not in ("keysOf", "pods", "grpc", "grpcService") and (spec.required or draw(st.booleans()))
     }
+    if kind == "http" and draw(st.booleans()):  # gRPC has no method, path or body
+        options = {name: options[name] for name in options.keys() & {"service", "pods", "port"}}
+        options |= {"grpc": True, "grpcService": "shop.Cart"}
     at = draw(st.sampled_from([(), (target("masters"),), (target("master-0"), target("worker-1"))]))
     return Workload(
         "", kind, "", draw(st.integers(1, 9)), draw(st.floats(0.1, 50)), draw(st.integers(1, 5)),
