@@ -42,6 +42,7 @@ def pytest_configure(config: pytest.Config) -> None:
     os.environ[command_client.VARIABLE] = command_client.OFF
     # A test sees only the clusters of its own folder, and notes none in the home folder.
     os.environ[state_search.ROOT_VARIABLE] = os.devnull
+    os.environ["CAPSTAN_OVERLOAD"] = "ignore"  # the tests keep the machine busy for each other
     # A shell has what it starts in the background ignore Ctrl-C, and so would the commands that are tried here.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)

@@ -71,6 +71,7 @@ proc/test_shelf.py a_safe_setting
 proc/test_real_hunt_dask.py a_whole_hunt
 proc/test_real_hunt_dask.py the_run_of_a_killed_worker
 proc/test_real_hunt_dask.py runs_go_side_by_side
+proc/test_real_hunt_dask.py survive_has_its_runs
 
 # Each flawed application with its twin under all faults. One fault for each flaw stays, in the simulator, and the
 # call without a timeout on real containers.

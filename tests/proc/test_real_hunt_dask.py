@@ -26,6 +26,7 @@ from cluster._experiments.scenario.model import OwnClient
 from cluster._world.proc.process_table import root_processes
 from tests.cluster.containers.images.test_load import tree
 from tests.cluster.containers.images.test_transfer import load_app
+from tests.cluster.experiments.survival.applications import SHIPPED
 from tests.proc import test_campaign_dask
 from tests.proc.harness import Shell, until
 from tests.proc.real_software import load_images
@@ -196,8 +197,7 @@ def test_the_run_of_a_killed_worker_ends_and_moves_to_one_that_joins(tmp_path, m
             until(lambda: pool.take(1))
 
 
-def test_a_whole_hunt_leaves_no_cluster_at_ctrl_c_and_goes_on_to_its_finding(tmp_path, monkeypatch):
-    monkeypatch.setenv("CAPSTAN_OVERLOAD", "ignore")
+def test_a_whole_hunt_leaves_no_cluster_at_ctrl_c_and_goes_on_to_its_finding(tmp_path):
     shell = Shell(Path.cwd())
     shutil.copytree(files.find("real/redis/weak").parent, "redis")
     manifest = Path("redis/manifest.yaml")  # without its files, Redis loses writes also where there is no /dev/fuse
@@ -219,3 +219,15 @@ def test_a_whole_hunt_leaves_no_cluster_at_ctrl_c_and_goes_on_to_its_finding(tmp
     assert (verdict.outcome, missing, (found / "report.html").is_file()) == ("violated", [], True)
     assert str(tmp_path / "workers") not in (found / "scenario.yaml").read_text()
     assert not (tmp_path / "workers/.capstan").exists()
+
+
+@pytest.mark.parametrize("world", ["sim", "proc"])
+def test_survive_has_its_runs_made_by_the_workers(world, tmp_path):
+    shell = Shell(Path.cwd())
+    shutil.copy(SHIPPED / "one-replica/flawed.yaml", "app.yaml")
+    with dask(tmp_path / "workers", 2) as cluster:
+        options = "--world", world, "--faults", "kill", "--dask", cluster.where, "-o", "json"
+        done = shell.attempt("survive", "app.yaml", *options)
+    assert done.status in (0, 1), done.text
+    assert [finding["cause"] for finding in json.loads(done.out)["findings"]][0] == "one-replica"
+    assert workspaces(tmp_path) == []

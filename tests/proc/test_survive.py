@@ -13,10 +13,9 @@ pytestmark = pytest.mark.proc
 
 
 @pytest.fixture
-def shell(tmp_path, own_network, monkeypatch):
+def shell(tmp_path, own_network):
     if why := support.unavailable():
         pytest.skip(f"namespaces are forbidden: {why}")
-    monkeypatch.setenv("CAPSTAN_OVERLOAD", "ignore")  # other tests run beside this one
     return Shell(tmp_path)
 
 

@@ -47,10 +47,9 @@ ASK = "import urllib.request; urllib.request.urlopen('http://web:8080/', timeout
 
 
 @pytest.fixture
-def shell(tmp_path, own_network, monkeypatch):
+def shell(tmp_path, own_network):
     if why := support.unavailable():
         pytest.skip(f"namespaces are forbidden: {why}")
-    monkeypatch.setenv("CAPSTAN_OVERLOAD", "ignore")  # other tests run beside this one
     return Shell(tmp_path)
 
 

@@ -78,7 +78,8 @@ def test_the_search_can_end_at_the_first_finding(tmp_path):
     assert found.tally.findings["lost-writes"].runs == 1
 
 
-def test_an_overloaded_machine_blames_no_application(tmp_path):
+def test_an_overloaded_machine_blames_no_application(tmp_path, monkeypatch):
+    monkeypatch.delenv("CAPSTAN_OVERLOAD")
     starved = replace(LOST, overload="the machine stood still")
     found = carry_out(tmp_path / "a", Workers(lambda text, is_crowded: starved if is_crowded else HOLDS), seeds=6)
     assert (found.tally.outcome, found.tally.statistics.done, found.spoiled) == ("holds", 6, 6)

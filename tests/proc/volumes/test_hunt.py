@@ -27,10 +27,8 @@ def test_a_finding_is_a_scenario_that_fails_by_itself(tmp_path):
     # The other kinds of cut may happen to keep everything.
     document["seed"] = next(n for n in range(100) if faults_of(scenario, plan_of(scenario, n))[0]["unsynced"] == "lost")
     shell.file("hunt.yaml", yaml.safe_dump(document))
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("CAPSTAN_OVERLOAD", "ignore")  # the other tests keep the machine busy
-        found = shell.data("hunt", "hunt.yaml", "--seeds", "1", "--shrink-for", "0", "--out", "hunt", status=1)
-        again = shell.data("run", "hunt/1-lost-writes/found.yaml", "--seeds", "1", status=1)
+    found = shell.data("hunt", "hunt.yaml", "--seeds", "1", "--shrink-for", "0", "--out", "hunt", status=1)
+    again = shell.data("run", "hunt/1-lost-writes/found.yaml", "--seeds", "1", status=1)
     assert found["strikes"] == again["strikes"] == {"poweroff": {"confirmed": 1}}
     assert "lost-writes" in again["failures"][0]["findings"]
     assert (tmp_path / "hunt/1-lost-writes/found/report.html").exists()
