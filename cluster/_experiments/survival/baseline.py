@@ -10,27 +10,33 @@ from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
 from cluster._experiments.survival import records
 from cluster._experiments.survival.application import Application
+from cluster._experiments.survival.entrances import chains_from
 from cluster._experiments.survival.harm import Harm
 from cluster._experiments.survival.options import names_of
 from cluster._experiments.survival.phrases import listed
+from cluster._experiments.survival.result import Role
 
 _AGAIN = "make it again from the earlier manifests, with the same options"
 
 
 class Earlier(NamedTuple):
-    """A finding of the earlier answer. `harmed` are the Services of its incidents, and `faults` their faults."""
+    """A finding of the earlier answer. `harmed` are the Services of its incidents, and `faults` their faults.
+    It `is_hidden` if it showed only with the patches of others."""
 
     id: str
     full_id: str
     sentence: str
     harmed: frozenset[str]
     faults: frozenset[str]
+    cause: str
+    is_hidden: bool
 
 
 @dataclass(frozen=True, slots=True)
 class Baseline:
     """The answer in the file `place`. `names` has the name that it gave each Service, by NAME.NAMESPACE and by that
-    name itself. `harms` has its cells by fault and name, and `findings` lacks those that no manifest prevents."""
+    name itself. `harms` has its cells by fault and name, and `findings` lacks those that no manifest prevents.
+    `reach` has the Services that each entrance needed, with itself. It is None for an answer that does not say."""
 
     place: str
     world: str
@@ -38,6 +44,7 @@ class Baseline:
     names: Mapping[str, str]
     harms: Mapping[tuple[str, str], Harm]
     findings: tuple[Earlier, ...]
+    reach: Mapping[str, Collection[str]] | None
 
     def check_fits(self, application: Application, world: str, faults: Collection[str]) -> None:
         """Raises UsageError unless it can be compared with an answer for this application."""
@@ -76,7 +83,14 @@ def _baseline(data: Mapping[str, Any], place: str) -> Baseline:
         harms |= {(row["fault"], name): _harm(cell) for name, cell in row["services"].items() if "failed" in cell}
     faults = frozenset([*(row["fault"] for row in data["table"]), *data["untried"]])
     weighty = (each for each in data["findings"] if each["isFlaw"] or each.get("category", "inherent") != "inherent")
-    return Baseline(place, str(data["world"]), faults, names, harms, tuple(map(_earlier, weighty)))
+    return Baseline(place, str(data["world"]), faults, names, harms, tuple(map(_earlier, weighty)), _reach(data))
+
+
+def _reach(data: Mapping[str, Any]) -> dict[str, Collection[str]] | None:
+    if "roles" not in data:
+        return None
+    roles = {name: Role(name, own["entrance"], needs=tuple(own["needs"])) for name, own in data["roles"].items()}
+    return {name: chains_from(name, roles).keys() for name, role in roles.items() if role.entrance}
 
 
 def _harm(cell: Mapping[str, Any]) -> Harm:
@@ -90,4 +104,6 @@ def _earlier(finding: Mapping[str, Any]) -> Earlier:
     subject = finding["workload"] or finding["object"].rpartition(" ")[2]
     id = str(finding.get("id") or "/".join(filter(None, (finding["cause"], subject))))
     harmed, faults = (frozenset(str(each[key]) for each in finding["incidents"]) for key in ("service", "fault"))
-    return Earlier(id, str(finding.get("fullId", "")), str(finding["sentence"]), harmed, faults)
+    is_hidden = bool(harmed) and all(each["behind"] for each in finding["incidents"])
+    full_id, sentence = str(finding.get("fullId", "")), str(finding["sentence"])
+    return Earlier(id, full_id, sentence, harmed, faults, str(finding["cause"]), is_hidden)

@@ -19,12 +19,17 @@ _LONGEST = 1 << 18
 
 def named_services(application: Application, workload: Workload) -> list[Ref]:
     """Returns the Services of other workloads that its variables, arguments and ConfigMaps name as a host."""
+    found, services = named_hosts(application, workload), application.services
+    return [ref for ref in found if ref in services and workload.ref not in services[ref].workloads]
+
+
+def named_hosts(application: Application, workload: Workload) -> list[Ref]:
+    """Returns each Service that a host in its settings could mean, whether it exists or not."""
     found: dict[Ref, None] = {}
     for text in _settings(application, workload):
         for host in _hosts(text[:_LONGEST]):
             found.update(dict.fromkeys(_meant_by(host, workload.ref.namespace)))
-    services = application.services
-    return [ref for ref in found if ref in services and workload.ref not in services[ref].workloads]
+    return list(found)
 
 
 def _hosts(text: str) -> Iterator[str]:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import NamedTuple
 
 from cluster._experiments.survival import grounds
 from cluster._experiments.survival.application import Ref, Service, is_for_metrics
@@ -16,13 +18,19 @@ from cluster._experiments.survival.setup import Setup
 STATED, UNCALLED = "you have said so", "no other Service needs it"
 
 
+class _Needs(NamedTuple):
+    asked: tuple[str, ...]
+    ground: grounds.Ground | None
+    unasked: tuple[str, ...] = ()
+
+
 def roles_of(setup: Setup) -> dict[str, Role]:
     """Returns the role of each Service that was asked: the entrances first, and those for metrics last."""
     services = [setup.application.services[ref] for ref in setup.questions]
     needs = {service.name: _needs(setup, service) for service in services}
     ways_in = _ways_in(setup, services)
     if not ways_in:
-        needed = {name for names, _ in needs.values() for name in names}
+        needed = {name for own in needs.values() for name in own.asked}
         free = (each for each in services if setup.options.stated(each.ref).is_entrance is None)
         ways_in = {each.name: UNCALLED for each in free if each.name not in needed and not _serves_metrics(each)}
     roles = {}
@@ -56,25 +64,28 @@ def _ways_in(setup: Setup, services: Sequence[Service]) -> dict[str, str]:
     return found
 
 
-def _needs(setup: Setup, service: Service) -> tuple[tuple[str, ...], grounds.Ground | None]:
+def _needs(setup: Setup, service: Service) -> _Needs:
     """Returns the Services that this one calls, and how that is known. What the user has stated has no ground."""
     application, stated = setup.application, setup.options.stated(service.ref).needs
     ground: grounds.Ground | None
     if setup.is_real:
         called = {ref for caller in service.workloads for ref in setup.calls.get(caller, ())}
-        return _in_front_of(setup, called - set(service.workloads)), "seen"
+        return _Needs(_in_front_of(setup, called - set(service.workloads)), "seen")
     if stated is not None:
         refs, ground = [ref for ref in application.services if set(stated).intersection(names_of(ref))], None
     else:
         callers = map(application.workloads.__getitem__, service.workloads)
         refs, ground = [ref for caller in callers for ref in named_services(application, caller)], "assumed"
     names: dict[str, None] = {}
+    unasked: dict[str, None] = {}
     for other in map(application.services.__getitem__, refs):
         # A headless Service is not asked if an ordinary one leads to the same pods.
         asked = (other.name,) if other.ref in setup.questions else _in_front_of(setup, set(other.workloads))
         names.update(dict.fromkeys(asked))
+        if not asked:
+            unasked[other.name] = None
     names.pop(service.name, None)
-    return tuple(names), ground
+    return _Needs(tuple(names), ground, tuple(unasked))
 
 
 def _in_front_of(setup: Setup, workloads: set[Ref]) -> tuple[str, ...]:
@@ -83,15 +94,29 @@ def _in_front_of(setup: Setup, workloads: set[Ref]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(min(own, key=_serves_metrics).name for own in fronts))
 
 
-def threats_to(roles: Mapping[str, Role], findings: Sequence[Finding], world: str) -> tuple[Threat, ...]:
-    """Returns what takes each entrance down, the worst first."""
+def threats_to(
+    roles: Mapping[str, Role], findings: Sequence[Finding], world: str, limits: Mapping[str, float] | None = None
+) -> tuple[Threat, ...]:
+    """Returns what takes each entrance down, the worst first. `limits` has each Service's `within`."""
     threats = []
     for entrance in (name for name, role in roles.items() if role.entrance):
         chains = chains_from(entrance, roles)
         for finding in findings:
-            own = list(_threats(entrance, chains, finding, roles, world))
+            felt = _felt_at(entrance, finding, limits) if limits and world == "sim" else finding
+            own = list(_threats(entrance, chains, felt, roles, world))
             threats += [min(own, key=lambda threat: (severity(threat.incident), len(threat.chain)))] if own else []
     return tuple(sorted(threats, key=lambda threat: (severity(threat.incident), len(threat.chain))))
+
+
+def _felt_at(entrance: str, finding: Finding, limits: Mapping[str, float]) -> Finding:
+    """Judges the harm to Services with another limit by that of the entrance."""
+    incidents = []
+    for incident in finding.incidents:
+        harm, limit = incident.harm, limits[entrance]
+        if limits.get(incident.service, limit) != limit and harm.recovered:
+            harm = replace(harm, outcome="down" if harm.silence >= limit else "degraded")
+        incidents.append(replace(incident, harm=harm))
+    return replace(finding, incidents=tuple(incidents))
 
 
 def chains_from(entrance: str, roles: Mapping[str, Role]) -> dict[str, tuple[str, ...]]:

@@ -32,6 +32,8 @@ def text(
         f"{settings.VERSION}: {settings.FORMAT}",
         *(f"{name}: {json.dumps(value)}" for name, value in stated.items() if name != "cluster"),
     ]
+    if stated.keys() & {"judge", "urls"}:
+        lines.append("# The lines above are as you typed them. Take any token out of them before you share this file.")
     if survival.world == "sim" and "startTime" not in stated:
         lines.append(f"# startTime: {STARTUP:g}s")
     lines += ["", "cluster:", *(f"  {name}: {json.dumps(value)}" for name, value in stated.get("cluster", {}).items())]

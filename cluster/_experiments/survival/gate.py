@@ -6,9 +6,11 @@ from collections.abc import Iterator
 
 from cluster._experiments.scenario.yaml_source import suggest
 from cluster._experiments.survival.baseline import Baseline, Earlier
+from cluster._experiments.survival.causes.removals import ServiceIsGone
+from cluster._experiments.survival.entrances import STATED
 from cluster._experiments.survival.harm import Harm
-from cluster._experiments.survival.options import Accepted, Options
-from cluster._experiments.survival.result import Change, Finding, Gate, Incident, Stale, Standing, Survival
+from cluster._experiments.survival.options import Options
+from cluster._experiments.survival.result import Change, Finding, Gate, Incident, Stale, Standing, Survival, Threat
 
 _NEARLY = 0.8
 """An outage that was this near the limit before has crossed it by chance."""
@@ -42,7 +44,8 @@ class _Judgement:
         self._options = options
         self._baseline = baseline
         self._fail_on = options.fail_on or ("flaw" if baseline else "down")
-        earlier = baseline.findings if baseline else ()
+        # One that showed only with a patch is missing as soon as that patch is not tried, and is no more mended.
+        earlier = [old for old in baseline.findings if not old.is_hidden] if baseline else []
         self._gone = [old for old in earlier if not any(_is_same(old, finding) for finding in survival.findings)]
 
     def gate(self) -> Gate:
@@ -53,13 +56,15 @@ class _Judgement:
         explained = {(each.fault, each.service) for finding in new for each in _visible(finding)}
         standings = [self._compared(*pair, explained) for pair in zip(findings, standings, strict=True)]
         baseline = self._baseline.place if self._baseline else ""
-        mended = tuple(old.sentence for old in self._gone if self._could_have_shown(old))
+        # A cause that shows anew in the place of its own kind has only got another name.
+        moved = {each.cause for each, standing in zip(findings, standings, strict=True) if standing.word == "uncovered"}
+        mended = tuple(old.sentence for old in self._gone if old.cause not in moved and self._could_have_shown(old))
         changes = tuple(self._better_cells()), self._no_longer_asked()
         return Gate(baseline, self._fail_on, tuple(standings), mended, *changes, tuple(self._stale()))
 
     def _standing(self, finding: Finding) -> Standing:
         if accepted := self._options.acceptance_of(finding.spellings):
-            beyond = next((each for each in _visible(finding) if _exceeds(each.harm, accepted)), None)
+            beyond = next((each for each in _visible(finding) if accepted.is_exceeded_by(each.harm)), None)
             if beyond:
                 return Standing("worse", fails=True, incident=beyond, accepted=accepted)
             return Standing("accepted", accepted=accepted)
@@ -71,14 +76,36 @@ class _Judgement:
         return Standing("new", self._weighs(finding), next(iter(finding.incidents), None))
 
     def _compared(self, finding: Finding, standing: Standing, explained: set[tuple[str, str]]) -> Standing:
-        is_bounded = standing.accepted is not None and standing.accepted.up_to is not None
-        if self._baseline is None or standing.word not in ("known", "accepted") or is_bounded:
+        if self._baseline is None or standing.word not in ("known", "accepted"):
+            return standing
+        for threat in self._survival.threats:
+            if threat.finding == finding.id and self._is_a_new_way(threat, finding):
+                return Standing("worse", fails=True, incident=threat.incident, threat=threat)
+        if standing.accepted is not None and standing.accepted.up_to is not None:
             return standing
         for incident in _visible(finding):
-            if (incident.fault, incident.service) not in explained and self._has_grown(incident):
+            is_repeated = self._is_another_front(incident.service, finding)
+            if (incident.fault, incident.service) not in explained and not is_repeated and self._has_grown(incident):
                 fails = self._fail_on == "flaw" or self._options.strict or incident.harm.outcome == "down"
                 return Standing("worse", fails, incident, self._before(incident.fault, incident.service))
         return standing
+
+    def _is_a_new_way(self, threat: Threat, finding: Finding) -> bool:
+        """Returns whether the manifests now lead from an entrance to a harm that was out of its reach."""
+        reach = self._baseline.reach if self._baseline else None
+        harmed = set(map(self._earlier_name, (*finding.services, threat.chain[-1]))) - {""}
+        if reach is None or not harmed:
+            return False
+        entrance = self._earlier_name(threat.chain[0])
+        if entrance in reach:  # with real programs, the entrance's own cell shows it
+            return self._survival.world == "sim" and harmed.isdisjoint(reach[entrance])
+        role = self._survival.roles[threat.chain[0]]
+        return not role.is_guess and role.entrance != STATED and all(map(harmed.isdisjoint, reach.values()))
+
+    def _is_another_front(self, service: str, finding: Finding) -> bool:
+        """Returns whether it is a new Service that only repeats the harm to pods that were asked before."""
+        role = self._survival.roles.get(service)
+        return not self._earlier_name(service) and (service in finding.services or bool(role and role.is_minor))
 
     def _weighs(self, finding: Finding) -> bool:
         harms = [incident.harm for incident in _visible(finding)]
@@ -112,7 +139,7 @@ class _Judgement:
     def _could_have_shown(self, old: Earlier) -> bool:
         """A finding is not mended just because its fault was left out, or its Service is not asked any more."""
         if not old.harmed:
-            return True
+            return old.cause != ServiceIsGone.key
         tried = (*self._survival.table, *self._survival.untried)
         return not old.faults.isdisjoint(tried) and not old.harmed.issubset(self._no_longer_asked())
 
@@ -142,9 +169,3 @@ def _is_same(old: Earlier, finding: Finding) -> bool:
 def _visible(finding: Finding) -> list[Incident]:
     """Returns the harms that the application has as it is, and not only with patches."""
     return [incident for incident in finding.incidents if not incident.behind]
-
-
-def _exceeds(harm: Harm, accepted: Accepted) -> bool:
-    if accepted.up_to is None or harm.outcome != "down":
-        return False
-    return not harm.recovered or harm.silence > accepted.up_to or not accepted.up_to

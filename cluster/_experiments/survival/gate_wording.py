@@ -7,7 +7,9 @@ from collections.abc import Iterator, Sequence
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.survival import groups, wording
 from cluster._experiments.survival.causes import CAUSES
+from cluster._experiments.survival.entrances import chains_from
 from cluster._experiments.survival.faults import FAULTS
+from cluster._experiments.survival.observation import JUDGE
 from cluster._experiments.survival.phrases import listed
 from cluster._experiments.survival.result import Gate, Stale, Standing, Survival, Threat
 
@@ -23,13 +25,20 @@ def verdict(survival: Survival) -> tuple[str, str]:
 
 def _gate_sentences(survival: Survival, gate: Gate) -> Iterator[str]:
     yield _decision(survival, gate)
-    weighty = [standing.word for finding, standing in survival.standings if finding.category != "inherent"]
+    weighty = (standing for finding, standing in survival.standings if finding.category != "inherent")
+    passing = [standing.word for standing in weighty if not standing.fails]
+    if changed := passing.count("new") + passing.count("worse") if gate.baseline else 0:
+        yield f"{_are(changed, 'finding')} new or worse without failing the job."
     for word in ("known", "accepted"):
-        if count := weighty.count(word):
+        if count := passing.count(word):
             yield f"{_are(count, 'finding')} {word}."
-    down = [name for name in survival.services if any(row[name].outcome == "down" for row in survival.table.values())]
-    if down and not survival.status:
-        yield f"{counted(len(down), 'Service')} can still go down."
+    if survival.status == 0 and (down := _down(survival)):
+        yield f"{listed(down)} can still go down."
+
+
+def _down(survival: Survival) -> list[str]:
+    names = (name for name in groups.in_order(survival) if name != JUDGE)
+    return [name for name in names if any(row[name].outcome == "down" for row in survival.table.values())]
 
 
 def _decision(survival: Survival, gate: Gate) -> str:
@@ -40,16 +49,9 @@ def _decision(survival: Survival, gate: Gate) -> str:
         return f"{' and '.join(parts)}{f', compared with {gate.baseline}' if gate.baseline else ''}."
     if survival.status:
         return wording.doubt(survival)
-    words = {standing.word for standing in gate.standings}
-    if gate.baseline and words.isdisjoint(("new", "worse")):
+    if gate.baseline and not any(standing.word in ("new", "worse") for standing in gate.standings):
         return f"Nothing is new or worse, compared with {gate.baseline}."
-    what = "flaw was found, and no Service went down" if gate.fail_on == "flaw" else "Service went down"
-    exception = f", apart from what is {_excuse(gate)}" if words - {"new"} else ""
-    return f"No {what}{exception}."
-
-
-def _excuse(gate: Gate) -> str:
-    return "known or accepted" if gate.baseline else "accepted"
+    return "No finding fails the job." if survival.findings else "Nothing was found."
 
 
 def _are(count: int, noun: str) -> str:
@@ -62,12 +64,17 @@ def standing_text(standing: Standing | None, gate: Gate | None) -> str:
         return ""
     if standing.word == "accepted" and standing.accepted:
         return f"Accepted: {standing.accepted.reason}"
+    if standing.threat is not None:
+        entrance, *rest = chain = standing.threat.chain
+        return f"Worse: it now takes an entrance down, since {' needs '.join(chain) if rest else f'{entrance} is one'}."
     if standing.word == "worse" and standing.accepted:
         limit = standing.accepted.up_to
         most = f"for up to {wording.duration(limit)}" if limit else "as long as no Service is down"
         return f"Worse: {standing.accepted.place} accepts it only {most}."
-    if standing.word == "worse":
-        return f'Worse: it was "{wording.harm_text(standing.before)}".' if standing.before is not None else "Worse."
+    if standing.word == "worse" and standing.before is None:
+        return "Worse: the baseline has no such outage."
+    if standing.word == "worse" and standing.before is not None:
+        return f'Worse: it was "{wording.harm_text(standing.before)}".'
     if standing.word == "uncovered":
         return "It shows in the place of a finding that has gone, and does no more harm."
     return {"new": "New." if gate.baseline else "", "known": "Known."}.get(standing.word, "")
@@ -103,7 +110,14 @@ def entrance_lines(survival: Survival) -> Iterator[str]:
     threatened = {threat.chain[0] for threat in survival.threats}
     if spared := [name for name, role in survival.roles.items() if role.entrance and name not in threatened]:
         is_assumed = any(survival.roles[name].ground == "assumed" for name in spared)
-        yield f"No fault that was tried took {listed(spared)} down.{wording.MARK if is_assumed else ''}"
+        mark = wording.MARK if is_assumed else ""
+        yield f"No fault that was tried took {listed(spared)} down.{mark}{_gaps(survival, spared)}"
+
+
+def _gaps(survival: Survival, spared: Sequence[str]) -> str:
+    needed = (name for entrance in spared for name in chains_from(entrance, survival.roles))
+    unasked = list(dict.fromkeys(other for name in needed for other in survival.roles[name].unasked))
+    return f" But nothing is known of {listed(unasked)}, which may be needed for an answer." if unasked else ""
 
 
 def threat_text(survival: Survival, threats: Sequence[Threat]) -> str:

@@ -54,6 +54,7 @@ def groups_of(survival: Survival) -> list[Group]:
 def _weight(survival: Survival, finding: Finding, standing: Standing | None, threatening: set[str]) -> tuple[Any, ...]:
     passes = standing is None or not standing.fails
     is_accepted = standing is not None and standing.word == "accepted"
+    is_old = standing is None or standing.word not in ("new", "worse")
     is_inherent = finding.category == "inherent"
     is_minor = bool(finding.services) and all(role_of(survival, name).is_minor for name in finding.services)
     is_hidden = any(incident.behind for incident in finding.incidents)
@@ -63,6 +64,7 @@ def _weight(survival: Survival, finding: Finding, standing: Standing | None, thr
         passes,
         is_inherent,
         is_accepted,
+        is_old,
         is_minor,
         not matters,
         is_hidden,

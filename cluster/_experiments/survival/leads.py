@@ -54,8 +54,6 @@ def leads_in(setup: Setup, outcomes: Iterable[Outcome]) -> dict[Cause, Lead]:
             kind, it = CAUSES[cause.kind], Subject(setup, cause.workload, cause.other)
             identity = Identity.of(setup.application, cause.kind, cause.workload, cause.other)
             mend = kind.mend(it).with_cost_of_new_pods(it)
-            if mend.patches and setup.options.acceptance_of(identity.spellings):
-                mend = Mend.withheld(mend.advice, "you have accepted this risk")
             leads[cause] = Lead(cause, identity, kind.account(it), mend, [])
         if CAUSES[cause.kind].ends_a_stall or cause in outcome.blockers.get(cause.workload, ()):
             leads[cause].event = leads[cause].event or outcome.events.get(cause.workload, "")
@@ -73,7 +71,14 @@ def leads_in(setup: Setup, outcomes: Iterable[Outcome]) -> dict[Cause, Lead]:
         lead.sightings.sort(key=partial(_rank, setup, lead.cause))
         if not lead.sightings and lead.mend.patches:
             lead.mend = Mend.withheld(lead.mend.advice, "no Service leads to these pods, so none could be proved")
+        if lead.mend.patches and _is_accepted(setup, lead):
+            lead.mend = Mend.withheld(lead.mend.advice, "you have accepted this risk")
     return leads
+
+
+def _is_accepted(setup: Setup, lead: Lead) -> bool:
+    accepted = setup.options.acceptance_of(lead.identity.spellings)
+    return accepted is not None and not any(accepted.is_exceeded_by(each.incident.harm) for each in lead.sightings)
 
 
 def _incident(setup: Setup, outcome: Outcome, service: Ref) -> Incident:

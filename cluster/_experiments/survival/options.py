@@ -10,6 +10,7 @@ from cluster._base.address_plan import LOOPBACK
 from cluster._base.errors import UsageError
 from cluster._experiments.scenario.yaml_source import suggest
 from cluster._experiments.survival.application import Application, Ref, Workload
+from cluster._experiments.survival.harm import Harm
 
 STARTUP = 3.0
 """Seconds that a simulated program is assumed to need until it listens and passes its probes."""
@@ -50,6 +51,11 @@ class Accepted:
     reason: str
     place: str
     up_to: float | None = None
+
+    def is_exceeded_by(self, harm: Harm) -> bool:
+        if self.up_to is None or harm.outcome != "down":
+            return False
+        return not harm.recovered or harm.silence > self.up_to or not self.up_to
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,6 +129,7 @@ class Options:
             for name in (key, *(stated.needs or ())):
                 if name not in known:
                     remedy = suggest(name, (service.name for service in application.services.values()))
+                    remedy = f"remove it there, or correct it: {remedy}"
                     raise UsageError(f"there is no Service {name}", place=stated.place, remedy=remedy)
 
 

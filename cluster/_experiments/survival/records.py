@@ -113,7 +113,8 @@ def _standing(standing: Standing | None) -> dict[str, Any]:
 
 def _role(role: Role) -> dict[str, Any]:
     entrance = {"entrance": role.entrance, "isGuess": role.is_guess, "isMinor": role.is_minor}
-    return {"fullName": role.full_name, **entrance, "needs": list(role.needs), "ground": role.ground}
+    calls = {"needs": list(role.needs), "ground": role.ground, "unasked": list(role.unasked)}
+    return {"fullName": role.full_name, **entrance, **calls}
 
 
 def _threat(survival: Survival, threat: Threat) -> dict[str, Any]:

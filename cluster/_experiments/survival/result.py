@@ -115,7 +115,8 @@ class Role:
     """What a Service is to the application. `entrance` says why it is one, or is empty, and `is_guess` that nothing
     but the lack of callers says so. It `is_minor` if it only serves metrics.
 
-    `needs` are the Services that it calls. `ground` says how these are known, and is None if the user has said so."""
+    `needs` are the Services that it calls. `ground` says how these are known, and is None if the user has said so.
+    `unasked` are further Services that it calls, of which nothing is known."""
 
     full_name: str
     entrance: str = ""
@@ -123,6 +124,7 @@ class Role:
     is_minor: bool = False
     needs: tuple[str, ...] = ()
     ground: Ground | None = None
+    unasked: tuple[str, ...] = ()
 
     @property
     def rank(self) -> int:
@@ -143,13 +145,15 @@ class Threat:
 @dataclass(frozen=True, slots=True)
 class Standing:
     """What a gate makes of one finding. It is "uncovered" if it shows in the place of one that was mended, and does no
-    more harm. `incident` is its worst harm, or the one that has grown beyond `before` or beyond what was `accepted`."""
+    more harm. `incident` is its worst harm, or the one that has grown beyond `before` or beyond what was `accepted`.
+    With a `threat`, it is worse because its harm now reaches an entrance."""
 
     word: Literal["new", "worse", "known", "accepted", "uncovered"]
     fails: bool = False
     incident: Incident | None = None
     before: Harm | None = None
     accepted: Accepted | None = None
+    threat: Threat | None = None
 
 
 class Change(NamedTuple):

@@ -90,11 +90,20 @@ def _causes(survival: Survival, found: Sequence[Group], room: int, width: int, f
 
 
 def _sentence(survival: Survival, group: Group, number: int, width: int) -> list[str]:
-    label = wording.LABELS[group.first.category]
-    if group.standing is not None and survival.gate is not None and group.first.category != "inherent":
-        label = f"{group.standing.word} {label}" if survival.gate.baseline or group.standing.word != "new" else label
+    label = _label(survival, group)
     head = f"{number}. "
     return wrapped(f"{label[0].upper()}{label[1:]}: {group.sentence}", width, head, len(head))
+
+
+def _label(survival: Survival, group: Group) -> str:
+    category, standing = group.first.category, group.standing
+    if standing is None or survival.gate is None:
+        return wording.LABELS[category]
+    if standing.word == "new" and not survival.gate.baseline:
+        return wording.LABELS[category]
+    if category == "inherent":
+        return f"{standing.word} harm" if standing.word == "worse" or standing.fails else wording.LABELS[category]
+    return f"{standing.word} {'harm without a known cause' if category == 'unexplained' else category}"
 
 
 def _details(survival: Survival, group: Group, width: int) -> Iterator[str]:

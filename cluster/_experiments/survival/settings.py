@@ -65,6 +65,7 @@ TOP = {
     "startTime": _start("the time that simulated programs need to start"),
     "workloads": FieldSpec("mapping", "what you state of each workload, by its name"),
     "services": FieldSpec("mapping", "what you state of each Service, by its name"),
+    "urls": FieldSpec("command", "what to ask, as --url"),
     "outside": FieldSpec("words", "dependencies outside of the cluster, each as HOST:PORT"),
     "judge": FieldSpec("mapping", "your own command as the judge"),
     "accepted": FieldSpec("mapping", "a list of the risks that you accept"),

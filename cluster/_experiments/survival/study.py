@@ -58,6 +58,8 @@ def study(
     the patches also come as one diff of the user's files."""
     check(application, options, baseline)
     first = first_run(application, options, bench, running)
+    if baseline is not None:
+        first = replace(first, reading=replace(first.reading, earlier=frozenset(baseline.names)))
     setup, explorer = first.setup, Explorer(bench, first.seen, first.runs)
     wanted = [name for name in FAULTS if name in (options.faults or FAULTS)]
     obstacles = {name: why for name in wanted if (why := _obstacle(first, name))}
@@ -89,7 +91,7 @@ def study(
         workloads=workloads,
         left_down=tuple(application.services[ref].name for ref in prover.left_down()),
         roles=roles,
-        threats=entrances.threats_to(roles, found, options.world),
+        threats=entrances.threats_to(roles, found, options.world, _all_limits(setup)),
         diff=diff,
         limits=_limits(setup),
     )
@@ -114,6 +116,10 @@ def _ways_of_asking(setup: Setup) -> dict[str, str]:
 def _limits(setup: Setup) -> dict[str, float]:
     stated = {setup.application.services[ref].name: setup.options.stated(ref).within for ref in setup.questions}
     return {name: seconds for name, seconds in stated.items() if seconds}
+
+
+def _all_limits(setup: Setup) -> dict[str, float]:
+    return {setup.application.services[ref].name: setup.options.within_of(ref) for ref in setup.questions}
 
 
 def _findings_of_judge(explorer: Explorer, setup: Setup, outcomes: Sequence[Outcome]) -> Iterable[Finding]:

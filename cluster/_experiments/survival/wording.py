@@ -113,7 +113,7 @@ def headline(survival: Survival) -> str:
         return doubt(survival)
     if survival.outcome == "unharmed":
         return f"No request failed {_under(survival, 'any')}."
-    return " ".join([_harm_sentence(survival), *_judge_sentences(survival), *_causes_sentences(survival)])
+    return " ".join([*_judge_sentences(survival), _harm_sentence(survival), *_causes_sentences(survival)])
 
 
 def _under(survival: Survival, how_many: int | str) -> str:

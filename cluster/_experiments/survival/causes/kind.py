@@ -69,12 +69,14 @@ class Mend:
 @dataclass(frozen=True, slots=True)
 class Reading:
     """All that is known before any fault: the manifests, the workloads that did not start, each with the warning that
-    says why, and the Services that did not answer, each with what its clients got."""
+    says why, and the Services that did not answer, each with what its clients got. `earlier` has the Services that
+    answered in the baseline, each as NAME.NAMESPACE."""
 
     application: Application
     options: Options
     unstarted: Mapping[Ref, Warned | None] = field(default_factory=dict)
     silent: Mapping[Ref, str] = field(default_factory=dict)
+    earlier: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)

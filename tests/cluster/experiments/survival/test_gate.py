@@ -12,7 +12,8 @@ import yaml
 from cluster._base.errors import UsageError
 from cluster._experiments.survival import baseline, gate_wording, layout, page, records, sarif, screen, settings
 from cluster._experiments.survival.causes import CAUSES
-from cluster._experiments.survival.entrances import roles_of, threats_to
+from cluster._experiments.survival.causes.kind import Reading
+from cluster._experiments.survival.entrances import UNCALLED, roles_of, threats_to
 from cluster._experiments.survival.faults import FAULTS
 from cluster._experiments.survival.gate import gate_for, is_worse
 from cluster._experiments.survival.harm import Harm
@@ -31,7 +32,7 @@ def down(seconds):
     return Harm("down", 100, 1.0, seconds, seconds)
 
 
-def answer(*found, services=("web", "db"), before=None, **options):
+def answer(*found, services=("web", "db"), before=None, roles=None, **options):
     """Each of `found` is a cause, a Service, a fault and a harm."""
     table, findings = {fault: dict.fromkeys(services, Cell(Harm())) for fault in FAULTS}, []
     for cause, name, fault, harm in found:
@@ -41,13 +42,13 @@ def answer(*found, services=("web", "db"), before=None, **options):
         facts |= {"id": f"{cause}/{name}", "full_id": f"{cause}/{name}.default"}
         sentence = f"Deployment {name} has {CAUSES[cause].trait}."
         findings.append(Finding(cause, category == "flaw", sentence, "Mend it. " * 20, (incident,), name, **facts))
-    roles = {name: Role(f"{name}.default", "it is one") for name in services}
+    roles = roles or {name: Role(f"{name}.default", "it is one") for name in services}
     survival = Survival(
         "sim", 10.0, False, dict.fromkeys(services, "GET /"), table, tuple(findings), {}, (), roles=roles
     )
     earlier = None if before is None else baseline.read(records.to_data(before), "old.json")
-    gate = gate_for(survival, Options(**options), earlier)
-    return replace(survival, gate=gate, threats=threats_to(roles, findings, "sim"))
+    survival = replace(survival, threats=threats_to(roles, findings, "sim"))
+    return replace(survival, gate=gate_for(survival, Options(**options), earlier))
 
 
 def standings(survival):
@@ -117,6 +118,80 @@ def test_an_accepted_risk_that_has_gone_is_named_with_its_place_and_fails_nothin
 def test_a_budget_that_blocks_every_drain_fails_only_if_flaws_do():
     blocking = ("blocking-budget", "web", "drain", BLOCKS)
     assert (answer(blocking).status, answer(blocking, fail_on="flaw").status) == (0, 1)
+
+
+def wired(web=(), db="", **more):
+    roles = {"web": Role("web.default", "a route", needs=web), "db": Role("db.default", db, db == UNCALLED)}
+    return {"roles": roles | more, "services": (*roles, *more)}
+
+
+@pytest.mark.parametrize(
+    ("before", "now", "said"),
+    [
+        (wired(), wired(web=("db",)), "since web needs db."),
+        (wired(), wired(db="a route"), "since db is one."),
+        (wired(web=("db",)), wired(web=("db",), db="a route"), ""),
+        (wired(web=("db",)), wired(db=UNCALLED), ""),
+    ],
+)
+@pytest.mark.parametrize("accepted", [(), (Accepted("single-instance", "nothing calls it", "s:4", 400.0),)])
+def test_a_known_outage_is_worse_if_it_newly_reaches_an_entrance(before, now, said, accepted):
+    survival = answer(LONE_DB, before=answer(LONE_DB, **before), accepted=accepted, **now)
+    assert survival.status == bool(said)
+    assert gate_wording.standing_text(survival.gate.standings[0], survival.gate).endswith(said)
+
+
+def test_another_service_for_the_same_pods_makes_nothing_worse():
+    now = answer(LONE_DB, **wired(stats=Role("stats.default")))
+    (finding,) = now.findings
+    incidents = (*finding.incidents, replace(finding.incidents[0], service="stats"))
+    now = replace(now, findings=(replace(finding, incidents=incidents, services=("db", "stats")),))
+    earlier = baseline.read(records.to_data(answer(LONE_DB, **wired())), "old.json")
+    assert [standing.word for standing in gate_for(now, Options(), earlier).standings] == ["known"]
+
+
+def test_a_finding_is_not_mended_by_a_new_name_or_because_the_patch_that_showed_it_is_not_tried():
+    data = records.to_data(answer(LONE_DB, HASTY_WEB))
+    data["findings"][0] |= {"id": "single-instance/old", "fullId": "single-instance/old.default"}
+    data["findings"][1]["incidents"][0]["behind"] = ["one-replica"]
+    gate = gate_for(answer(LONE_DB), Options(), baseline.read(data, "old.json"))
+    assert (gate.standings[0].word, gate.mended) == ("uncovered", ())
+
+
+CALLER = deployment(container={"env": [{"name": "DB", "value": "db:5432"}]}), service()
+
+
+@pytest.mark.parametrize(
+    ("objects", "said"),
+    [
+        (CALLER, ["Service db was removed, and Deployment web still names it."]),
+        (
+            (*CALLER, deployment("db", replicas=0), service("db")),
+            ["Service db has no pods any more, and Deployment web still names it."],
+        ),
+        (
+            (deployment("db", replicas=0), service("db", type="NodePort")),
+            ["Service db has no pods any more, and it is open to the outside."],
+        ),
+        ((*CALLER, obj("v1", "Service", "db", spec={"type": "ExternalName", "externalName": "db.test"})), []),
+        ((*CALLER, deployment("db"), service("db")), []),
+        ((deployment(), service()), []),
+    ],
+)
+def test_a_service_of_the_baseline_is_missed_only_if_something_still_leads_to_it(objects, said):
+    reading, gone = Reading(application(*objects), Options()), CAUSES["service-is-gone"]
+    assert [*gone.read(reading)] == []
+    assert [each.account.sentence for each in gone.read(replace(reading, earlier=frozenset({"db.default"})))] == said
+
+
+def test_an_entrance_is_judged_by_its_own_limit_and_not_cleared_of_what_was_not_asked():
+    lenient = ("one-replica", "db", "power", replace(down(360), outcome="degraded"))
+    survival = answer(lenient, **wired(web=("db",)))
+    assert survival.threats == ()
+    (threat,) = threats_to(survival.roles, survival.findings, "sim", {"web": 10.0, "db": 600.0})
+    assert threat.chain == ("web", "db")
+    survival = answer(roles={"web": Role("web.default", "a route", unasked=("cache",)), "db": Role("db.default")})
+    assert "But nothing is known of cache" in next(gate_wording.entrance_lines(survival))
 
 
 def test_an_answer_of_the_first_release_is_a_baseline():
