@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from cluster._experiments.scenario.yaml_source import suggest
 from cluster._experiments.survival.baseline import Baseline, Earlier
@@ -56,9 +56,7 @@ class _Judgement:
         explained = {(each.fault, each.service) for finding in new for each in _visible(finding)}
         standings = [self._compared(*pair, explained) for pair in zip(findings, standings, strict=True)]
         baseline = self._baseline.place if self._baseline else ""
-        # A cause that shows anew in the place of its own kind has only got another name.
-        moved = {each.cause for each, standing in zip(findings, standings, strict=True) if standing.word == "uncovered"}
-        mended = tuple(old.sentence for old in self._gone if old.cause not in moved and self._could_have_shown(old))
+        mended = tuple(self._mended(standings))
         changes = tuple(self._better_cells()), self._no_longer_asked()
         return Gate(baseline, self._fail_on, tuple(standings), mended, *changes, tuple(self._stale()))
 
@@ -136,6 +134,19 @@ class _Judgement:
         asked = set(map(self._earlier_name, self._survival.services))
         return tuple(name for name in (self._baseline.services if self._baseline else ()) if name not in asked)
 
+    def _mended(self, standings: Sequence[Standing]) -> Iterator[str]:
+        """Leaves out a finding that has only got another name, or has given way to one that fails the job."""
+        moved: set[str] = set()
+        worse_off: set[str] = set()
+        for finding, standing in zip(self._survival.findings, standings, strict=True):
+            if standing.word == "uncovered":
+                moved.add(finding.cause)
+            if standing.word == "new" and standing.fails:
+                worse_off.update(self._earlier_name(incident.service) for incident in finding.incidents)
+        for old in self._gone:
+            if old.cause not in moved and worse_off.isdisjoint(old.harmed) and self._could_have_shown(old):
+                yield old.sentence
+
     def _could_have_shown(self, old: Earlier) -> bool:
         """A finding is not mended just because its fault was left out, or its Service is not asked any more."""
         if not old.harmed:
@@ -147,7 +158,9 @@ class _Judgement:
         for fault, row in self._survival.table.items():
             for service, cell in row.items():
                 before = self._before(fault, service)
-                if before is not None and cell.harm is not None and is_worse(before, cell.harm):
+                if before is None or cell.harm is None or is_worse(cell.harm, before):
+                    continue
+                if is_worse(before, cell.harm):
                     yield Change(service, fault, before, cell.harm)
 
     def _stale(self) -> Iterator[Stale]:

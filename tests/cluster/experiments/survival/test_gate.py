@@ -120,6 +120,12 @@ def test_a_budget_that_blocks_every_drain_fails_only_if_flaws_do():
     assert (answer(blocking).status, answer(blocking, fail_on="flaw").status) == (0, 1)
 
 
+def test_a_budget_that_prevents_an_outage_by_blocking_the_drain_makes_nothing_better():
+    before = answer(("no-disruption-budget", "web", "drain", down(23)))
+    gate = answer(("blocking-budget", "web", "drain", BLOCKS), before=before).gate
+    assert (gate.standings[0].fails, gate.better, gate.mended) == (True, (), ())
+
+
 def wired(web=(), db="", **more):
     roles = {"web": Role("web.default", "a route", needs=web), "db": Role("db.default", db, db == UNCALLED)}
     return {"roles": roles | more, "services": (*roles, *more)}
