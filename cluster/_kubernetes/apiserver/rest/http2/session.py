@@ -29,6 +29,7 @@ class Stream:
     fields: list[Field]
     window: int
     body: bytearray = field(default_factory=bytearray)
+    received_bytes: int = 0
     is_received: bool = False
     """The client has ended its request."""
     is_handed_on: bool = False
@@ -42,7 +43,7 @@ class Stream:
 
 class Listener(Protocol):
     def on_request(self, stream: Stream) -> None:
-        """The request is whole, or its body has become too large."""
+        """The request is whole, or its body has twice the size that is allowed."""
 
     def on_drained(self, stream: Stream) -> None:
         """The bytes that had to wait have been sent."""
@@ -243,9 +244,14 @@ class Session:
         if stream.is_received:
             self.reset(stream, http2.STREAM_CLOSED)
             return
-        if not stream.is_handed_on:
+        most = self._max_body_bytes
+        stream.received_bytes += len(data)
+        if not stream.is_handed_on and len(stream.body) <= most:
             stream.body += data
-        if flags & END_STREAM or len(stream.body) > self._max_body_bytes:
+            if len(stream.body) > most:
+                # Some releases of curl drop an answer that a reset follows, so the client gets room to finish first.
+                self._output.append(frame(http2.WINDOW_UPDATE, 0, number, most.to_bytes(4)))
+        if flags & END_STREAM or stream.received_bytes > 2 * most:
             self._hand_on(stream, is_received=bool(flags & END_STREAM))
 
     def _hand_on(self, stream: Stream, *, is_received: bool) -> None:

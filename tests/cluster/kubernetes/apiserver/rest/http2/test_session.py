@@ -139,6 +139,21 @@ def test_a_body_beyond_the_limit_is_not_kept_and_its_client_is_stopped():
     assert (type(ended), reset.error_code) == (events.StreamEnded, http2.NO_ERROR)
 
 
+def test_a_body_somewhat_beyond_the_limit_is_answered_when_it_has_ended_and_without_a_reset():
+    client, session, listener = connected(max_body=100)
+    client.send_headers(1, GET)
+    client.send_data(1, bytes(120))
+    exchange(client, session)
+    assert listener.requests == []
+    client.send_data(1, bytes(60), end_stream=True)
+    exchange(client, session)
+    (stream,) = listener.requests
+    assert len(stream.body) == 120
+    session.send_head(stream, messages.head(413, ()))
+    session.send_data(stream, b"no", end=True)
+    assert type(exchange(client, session)[-1]) is events.StreamEnded
+
+
 def test_streams_beyond_the_limit_and_after_goaway_are_refused_so_that_the_client_may_repeat_them():
     session, listener = new_session()
     last = 2 * MAX_STREAMS + 1
