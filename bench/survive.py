@@ -1,6 +1,6 @@
 """Times `survive` on the tutorial's shop of three tiers: simulated, simulated in many copies, and on real containers.
 
-`--only` takes sim, copies and containers.
+`--only` takes sim, copies, variants and containers. Variants are copies of which no two workloads are set up alike.
 """
 
 from __future__ import annotations
@@ -24,12 +24,12 @@ from cluster._experiments.survival import records, wording
 from cluster._experiments.survival.result import Survival
 from cluster._world.proc.sandbox import support
 
-PARTS = ("sim", "copies", "containers")
+PARTS = ("sim", "copies", "variants", "containers")
 COPIES = 10
 FAULTS: tuple[str, ...] = ()
 """The faults that are tried, or none for all."""
 _REAL = "three tiers on real containers"
-_MANY = "thirty Services in the simulator"
+_MANY, _VARIANTS = "thirty Services in the simulator", "thirty different Services"
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +51,9 @@ def run(options: Options) -> list[Row]:
         if "sim" in parts or "copies" in parts:
             rows.append(row("survive", "first line of progress", [_first_line(folder) for _ in range(rounds)], "s"))
             rows += _simulated(folder, rounds, with_copies="copies" in parts)
+        if "variants" in parts:
+            first, again = zip(*(_twice(folder, are_alike=False) for _ in range(rounds)), strict=True)
+            rows += [_row(_VARIANTS, first), row("survive", f"{_VARIANTS}, again", _ratios(again, first), "x")]
         if obstacle:
             rows.append(missing(_REAL, f"namespaces are forbidden ({obstacle}); {support.remedy()}", "s"))
         elif "containers" in parts:
@@ -77,9 +80,9 @@ def _simulated(folder: Path, rounds: int, *, with_copies: bool) -> list[Row]:
     for _ in range(rounds):
         one.append(_measure(MANIFESTS, "sim", _empty(folder)))
         if with_copies:
-            home = _empty(folder)
-            many.append(_measure([_write_copies(MANIFESTS, folder)], "sim", home))
-            again.append(_after_a_change(folder, home))
+            first, second = _twice(folder, are_alike=True)
+            many.append(first)
+            again.append(second)
     rows = [_row("three tiers in the simulator", one)]
     if many:
         rows += [
@@ -90,13 +93,15 @@ def _simulated(folder: Path, rounds: int, *, with_copies: bool) -> list[Row]:
     return rows
 
 
-def _after_a_change(folder: Path, home: Path) -> _Timing:
-    """Raises UsageError unless the answer equals that of a run which has nothing to go by."""
-    changed = [_write_copies(MANIFESTS, folder, more_pods=1)]
+def _twice(folder: Path, *, are_alike: bool) -> tuple[_Timing, _Timing]:
+    """Measures the copies, and again after a change. Raises UsageError unless that answer equals a fresh one."""
+    home = _empty(folder)
+    first = _measure([_write_copies(MANIFESTS, folder, are_alike=are_alike)], "sim", home)
+    changed = [_write_copies(MANIFESTS, folder, more_pods=1, are_alike=are_alike)]
     again, fresh = _measure(changed, "sim", home), _measure(changed, "sim", _empty(folder))
     if records.to_data(replace(again.answer, folder=fresh.answer.folder)) != records.to_data(fresh.answer):
         raise UsageError("the second answer differs from a fresh one", place="bench survive", remedy="report this")
-    return again
+    return first, again
 
 
 def _ratios(timings: Sequence[_Timing], bases: Sequence[_Timing]) -> list[float]:
@@ -108,7 +113,7 @@ def _empty(folder: Path) -> Path:
     return Path(tempfile.mkdtemp(dir=folder))
 
 
-def _write_copies(shop: Sequence[Path], folder: Path, more_pods: int = 0) -> Path:
+def _write_copies(shop: Sequence[Path], folder: Path, more_pods: int = 0, *, are_alike: bool = True) -> Path:
     """Writes the shop once for each of many namespaces into one file, and returns that.
 
     The first Deployment gets `more_pods`."""
@@ -118,7 +123,10 @@ def _write_copies(shop: Sequence[Path], folder: Path, more_pods: int = 0) -> Pat
         for file in shop
         for each in yaml.safe_load_all(file.read_text("utf-8"))
     ]
-    next(each for each in copies if each["kind"] == "Deployment")["spec"]["replicas"] += more_pods
+    workloads = [each["spec"] for each in copies if each["kind"] != "Service"]
+    workloads[0]["replicas"] += more_pods
+    for number, spec in enumerate(() if are_alike else workloads):
+        spec["template"]["spec"]["terminationGracePeriodSeconds"] = 15 + number
     (folder / "copies.yaml").write_text(yaml.safe_dump_all(copies), "utf-8")
     return folder / "copies.yaml"
 

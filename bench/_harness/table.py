@@ -193,6 +193,8 @@ PARTS = {
                 "The same again after one Deployment has changed, as a share of that time",
                 "again after one change, of the first time",
             ),
+            Figure("`survive` on thirty Services of which no two are set up alike", "thirty different Services"),
+            Figure("Those again after one change, as a share of that time", "thirty different Services, again"),
             Figure(
                 "`survive` on ten times the Services, as a multiple of the time for three",
                 "10 times the Services, of the time for three",

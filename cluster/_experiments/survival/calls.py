@@ -1,4 +1,4 @@
-"""Reads from a workload's settings which Services it names. That is a guess at whom its program calls."""
+"""Reads from a workload's settings which Services it names. That is a guess at what its program calls."""
 
 from __future__ import annotations
 

@@ -28,7 +28,7 @@ class Diagnosis:
         self._seen = seen
         self.struck = struck(trial, seen)
         self.calls = setup.calls
-        """Whom each workload calls. Only the trial itself shows who calls its address."""
+        """What each workload calls. Only the trial itself shows the callers of its address."""
         if trial.address:
             callers = {pod.owner for pod in seen.pods if pod.name in seen.hit_pods}
             self.calls = dict.fromkeys(callers, frozenset([trial.address]))

@@ -104,7 +104,7 @@ class Explorer:
         self._planned += len(batch)
         # A quick result comes first, and then the longest runs, so that no worker is left alone with one.
         batch[1:] = sorted(batch[1:], key=lambda pair: pair[0].fault not in _LONG)
-        return batch
+        return _with_gaps(batch) if setups[0].is_real else batch
 
     def _report(self, setup: Setup, outcome: Outcome, *, is_proof: bool) -> None:
         self.runs += 1
@@ -114,6 +114,15 @@ class Explorer:
         if outcome.problem:
             harms = {}
         self._bench.report(Step(self.runs, self._planned, outcome.trial.moment, harms, outcome.problem, is_proof))
+
+
+def _with_gaps(batch: Sequence[tuple[Trial, Setup]]) -> list[tuple[Trial, Setup]]:
+    """Puts two other trials after each on nodes. Those begin with many rollouts, and together overload the machine."""
+    heavy = [pair for pair in batch if FAULTS[pair[0].fault].strikes_nodes]
+    ordered = [pair for pair in batch if not FAULTS[pair[0].fault].strikes_nodes]
+    for number, pair in enumerate(heavy):
+        ordered.insert(1 + 3 * number, pair)
+    return ordered
 
 
 def scenario_file(trial: Trial) -> str:

@@ -78,17 +78,19 @@ def standing_alone(order: Mapping[str, Any]) -> Scenario:
 
 def _play(order: Mapping[str, Any]) -> Result:
     os.environ.update(order["variables"])
-    scenario, overload = scenario_of(order), ""
+    scenario = scenario_of(order)
+    samples: list[load.Sample] = []
     if scenario.worlds == ("sim",):
         run = simulate(scenario, scenario.seed)
     else:
         with load.sampling() as samples:
             run = asyncio.run(_on_containers(scenario, order))
-        # Programs that start together may fill the machine by themselves. Once they are steady, that has done no harm.
-        overload = load.overload(samples, run.meta.phases.get("timeline", (0.0, 0.0))[0])
     if run.meta.interrupted:
         raise KeyboardInterrupt
     seen = observe(run)
+    # Programs that start together may fill the machine, and so may the rollouts before a fault. Neither is judged.
+    judged_from = run.meta.phases.get("timeline", (0.0, 0.0))[0] if seen.problem else seen.since
+    overload = load.overload(samples, judged_from) if samples else ""
     if order["explains"] and (seen.problem or seen.given_up):
         seen = replace(seen, explanation=tuple(explanation_lines(run, evaluate(run, ()))))
     result = Result(scenario.seed, "holds", "the trial was made", virtual=run.meta.seconds, overload=overload)

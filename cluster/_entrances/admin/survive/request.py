@@ -192,5 +192,5 @@ def _for_its_world(options: Options, notes: list[str], dask: str) -> Options:
         remedy = "leave out --dask, or the judge and the dependencies outside of the cluster"
         raise UsageError("its workers would lack what only this machine has", place="--dask", remedy=remedy)
     if any(stated.needs is not None for stated in options.services.values()):
-        notes.append("`needs` had no effect, because real containers show whom they call.")
+        notes.append("`needs` had no effect, because real containers show which Services they call.")
     return options

@@ -124,7 +124,7 @@ class Workshop:
             return self._on_dask(example)
         cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
         # A simulated run uses one core. A cluster of processes mostly waits, but its requests fail if it is starved.
-        most = means.jobs or min(_MOST_AT_ONCE, 3 * cores if means.is_real else cores)
+        most = means.jobs or min(_MOST_AT_ONCE, cores + cores // 2 if means.is_real else cores)
         pool = WorkerPool(job.LOCAL, most, _REAL_PATIENCE if means.is_real else PATIENCE)
         self._stack.callback(pool.dismiss, _ENDING if means.is_real else 0.0)
         return Player(pool, self._cache, lambda: most, Room() if means.is_real and not means.jobs else None)

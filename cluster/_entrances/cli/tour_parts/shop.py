@@ -26,7 +26,7 @@ def try_shop(tour: TourReport) -> None:
         survival = survive(SHOP, world="sim", config="none", faults=["hang"], jobs=1, directory=folder)
     lines = list(gate_wording.entrance_lines(survival))
     if any(wording.MARK in line for line in lines):
-        lines.append(f"{wording.MARK} The simulator runs no programs, so whom a tier needs is read from the manifests.")
+        lines.append(f"{wording.MARK} The simulator runs no programs, so what a tier needs is read from the manifests.")
     for line in lines:
         tour.write_line(textwrap.fill(line, _WIDTH, initial_indent="   ", subsequent_indent="     "))
     chains = [threat.chain for threat in survival.threats]

@@ -1,4 +1,4 @@
-"""The cause that only clients who keep their connections meet."""
+"""The cause that shows only to clients that keep their connections."""
 
 from __future__ import annotations
 

@@ -273,7 +273,7 @@ def test_a_call_is_read_only_from_where_a_host_stands(container, is_named):
     assert (found["web"].needs, found["web"].ground) == (("db",) if is_named else (), "assumed")
 
 
-def test_an_entrance_is_told_what_takes_it_down_and_metrics_are_none():
+def test_the_chain_that_takes_an_entrance_down_is_named_and_metrics_are_no_entrance():
     backend = {"service": {"name": "web", "port": {"number": 80}}}
     objects = [each for name in ("stats", "db", "api", "web") for each in (deployment(name), service(name))]
     objects[1] = service("stats", {"name": "metrics", "port": 80}, type="NodePort")
