@@ -84,7 +84,8 @@ async def answers(session: Session, ip: str, port: int) -> bool:
     """Returns whether worker-0 reaches a server of the cluster."""
     source, path = session.spec.addresses.client_ip("worker-0"), Layout.of(session.folder).network
     try:
-        (await asyncio.wait_for(connect(ip, port, source, path), 1.0)).close()
+        async with asyncio.timeout(1.0):
+            (await connect(ip, port, source, path)).close()
     except OSError:
         return False
     return True

@@ -936,5 +936,10 @@ def test_tests_without_real_processes_do_not_sleep_on_the_wall_clock():
                 assert (node.value.id, node.attr) != ("time", "sleep"), f"{path.relative_to(ROOT)}:{node.lineno} sleeps"
 
 
+def test_time_limits_cannot_lose_a_cancellation(modules):
+    """Before Python 3.12, `wait_for` drops a cancellation that comes with the result. Use `asyncio.timeout`."""
+    assert [module.where for module in modules if "asyncio.wait_for(" in module.text] == []
+
+
 def test_the_interpreter_is_one_that_we_promise():
     assert sys.version_info >= (3, 11)

@@ -38,7 +38,8 @@ class HealthServers:
     async def _serve(self, key: str, port: int) -> None:
         async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             with closing(writer), suppress(OSError, EOFError, asyncio.LimitOverrunError):
-                await asyncio.wait_for(reader.readuntil(b"\r\n\r\n"), REQUEST_SECONDS)
+                async with asyncio.timeout(REQUEST_SECONDS):
+                    await reader.readuntil(b"\r\n\r\n")
                 writer.write(_response(key, self._table.local_endpoints(key)))
 
         while True:

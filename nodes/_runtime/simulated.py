@@ -473,7 +473,8 @@ class SimulatedRuntime:
         waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         record.waiters.append(waiter)
         try:
-            await asyncio.wait_for(waiter, within)
+            async with asyncio.timeout(within):
+                await waiter
         except TimeoutError:
             record.waiters = [each for each in record.waiters if each is not waiter]
             return False

@@ -1,5 +1,6 @@
 """Workloads with an own client on real processes: where it runs, how it fails, and that nothing of it is left."""
 
+import asyncio
 import json
 import re
 import signal
@@ -11,6 +12,9 @@ import pytest
 from cluster._experiments.checkers.application import application_of
 from cluster._experiments.execution import run_directory
 from cluster._world.proc.network import seccomp
+from cluster._world.proc.supervisor import command as forked
+from cluster._world.proc.supervisor.container_protocol import ClientRequest
+from cluster._world.proc.supervisor.control_protocol import encode_frame
 from tests.proc.harness import Shell, running, until
 
 pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason="seccomp is forbidden")]
@@ -223,3 +227,23 @@ def test_a_client_is_off_while_its_machine_is(shell):
     assert all(o.error == "the client's machine was switched off" for o in stopped)
     assert any(o.start > off.until and o.outcome == "ok" and o.mode != "final" for o in run.operations)
     assert run.finals["clients"]["w"]["restarts"] >= 1
+
+
+def test_a_client_is_cancelled_even_at_the_moment_at_which_its_process_has_started(tmp_path, monkeypatch):
+    """A run whose client had missed that would never end."""
+    receive = forked.Command._receive
+
+    async def answer(reader, writer):
+        await reader.read(1)
+        writer.write(encode_frame({"pid": 0}))
+        writer.close()
+
+    async def start_and_cancel():
+        async with await asyncio.start_unix_server(answer, "socket"):
+            starting = asyncio.create_task(forked.Command.start("socket", ClientRequest(["true"], {})))
+            monkeypatch.setattr(forked.Command, "_receive", lambda *both: (receive(*both), starting.cancel()))
+            await asyncio.wait([starting])
+            return starting.cancelled()
+
+    monkeypatch.chdir(tmp_path)
+    assert asyncio.run(start_and_cancel())

@@ -28,7 +28,9 @@ async def current_status(session: Session) -> Mapping[str, Any]:
     orphans = [row for row in status.get("held", ()) if row["type"] in UNDONE_LIKE and not row["attended"]]
     for row in orphans:
         with suppress(StatusError, UsageError, OSError):  # TimeoutError is an OSError
-            if await asyncio.wait_for(_is_over(session, row), _TIMEOUT):
+            async with asyncio.timeout(_TIMEOUT):
+                is_over = await _is_over(session, row)
+            if is_over:
                 await session.world.call("heal", id=row["id"], undone=True)
     return await session.world.status() if orphans else status
 

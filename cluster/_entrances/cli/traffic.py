@@ -305,7 +305,8 @@ async def _listens(layout: Layout, plan: AddressPlan, ip: str, port: int, *, uns
     elif not ip.startswith("127."):
         return True
     try:
-        (await asyncio.wait_for(data_path.connect(on_users_machine(ip), port, source, layout.network), 2.0)).close()
+        async with asyncio.timeout(2.0):
+            (await data_path.connect(on_users_machine(ip), port, source, layout.network)).close()
     except OSError as error:
         return isinstance(error, TimeoutError)
     return True

@@ -61,7 +61,8 @@ async def ports_now(session: Session, limit: float, blocked: Iterable[BlockedPor
 async def blocked_now(session: Session, limit: float) -> list[BlockedPort]:
     """Returns the blocked ports, or none if the data path does not answer within `limit` seconds."""
     with suppress(TimeoutError):
-        return await asyncio.wait_for(blocked_ports(Layout.of(session.folder)), limit)
+        async with asyncio.timeout(limit):
+            return await blocked_ports(Layout.of(session.folder))
     return []
 
 

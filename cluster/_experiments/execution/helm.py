@@ -55,7 +55,8 @@ async def install(chart: Chart, folder: str, kubeconfig: Path) -> None:
         *command(chart), stdin=pipe, stdout=asyncio.subprocess.DEVNULL, stderr=pipe, cwd=folder or None, env=env
     )
     try:
-        _, errors = await asyncio.wait_for(helm.communicate(json.dumps(chart.values).encode()), chart.within + _MARGIN)
+        async with asyncio.timeout(chart.within + _MARGIN):
+            _, errors = await helm.communicate(json.dumps(chart.values).encode())
     except TimeoutError:
         raise TimeoutError(f"{chart.place}: helm did not install {chart.release} within {chart.within:g} s") from None
     finally:

@@ -145,7 +145,8 @@ async def _finish_if_cancelled(action: ActionContext, acting: Awaitable[ActionRe
         return await asyncio.shield(task)
     except asyncio.CancelledError:
         with suppress(StatusError, UsageError, OSError):  # TimeoutError is an OSError
-            action.half_done = await asyncio.wait_for(task, _GRACE)
+            async with asyncio.timeout(_GRACE):
+                action.half_done = await task
         raise
 
 

@@ -57,7 +57,8 @@ class _Trial:
         self._changed = self._now()
         self._repaired.set()
         with suppress(TimeoutError):
-            await asyncio.wait_for(trying, RECOVERY)
+            async with asyncio.timeout(RECOVERY):
+                await trying
         cells = {name: cell_of(outages, self._changed) for name, outages in self._outages.items()}
         return Row(case, tuple(result.name for result in done), round(self._changed, 1), cells)
 
@@ -88,7 +89,8 @@ class _Trial:
             await asyncio.sleep(seconds)
             return
         with suppress(TimeoutError):
-            await asyncio.wait_for(self._repaired.wait(), seconds)
+            async with asyncio.timeout(seconds):
+                await self._repaired.wait()
 
     async def _keep_trying(self, functions: Functions, name: str) -> None:
         """Until a task that began after the repair has succeeded."""

@@ -232,7 +232,8 @@ class Passage:
         self._ticket = self._fairness.acquire(who, width, turn.set)
         if self._ticket is not None and not self._ticket.running:
             try:
-                await asyncio.wait_for(turn.wait(), MAX_QUEUE_WAIT)
+                async with asyncio.timeout(MAX_QUEUE_WAIT):
+                    await turn.wait()
             except TimeoutError:
                 raise too_many_requests() from None
 

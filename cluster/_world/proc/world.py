@@ -88,7 +88,8 @@ class ProcWorld:
         if world.layout.member:
             world = MemberProcWorld(world.layout)
         try:
-            await asyncio.wait_for(world.call("ping"), PING_TIMEOUT)
+            async with asyncio.timeout(PING_TIMEOUT):
+                await world.call("ping")
         except TimeoutError:
             await world.close()
             text = f"the supervisor has not answered for {PING_TIMEOUT:g} s"

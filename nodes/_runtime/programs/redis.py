@@ -469,7 +469,8 @@ async def _run(options: Options) -> int:
     print(f"redis (capstan's own) ready to accept connections on {pod_ip()}:{port}", flush=True)
     while not stop.is_set():
         with suppress(TimeoutError):
-            await asyncio.wait_for(stop.wait(), 1.0)
+            async with asyncio.timeout(1.0):
+                await stop.wait()
         file.sync()
         if file.snapshot_is_due():
             _save(space, file)

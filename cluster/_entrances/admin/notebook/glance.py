@@ -46,11 +46,16 @@ def glance_at(cluster: RunningCluster, simulated: SimulatedFaults) -> Glance:
     try:
         # The cluster's own connection belongs to a loop that may be the very one which this call holds up.
         with closing(ThreadLoop()) as loop:
-            return loop.run(asyncio.wait_for(_ask_supervisor(cluster.folder), PATIENCE))
+            return loop.run(_ask_in_time(cluster.folder))
     except TimeoutError:
         return Glance(problem=f"its supervisor has not answered for {PATIENCE:g} s")
     except (UsageError, StatusError, OSError) as error:
         return Glance(problem=str(error))
+
+
+async def _ask_in_time(where: Path) -> Glance:
+    async with asyncio.timeout(PATIENCE):
+        return await _ask_supervisor(where)
 
 
 async def _ask_supervisor(where: Path) -> Glance:

@@ -82,7 +82,8 @@ async def containers_of(socket: str, machine: str = "") -> list[Message]:
     try:
         await loop.create_unix_connection(lambda: connection, socket)
         connection.send(ListRequest(machine).to_message())
-        return list((await asyncio.wait_for(answers.get(), 2 * GONE_WITHIN))["containers"])
+        async with asyncio.timeout(2 * GONE_WITHIN):
+            return list((await answers.get())["containers"])
     except (OSError, KeyError):
         raise NoAnswer("the cluster did not list its containers") from None
     finally:

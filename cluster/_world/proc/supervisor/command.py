@@ -55,7 +55,8 @@ class Command:
             with ExitStack() as theirs:
                 stdio = [terminal] * 3 if terminal >= 0 else await command._open_pipes(theirs, stdin=stdin)
                 await command._ask(path, request.to_message(), stdio)
-            answer = await asyncio.wait_for(command._answer, TIMEOUT)
+            async with asyncio.timeout(TIMEOUT):
+                answer = await command._answer
             if "error" in answer:
                 raise CommandError(*str(answer["error"]).split(": ", 1))
         except BaseException as error:

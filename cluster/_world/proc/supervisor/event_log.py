@@ -52,7 +52,8 @@ class EventLog:
                 return {"events": found, "last": found[-1]["n"] if found else number}
             self._happened.clear()
             try:
-                await asyncio.wait_for(self._happened.wait(), end - self._time())
+                async with asyncio.timeout(end - self._time()):
+                    await self._happened.wait()
             except TimeoutError:
                 continue
 

@@ -273,7 +273,8 @@ class HeldFaults:
         fault.healers.append(healer)
         fault.is_wanted.set()
         try:
-            error = await asyncio.wait_for(healer, UNDO_TIMEOUT)
+            async with asyncio.timeout(UNDO_TIMEOUT):
+                error = await healer
         except TimeoutError:
             error = f"the program that began it has not undone it within {UNDO_TIMEOUT:g} s"
         if error:

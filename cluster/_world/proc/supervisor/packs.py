@@ -66,7 +66,8 @@ class PackSupervisor(Supervisor):
             while self._paced and len(self._registering) >= REGISTERING:
                 self._registered.clear()
                 try:
-                    await asyncio.wait_for(self._registered.wait(), STANDSTILL)
+                    async with asyncio.timeout(STANDSTILL):
+                        await self._registered.wait()
                 except TimeoutError:
                     self._paced = False
             self._registering.add(name)
