@@ -71,7 +71,12 @@ class _Judgement:
                 return Standing("known")
             if self._takes_a_place(finding):
                 return Standing("uncovered")
-        return Standing("new", self._weighs(finding), next(iter(finding.incidents), None))
+        return Standing("new", self._weighs(finding), self._what_is_new(finding))
+
+    def _what_is_new(self, finding: Finding) -> Incident | None:
+        """Returns the worst harm that the baseline did not have, or else the worst of all."""
+        grown = list(filter(self._has_grown, _visible(finding))) if self._baseline else []
+        return next(iter(grown or finding.incidents), None)
 
     def _compared(self, finding: Finding, standing: Standing, explained: set[tuple[str, str]]) -> Standing:
         if self._baseline is None or standing.word not in ("known", "accepted"):

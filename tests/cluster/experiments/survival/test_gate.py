@@ -16,6 +16,7 @@ from cluster._experiments.survival.causes.kind import Reading
 from cluster._experiments.survival.entrances import UNCALLED, roles_of, threats_to
 from cluster._experiments.survival.faults import FAULTS
 from cluster._experiments.survival.gate import gate_for, is_worse
+from cluster._experiments.survival.groups import threats_by_chain
 from cluster._experiments.survival.harm import Harm
 from cluster._experiments.survival.options import Accepted, Options, Stated
 from cluster._experiments.survival.parts import components
@@ -77,6 +78,15 @@ def test_a_finding_that_has_grown_fails_and_one_that_has_gone_is_named():
     assert standings(now) == ({"one-replica/web": "worse"}, 1)
     assert now.gate.mended == (before.findings[1].sentence,)
     assert [(change.service, change.fault) for change in now.gate.better] == [("db", "power")]
+
+
+def test_a_new_finding_shows_the_harm_that_is_new():
+    before = answer(("one-replica", "db", "power", down(360)))
+    now = answer(LONE_DB, ("single-instance", "db", "rollout", down(13)))
+    both = replace(now.findings[0], incidents=tuple(finding.incidents[0] for finding in now.findings))
+    gate = gate_for(replace(now, findings=(both,)), Options(), baseline.read(records.to_data(before), "old.json"))
+    assert [(each.word, each.incident.fault) for each in gate.standings] == [("new", "rollout")]
+    assert gate.mended == ()
 
 
 def test_a_mend_that_uncovers_a_lesser_flaw_passes_but_its_reverse_fails():
@@ -287,6 +297,16 @@ def test_the_chain_that_takes_an_entrance_down_is_named_and_metrics_are_no_entra
     assert [*gate_wording.entrance_lines(survival)] == [
         "web needs api needs db, which has one pod. When it strikes: down for 6 min*."
     ]
+
+
+def test_chains_that_part_at_their_last_service_share_a_sentence_if_the_cause_is_the_same():
+    needed = {name: Role(f"{name}.default") for name in ("cart", "mail", "db")}
+    wiring = {"web": Role("web.default", "a route", needs=tuple(needed)), **needed}
+    found = [("one-replica", name, "power", down(360)) for name in ("cart", "mail")]
+    survival = answer(*found, ("no-liveness-probe", "db", "hang", down(60)), services=tuple(wiring), roles=wiring)
+    chains = [[threat.chain for threat in group] for group in threats_by_chain(survival)]
+    assert chains == [[("web", "cart"), ("web", "mail")], [("web", "db")]]
+    assert len([*gate_wording.entrance_lines(survival)]) == 2
 
 
 def test_workloads_that_can_affect_each_other_stay_in_one_part():
