@@ -20,6 +20,7 @@ from pathlib import Path
 
 from cluster._base.address_plan import AddressPlan, is_private
 from cluster._base.addresses import MACHINE_NAME
+from cluster._base.state_search import STATE
 from cluster._containers.images.catalogue import CATALOGUE, PATH
 from cluster._containers.images.registry import StoredImage
 from cluster._kubernetes.api.core.sysctls import is_of_ipc, is_of_network
@@ -181,8 +182,9 @@ class ContainerRuntime(ForkedRuntime):
 
     def _needed_by_tools(self) -> tuple[str, ...]:
         """Returns the folders of Capstan, of its Python and of the user's project, which may lie below /tmp."""
-        root = self._files.root
-        project = next((each.parent for each in root.parents if each.name == ".capstan"), self._tools)
+        # The cluster's own folder does not tell where the project is, since `--out` puts that of a run anywhere.
+        state = Path(self._source.registry).parent
+        project = state.parent if state.name == STATE else self._tools
         folders: tuple[Path | str, ...] = (
             Path(__file__).parents[2],
             sys.prefix,

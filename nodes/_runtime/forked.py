@@ -97,7 +97,8 @@ class ForkedRuntime(ABC):
         self._files = ContainerFiles(root)
         self._table: ContainerTable = ContainerTable(self._client, self._files, self._exit_message)
         self._images: dict[str, int] = {}
-        self._built = NodeImages(source or ImageSource(), Path(root) / ".images")
+        self._source = source or ImageSource()
+        self._built = NodeImages(self._source, Path(root) / ".images")
         self._tools = Path(root) / ".bin"
         self._path = f"{self._tools}:{PATH}"
         self._starts: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()

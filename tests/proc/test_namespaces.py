@@ -61,6 +61,12 @@ def prints(play):
     return run
 
 
+def test_a_built_in_image_sees_the_project_wherever_the_folder_of_its_cluster_is(prints, tree):
+    """As with `run --out`, the containers' folders are outside of the project's `.capstan`."""
+    (tree / "program").write_text("of the project")
+    assert prints("busybox", f"cat {tree}/program; touch {tree}/new 2>/dev/null", code=1).strip() == "of the project"
+
+
 @BOTH
 def test_it_has_its_own_name_processes_and_temporary_files(prints, image, tmp_path):
     (tmp_path / "mine").touch()
