@@ -92,8 +92,10 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
         raise UsageError("it has no `nemesis` that could draw faults", place=file, remedy=remedy)
     if flags["listing"]:
         return _list(scenario, output)
+    is_count = ":" not in flags["count"]
     if is_of_real_application(scenario):
-        return hunt_real.start(scenario, *_limits(scenario, flags, hunt_real.SECONDS), flags, as_json=output == "json")
+        chosen, limit = _limits(scenario, flags, hunt_real.SECONDS)
+        return hunt_real.start(scenario, chosen, limit, flags, is_count=is_count, as_json=output == "json")
     chosen, limit = _limits(scenario, flags, _DEFAULT_SECONDS)
     shrink = parse_duration(flags["shrink"], place="--shrink-for") if flags["shrink"] else _DEFAULT_SECONDS
     if flags["directory"] and not shrink:
@@ -117,7 +119,9 @@ def hunt_command(file: str, output: str, **flags: Any) -> int:
             "the simulator runs no programs, and its guesses at your images are accepted, as by --stand-in '*'"
         )
     runs = Path(STATE) / RUNS
-    options = HuntOptions(order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)), flags["until_first"])
+    options = HuntOptions(
+        order, limit, shrink, lambda: new_folder(runs, _folder_name(scenario)), flags["until_first"], is_count
+    )
     return hunt_progress.run(scenario, options, opening, notes, of_manifests=of_manifests)
 
 

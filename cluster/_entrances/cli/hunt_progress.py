@@ -145,6 +145,7 @@ def _lines(hunt: Hunt, replay: Callable[[int], str], *, brief: bool = False, of_
         return [f"unknown: no run tested anything; seed {first.seed}: {first.reason}", f"    {replay(first.seed)}"]
     is_short = of_manifests and not tally.divergences and all(f.is_about_application for f in hunt.findings.values())
     lines = [_invariants_in_short(hunt)] if is_short else _search_lines(hunt, brief=brief)
+    lines += untried_lines(hunt)
     lines += (f"lost: {line}" for line in tally.lost)
     lines += _notes(hunt)
     stopped = ", interrupted" if tally.interrupted else ""
@@ -176,6 +177,12 @@ def _invariants_in_short(hunt: Hunt) -> str:
     judged = sum(bool(each.judged) for each in hunt.checks.values())
     checks = f"{judged} of {counted(len(hunt.checks), 'check')} judged a run"
     return f"the seeds: {checks}, and {hits_line(hunt.statistics.strikes)}; -o json has the details"
+
+
+def untried_lines(hunt: Hunt) -> list[str]:
+    if not hunt.untried_themes:
+        return []
+    return [f"themes not tried: {', '.join(hunt.untried_themes)}"]
 
 
 def hits_line(strikes: Mapping[str, Counter[str]]) -> str:
@@ -228,5 +235,6 @@ def _data(
         "findings": findings,
         "checks": {name: {"asked": each.asked, "judged": each.judged} for name, each in hunt.checks.items()},
         "themes": dict(hunt.themes),
+        "untriedThemes": hunt.untried_themes,
         "untested": [{"seed": each.seed, "reason": each.reason} for each in hunt.untested[:_UNTESTED_LISTED]],
     }

@@ -18,6 +18,7 @@ from cluster._base.units import format_duration, parse_duration
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.pod_network_choice import best_pod_network
 from cluster._entrances.admin.real_hunt import hunt as real
+from cluster._entrances.admin.real_hunt import load
 from cluster._entrances.admin.real_hunt.folder import HuntFolder
 from cluster._entrances.admin.real_hunt.hunt import FOUND, Case, RealHunt, RealOptions
 from cluster._entrances.admin.real_hunt.repetition import repeat
@@ -27,7 +28,7 @@ from cluster._entrances.admin.session import STATE
 from cluster._entrances.cli.campaign import processes
 from cluster._entrances.cli.campaign_progress import ProgressPrinter, elapsed_text, outcomes_line
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
-from cluster._entrances.cli.hunt_progress import hits_line, judged_lines
+from cluster._entrances.cli.hunt_progress import hits_line, judged_lines, untried_lines
 from cluster._experiments.campaign.artifacts import MINIMAL
 from cluster._experiments.campaign.driver import check_new_folder
 from cluster._experiments.campaign.real_shrink import Rate
@@ -77,7 +78,9 @@ def scenario_of_options(flags: dict[str, Any]) -> Scenario:
     return replace(with_pod_network(scenario, flags["pod_network"]), place="-f", nemesis=nemesis)
 
 
-def start(scenario: Scenario, seeds: range, seconds: float, flags: dict[str, Any], *, as_json: bool) -> int:
+def start(
+    scenario: Scenario, seeds: range, seconds: float, flags: dict[str, Any], *, is_count: bool, as_json: bool
+) -> int:
     """Begins a hunt, and returns its exit status. Raises UsageError before anything is written."""
     require_linux()
     options = _options(flags)
@@ -86,7 +89,8 @@ def start(scenario: Scenario, seeds: range, seconds: float, flags: dict[str, Any
         scenario = with_pod_network(scenario, network)
         notice(f"note: {sentence}")
     folder = _checked_folder(scenario, seeds, flags, flags["directory"], "hunt")
-    return _carry_out(RealHunt(scenario, real.begin(scenario, seeds, seconds), folder, options), as_json=as_json)
+    progress = real.begin(scenario, seeds, seconds, is_count=is_count)
+    return _carry_out(RealHunt(scenario, progress, folder, options), as_json=as_json)
 
 
 def _checked_folder(scenario: Scenario, seeds: range, flags: dict[str, Any], named: str, suffix: str) -> HuntFolder:
@@ -202,11 +206,13 @@ def _summary(hunt: RealHunt) -> list[str]:
     tally, statistics = hunt.tally, hunt.tally.statistics
     lines = [*judged_lines(tally), hits_line(statistics.strikes)] if statistics.done > len(tally.untested) else []
     found = counted(len(hunt.cases), "finding") if hunt.cases else "nothing found" if lines else "nothing tested"
+    if lines:
+        lines += untried_lines(tally)
     if hunt.left_out:
         why = "the steady state did not return in time, or two pods shared a node"
         lines.append(f"left out, because {why}: {counted(hunt.left_out, 'fault')}")
     if hunt.spoiled:
-        lines.append(f"not counted, because the machine was overloaded: {counted(hunt.spoiled, 'run')}")
+        lines.append(f"not counted, because the machine was overloaded: {counted(hunt.spoiled, 'run')}; {load.REMEDY}")
     how = f"{elapsed_text(statistics.seconds)}, up to {statistics.workers} at a time"
     lines.append(f"{counted(statistics.done, 'run')}{f' ({how})' if statistics.workers else ''}: {found}")
     for case in hunt.cases.values():
@@ -276,5 +282,6 @@ def _data(hunt: RealHunt) -> dict[str, Any]:
         "findings": findings,
         "checks": {name: {"asked": each.asked, "judged": each.judged} for name, each in tally.checks.items()},
         "themes": dict(tally.themes),
+        "untriedThemes": tally.untried_themes,
         "untested": [{"seed": each.seed, "reason": each.reason} for each in tally.untested],
     }

@@ -25,6 +25,7 @@ from cluster._experiments.campaign.shrink import FailingCase, Shrinker
 from cluster._experiments.campaign.statistics import CampaignStatistics
 from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.hunt.realizing import for_seed, scope_of, validate
+from cluster._experiments.hunt.seed_order import order_of
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
 
@@ -68,6 +69,8 @@ class HuntOptions:
     shrink_seconds: float
     new_folder: Callable[[], Path]
     until_first: bool = False
+    is_count: bool = False
+    """Whether `campaign.seeds` only says where the seeds begin and how many there are."""
 
 
 class _Driver(ABC):
@@ -156,7 +159,8 @@ class HuntDriver(_Driver):
             remedy = "this hunt is simulated: give `nemesis.pods` to break your pods on real containers, "
             remedy += "or play single seeds with `run --world proc --seed N`"
             raise UsageError(error.args[0], place=order.file, remedy=remedy) from None
-        self.hunt = Hunt(order.seeds, order.jobs, options.seconds)
+        seeds = order_of(scenario, order.seeds, "sim", is_count=options.is_count)
+        self.hunt = Hunt(seeds, order.jobs, options.seconds)
         self.hunt.scope, self.hunt.until_first = scope_of(scenario), options.until_first
         super().__init__(scenario, order, self.hunt)
         self.minimals: dict[str, Minimal] = {}

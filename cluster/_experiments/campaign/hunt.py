@@ -6,6 +6,7 @@ import math
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
+from itertools import islice
 
 from cluster._experiments.campaign.campaign import Campaign
 from cluster._experiments.campaign.job import Task
@@ -13,6 +14,7 @@ from cluster._experiments.campaign.pool import Executor
 from cluster._experiments.campaign.result import Outcome, Result
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.hunt.catalogue import Scope
+from cluster._experiments.hunt.seed_order import SeedOrder
 
 _BATCH_SECONDS, _LARGEST_BATCH = 0.3, 8
 """Seeds are handed out in batches of about this much work. Larger ones would save talk, but would overrun the time
@@ -53,14 +55,17 @@ class Judgements:
 
 
 class Hunt(Campaign):
-    """A search through `seeds`. No run begins after `seconds`, except to repeat an earlier one."""
+    """A search through the seeds of `order`. No run begins after `seconds`, except to repeat an earlier one."""
 
-    def __init__(self, seeds: range, workers: int, seconds: float = math.inf) -> None:
-        super().__init__(seeds, frozenset(), workers)
+    def __init__(self, order: SeedOrder, workers: int, seconds: float = math.inf) -> None:
+        super().__init__(order.seeds, frozenset(), workers)
+        self.order = order
         self.findings: dict[str, Finding] = {}
         """By kind. What clients have noticed comes first, and so is also shrunk first."""
         self.checks: dict[str, Judgements] = {}
         self.themes: Counter[str] = Counter()
+        self.untried_themes = list(order.themes)
+        """The themes that fit, and of which no run has got as far as its faults."""
         self.untested: list[Result] = []
         """The runs that could not start or were lost."""
         self.scope = Scope()
@@ -71,7 +76,7 @@ class Hunt(Campaign):
         """The first run of each theme, or None once any run of it has had a verdict."""
         self.on_finding: Callable[[Finding], None] = lambda finding: None
         self._seconds = seconds
-        self._given = 0
+        self._waiting = iter(order)
         self._to_repeat: list[Result] = []
 
     @property
@@ -118,10 +123,9 @@ class Hunt(Campaign):
         size = min(_LARGEST_BATCH, max(1, int(_BATCH_SECONDS * tally.done / tally.cpu))) if tally.cpu else 1
         # One batch more than there are workers keeps them busy.
         while tally.seconds < self._seconds and not is_over and self._open <= tally.workers * size:
-            seeds = tally.seeds[self._given : self._given + size]
+            seeds = list(islice(self._waiting, size))
             if not seeds:
                 break
-            self._given += len(seeds)
             self._put(executor, *map(Task, seeds))
         if not self._open:  # only now, since a pool of one worker has to start another process for a repetition
             for result in self._to_repeat:
@@ -137,6 +141,8 @@ class Hunt(Campaign):
     def count(self, result: Result) -> None:
         """Adds a run to the themes, the judgements and the findings."""
         self.themes.update([result.theme] if result.theme else [])
+        if result.has_tested and result.theme in self.untried_themes:
+            self.untried_themes.remove(result.theme)
         self._undecided[result.theme] = (
             self._undecided.get(result.theme, result) if result.outcome == "unknown" else None
         )

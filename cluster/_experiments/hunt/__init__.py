@@ -5,6 +5,7 @@ fixed = realize(scenario, plan)    an ordinary scenario, which the runner, the c
 
 plan, catalogue                    the values, and how themes, faults and settings are declared
 drawing, realizing                 the two functions above
+seed_order                         which seeds a hunt takes first, so that it tries every theme
 store, clusters, federations       one catalogue each
 real_applications                  the catalogue for real containers, with `pod_faults` and their `fault_model`
 """

@@ -67,8 +67,7 @@ def catalogue_of(scenario: Scenario) -> Catalogue:
 def draw(scenario: Scenario, seed: int, world: str = "sim") -> Plan:
     """Returns the plan of a seed for a scenario with `nemesis`. Raises UsageError if no fault can be drawn."""
     catalogue = catalogue_of(scenario)
-    themes = _themes_in_order(scenario, catalogue, Random(f"{seed}/theme"))
-    for theme in [_theme_in_turn(catalogue, themes, seed), *themes] if catalogue.course else themes:
+    for theme in preferred_themes(scenario, seed):
         if plan := draw_in_theme(scenario, theme, seed, world):
             return plan
     where = "on real processes" if world == "proc" else "in this cluster"
@@ -76,6 +75,13 @@ def draw(scenario: Scenario, seed: int, world: str = "sim") -> Plan:
         ", or --world sim" if world == "proc" and not catalogue.course else ""
     )
     raise UsageError(f"nemesis: none of its faults is possible {where}", place=place_of(scenario), remedy=remedy)
+
+
+def preferred_themes(scenario: Scenario, seed: int) -> list[str]:
+    """Returns the themes that the file allows. The seed has the first of them that fits."""
+    catalogue = catalogue_of(scenario)
+    themes = _themes_in_order(scenario, catalogue, Random(f"{seed}/theme"))
+    return [_theme_in_turn(catalogue, themes, seed), *themes] if catalogue.course else themes
 
 
 def draw_in_theme(scenario: Scenario, name: str, seed: int, world: str = "sim") -> Plan | None:

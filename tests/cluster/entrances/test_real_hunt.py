@@ -13,10 +13,14 @@ from cluster._entrances.admin.real_hunt.folder import HuntFolder
 from cluster._entrances.admin.real_hunt.hunt import RealHunt, RealOptions, begin
 from cluster._entrances.admin.real_hunt.load import Sample, overload
 from cluster._entrances.admin.real_hunt.player import Player
+from cluster._entrances.cli import hunt_real
 from cluster._entrances.cli.main import main
 from cluster._experiments.campaign.job import TaskResult
 from cluster._experiments.campaign.result import Result
-from tests.cluster.experiments.hunt.test_real_applications import hunt
+from cluster._experiments.hunt.drawing import possible_faults
+from cluster._experiments.hunt.real_applications import THEMES
+from cluster._experiments.hunt.seed_order import order_of
+from tests.cluster.experiments.hunt.test_real_applications import hunt, workload
 
 HOLDS = Result(0, "holds", "", virtual=30, judged=("lost-writes",))
 LOST = replace(HOLDS, outcome="violated", reason="writes were lost", findings=("lost-writes",))
@@ -45,9 +49,9 @@ class Workers:
         return [TaskResult(task, replace(self.judge(task.variant["text"], is_crowded), seed=task.seed))]
 
 
-def carry_out(path, workers, seeds=8, **options):
+def carry_out(path, workers, seeds=8, is_count=False, **options):
     scenario, folder = hunt(folder=path), HuntFolder(path / "hunt")
-    progress = folder.load() if folder.path.exists() else begin(scenario, range(seeds), math.inf)
+    progress = folder.load() if folder.path.exists() else begin(scenario, range(seeds), math.inf, is_count=is_count)
     found = RealHunt(scenario, progress, folder, RealOptions(**options))
     with folder.in_use():
         found.run_with(Player(workers, folder, lambda: 3))
@@ -73,6 +77,33 @@ def test_a_hunt_that_is_stopped_twice_keeps_its_finding_and_repeats_no_run(tmp_p
     assert (place / "minimal.yaml").read_text().count("poweroff") == found.size(case.minimal.plan) == 1
 
 
+def test_each_theme_has_a_run_before_any_has_two_also_if_the_hunt_is_stopped(tmp_path):
+    parts = Workers(forgets_syncs, 5), Workers(forgets_syncs)
+    stopped = carry_out(tmp_path, parts[0], seeds=len(THEMES), is_count=True)
+    assert len(stopped.tally.untried_themes) == 2
+    assert f"themes not tried: {', '.join(stopped.tally.untried_themes)}" in hunt_real._summary(stopped)
+    assert hunt_real._data(stopped)["untriedThemes"] == stopped.tally.untried_themes
+    tally = carry_out(tmp_path, parts[1]).tally
+    assert (tally.themes, tally.untried_themes, len(parts[1].done)) == (dict.fromkeys(THEMES, 1), [], 2)
+
+
+def test_the_folder_of_a_hunt_that_took_its_seeds_in_their_order_goes_on(tmp_path):
+    folder, workers = HuntFolder(tmp_path / "hunt"), Workers(forgets_syncs)
+    earlier = {"format": 1, "scenario": "", "first": 0, "stop": 12, "next": 5, "seconds": None, "findings": {}}
+    with folder.in_use():
+        (folder.path / "hunt.json").write_text(json.dumps(earlier))
+        for seed in range(5):
+            folder.add_result(f"seed-{seed}", replace(HOLDS, seed=seed))
+    assert carry_out(tmp_path, workers).tally.statistics.done == 12
+    assert sorted(workers.done) == sorted(f"seed-{seed}" for seed in range(5, 12))
+
+
+def test_a_theme_that_does_not_fit_is_not_missed():
+    alone = hunt(workload(replicas=1), clockError=0)
+    order = order_of(alone, range(3), "proc", is_count=True)
+    assert set(order.themes) == set(possible_faults(alone)) < set(THEMES)
+
+
 def test_the_search_can_end_at_the_first_finding(tmp_path):
     found = carry_out(tmp_path, Workers(forgets_syncs), seeds=1000, until_first=True)
     assert found.tally.findings["lost-writes"].runs == 1
@@ -86,7 +117,17 @@ def test_an_overloaded_machine_blames_no_application(tmp_path, monkeypatch):
     found = carry_out(tmp_path / "b", Workers(lambda text, is_crowded: starved), seeds=1000)
     assert (found.tally.outcome, found.cases) == ("unknown", {})
     assert "the machine stood still" in found.tally.doubt
+    assert "CAPSTAN_OVERLOAD=ignore" in found.tally.doubt
     assert carry_out(tmp_path / "b", Workers(forgets_syncs), until_first=True).tally.untested == []
+
+
+def test_a_run_that_could_not_start_keeps_its_reason_and_its_record_on_a_busy_machine(tmp_path, monkeypatch):
+    monkeypatch.delenv("CAPSTAN_OVERLOAD")
+    failed = Result(0, "unknown", "could not start: no db.py", could_not_start=True, overload="the machine stood still")
+    found = carry_out(tmp_path, Workers(lambda text, is_crowded: failed), seeds=1000)
+    assert found.tally.doubt.startswith("seed 0: could not start: no db.py; meanwhile the machine stood still")
+    assert "CAPSTAN_OVERLOAD=ignore" in found.tally.doubt
+    assert (found.folder.record("seed-0") / "scenario.yaml").exists()
 
 
 def test_errors_of_capstan_are_no_findings_and_end_the_search(tmp_path):

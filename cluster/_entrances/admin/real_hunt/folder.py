@@ -36,6 +36,7 @@ _STATE = "hunt.json"
 class Progress:
     """The search goes through the seeds from `first` to before `stop`, and has begun those before `next`.
 
+    It takes one seed of each theme ahead of its turn. If the seeds are only a count, that one may lie beyond `stop`.
     `seconds` are left for it, or None if there is no limit. `findings` has the first seed of each kind, in the order of
     their folders."""
 
@@ -45,6 +46,7 @@ class Progress:
     next: int
     seconds: float | None
     findings: Mapping[str, int] = field(default_factory=dict)
+    is_count: bool = False
 
 
 class HuntFolder:

@@ -23,6 +23,7 @@ from cluster._experiments.hunt.catalogue import Stage
 from cluster._experiments.hunt.fault_model import model_of
 from cluster._experiments.hunt.plan import LEADER, Plan
 from cluster._experiments.hunt.realizing import faults_of, for_seed, plan_of, realize, scope_of, validate
+from cluster._experiments.hunt.seed_order import order_of
 from cluster._experiments.scenario import writer
 from cluster._experiments.scenario.model import Scenario
 
@@ -63,9 +64,10 @@ def check_possible(scenario: Scenario, seed: int) -> None:
     refuse_impossible(scenario)
 
 
-def begin(scenario: Scenario, seeds: range, seconds: float) -> Progress:
+def begin(scenario: Scenario, seeds: range, seconds: float, *, is_count: bool = False) -> Progress:
     text = writer.dump(replace(scenario, states_folder=True))
-    return Progress(text, seeds.start, seeds.stop, seeds.start, None if seconds == math.inf else seconds)
+    limit = None if seconds == math.inf else seconds
+    return Progress(text, seeds.start, seeds.stop, seeds.start, limit, is_count=is_count)
 
 
 class RealHunt:
@@ -74,7 +76,8 @@ class RealHunt:
     def __init__(self, scenario: Scenario, progress: Progress, folder: HuntFolder, options: RealOptions) -> None:
         self.scenario, self.folder, self.options = replace(scenario, states_folder=True), folder, options
         self.model = model_of(Stage(scenario, "proc"))
-        self.tally = Hunt(range(progress.first, progress.stop), 1)
+        seeds = range(progress.first, progress.stop)
+        self.tally = Hunt(order_of(scenario, seeds, "proc", is_count=progress.is_count), 1)
         self.tally.scope, self.tally.needs_every_theme = scope_of(scenario), True
         self.cases: dict[str, Case] = {}
         self.spoiled = self.left_out = 0
@@ -115,7 +118,8 @@ class RealHunt:
 
     def _search(self, player: Player) -> None:
         progress, done = self._progress, set[int]()
-        for seed in dict.fromkeys((*progress.findings.values(), *range(progress.first, progress.next))):
+        begun = (*progress.findings.values(), *self.tally.order.leading, *range(progress.first, progress.next))
+        for seed in dict.fromkeys(begun):
             if (result := self.folder.result(name_of(seed))) is not None:
                 done.add(seed)
                 self._count(result)
@@ -130,10 +134,11 @@ class RealHunt:
                 return
 
     def _orders(self, done: set[int]) -> Iterator[Order]:
-        for seed in (each for each in self.tally.statistics.seeds if each not in done):
+        for seed in (each for each in self.tally.order if each not in done):
             if time.monotonic() >= self._deadline:
                 return
-            self._progress = replace(self._progress, next=max(self._progress.next, seed + 1))
+            if seed not in self.tally.order.leading:
+                self._progress = replace(self._progress, next=max(self._progress.next, seed + 1))
             self._save()
             yield Order(name_of(seed), seed, for_seed(self.scenario, seed, "proc").text)
 
@@ -144,9 +149,17 @@ class RealHunt:
         self.left_out += result.left_out
         if result.findings and result.findings[0] not in self.cases:
             self._open_case(result.findings[0], result)
-        elif result.findings or self.tally.statistics.outcomes["unknown"] > MOST:  # a long hunt would fill the disk
+        elif not self._keeps_record(result):
             self.folder.discard_record(name_of(result.seed))
         return result
+
+    def _keeps_record(self, result: Result) -> bool:
+        """Returns whether the record of a run that is no new finding stays. All of them would fill the disk."""
+        if result.findings:
+            return False
+        if not result.has_tested:
+            return len(self.tally.untested) <= MOST
+        return self.tally.statistics.outcomes["unknown"] <= MOST
 
     def _open_case(self, kind: str, result: Result) -> None:
         findings = {**self._progress.findings, kind: result.seed}

@@ -14,6 +14,8 @@ from pathlib import Path
 from statistics import fmean
 from typing import NamedTuple
 
+VARIABLE, IGNORE = "CAPSTAN_OVERLOAD", "ignore"
+REMEDY = f"use an idle machine, or set {VARIABLE}={IGNORE} to disregard the load"
 _INTERVAL = 0.25
 _WINDOW = 40
 """So many samples in a row must be bad, which is 10 s. A few programs that start together are no overload."""

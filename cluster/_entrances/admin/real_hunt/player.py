@@ -13,7 +13,7 @@ from typing import Any, Protocol
 from cluster._base.program import command_line
 from cluster._entrances.admin.real_hunt.folder import HuntFolder
 from cluster._entrances.admin.real_hunt.job import JOB
-from cluster._entrances.admin.real_hunt.load import Room
+from cluster._entrances.admin.real_hunt.load import IGNORE, REMEDY, VARIABLE, Room
 from cluster._entrances.admin.real_hunt.supplies import patience
 from cluster._experiments.campaign.job import Task, TaskResult
 from cluster._experiments.campaign.pool import Event, Executor, WorkerPool
@@ -59,7 +59,7 @@ class Player:
         self.spoiled = self.peak = self._fewer = 0
         self._executor, self._folder, self._most, self._room = executor, folder, most, room
         # In a container the load may be the whole host's, and say nothing about the cores that the runs have.
-        self._minds_overload = os.environ.get("CAPSTAN_OVERLOAD") != "ignore"
+        self._minds_overload = os.environ.get(VARIABLE) != IGNORE
         self._running: dict[str, Order] = {}
 
     @property
@@ -114,18 +114,25 @@ class Player:
         if result.raised:
             result = unknown(order.seed, f"Capstan itself has failed: {result.reason}")
         if result.overload and self._minds_overload and (result.findings or result.could_not_start):
-            self.spoiled += 1
-            self._folder.discard_record(order.name)
-            if order.is_alone:
-                return order, unknown(order.seed, f"{result.overload}, also while this run was the only one")
-            if self._room is not None and self._running:
-                self._fewer = min(self._fewer + 1, self._most() // 2)
-            return order, None
+            return order, self._after_overload(order, result)
         if result.outcome == "holds" or not isinstance(event, TaskResult):
             self._folder.discard_record(order.name)
         if result.has_tested:  # the others are tried again when the hunt goes on
             self._folder.add_result(order.name, result)
         return order, result
+
+    def _after_overload(self, order: Order, result: Result) -> Result | None:
+        """Returns what counts of a run that has failed on an overloaded machine, or None if it has to be repeated."""
+        if order.is_alone and result.could_not_start:
+            # A mistake in the set-up fails on any machine, and only this reason and the record would show it.
+            return replace(result, reason=f"{result.reason}; meanwhile {result.overload} ({REMEDY})")
+        self.spoiled += 1
+        self._folder.discard_record(order.name)
+        if order.is_alone:
+            return unknown(order.seed, f"{result.overload}, also while this run was the only one; {REMEDY}")
+        if self._room is not None and self._running:
+            self._fewer = min(self._fewer + 1, self._most() // 2)
+        return None
 
 
 @contextmanager

@@ -13,7 +13,9 @@ from cluster._experiments.campaign.hunt import Hunt
 from cluster._experiments.campaign.job import Task, run_task
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.shrink import FailingCase, Shrinker
-from cluster._experiments.hunt.realizing import for_seed
+from cluster._experiments.hunt.drawing import catalogue_of
+from cluster._experiments.hunt.realizing import for_seed, plan_of
+from cluster._experiments.hunt.seed_order import SeedOrder, order_of
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.reader import read
 from cluster._experiments.scenario.semantics import walk_steps
@@ -39,7 +41,7 @@ def violates(seed, *kinds):
 
 
 def hunted(result_of, seeds=range(20), **more):
-    hunt = Hunt(seeds, 1, **more)
+    hunt = Hunt(SeedOrder(seeds), 1, **more)
     hunt.run(Here(lambda task: (result_of(task.seed), ())))
     return hunt
 
@@ -49,6 +51,31 @@ def test_it_goes_on_after_a_finding_and_groups_by_kind():
     hunt = hunted(lambda seed: violates(seed, *kinds[seed]) if seed in kinds else holds(seed))
     assert [(each.kind, each.first.seed, each.runs) for each in hunt.findings.values()] == [("a", 3, 2), ("b", 5, 1)]
     assert (hunt.statistics.done, hunt.statistics.repeated_seeds, hunt.outcome) == (20, 1, "violated")
+
+
+@pytest.mark.parametrize("name", ["store", "cluster", "federation"])
+@pytest.mark.parametrize("first", [0, 10**12])
+def test_it_tries_each_theme_once_before_it_repeats_one(name, first):
+    shipped, tried = files.load(f"hunt/{name}"), []
+    themes = catalogue_of(shipped).themes
+
+    def run(task):
+        tried.extend([] if task.again else [task.seed])
+        return holds(task.seed, theme=plan_of(shipped, task.seed).theme), ()
+
+    hunt = Hunt(order_of(shipped, range(first, first + len(themes)), "sim", is_count=True), 1)
+    hunt.run(Here(run))
+    assert (hunt.themes, hunt.untried_themes, tried[0]) == (dict.fromkeys(themes, 1), [], first)
+
+
+def test_a_range_of_seeds_is_kept_and_the_themes_that_it_lacks_are_named():
+    store = files.load("hunt/store")
+    order = order_of(store, range(8), "sim", is_count=False)
+    assert list(order) == [0, 1, 2, 3, 4, 6, 5, 7]
+    hunt = Hunt(order, 1)
+    for seed in order:
+        hunt.count(holds(seed, theme=plan_of(store, seed).theme, could_not_start=seed == 6))
+    assert hunt_progress.untried_lines(hunt) == ["themes not tried: votes, reads"]
 
 
 def test_it_holds_only_if_every_check_has_judged_some_run():
@@ -140,7 +167,7 @@ def test_a_guess_about_the_users_image_is_said_at_once(capsys):
     given = scenario(text + "nemesis: {themes: [one-at-a-time], without: [worker-lost, drained], for: 1s}\nsettle: 0s")
     result = scenario_job.summarize_run(*scenario_job.simulate_and_judge(given, 0))
     options = HuntOptions(CampaignOptions("x.yaml", range(1), 1), 1.0, 0.0, None)
-    hunt_progress._Printer(Hunt(range(1), 1), options).note_guesses(result)
+    hunt_progress._Printer(Hunt(SeedOrder(range(1)), 1), options).note_guesses(result)
     assert "--stand-in mine:1 accepts that" in capsys.readouterr().out
     assert "availability" in result.unjudged
 
@@ -162,6 +189,9 @@ def test_a_finding_replays_from_its_seed_and_as_an_ordinary_file(capstan, tmp_pa
     summary = json.loads(printed)
     (finding,) = summary["findings"]
     assert (status, summary["runs"], finding["kind"]) == (1, 4, "latency")
+    assert list(summary["themes"].values()) == [1] * 4
+    assert {*summary["themes"], *summary["untriedThemes"]} == set(catalogue_of(files.load("weak.yaml")).themes)
+    assert len(summary["untriedThemes"]) == 3
     assert finding["replay"].endswith(f"weak.yaml --world sim --seed {finding['seed']}")
 
     seed = str(finding["seed"])

@@ -14,6 +14,7 @@ from cluster._experiments.campaign.shrink import FailingCase, Shrinker, ShrinkRe
 from cluster._experiments.execution.nemesis import machine
 from cluster._experiments.hunt.drawing import draw, possible_faults
 from cluster._experiments.hunt.realizing import document_of, for_seed, scope_of, validate
+from cluster._experiments.hunt.seed_order import SeedOrder
 from tests.cluster.experiments.campaign.here import Here
 from tests.cluster.experiments.hunt.test_drawing import SHOP, actions, scenario
 from tests.cluster.experiments.hunt.test_hunt import NAMESPACE, holds, hunted, violates
@@ -35,7 +36,7 @@ def service(name):
 
 
 def hunted_within(scope, result_of):
-    hunt = Hunt(range(2), 1)
+    hunt = Hunt(SeedOrder(range(2)), 1)
     hunt.scope = scope
     hunt.run(Here(lambda task: (result_of(task.seed), ())))
     return hunt
