@@ -166,6 +166,7 @@ MAY_IMPORT: dict[str, tuple[str, ...]] = {
         "cluster._world.proc",
     ),
     "cluster._experiments.history": (
+        "cluster._world.faults",
         "cluster._base.address_plan",
         "cluster._world.power",
         "cluster._base.cluster_names",

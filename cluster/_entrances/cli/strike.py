@@ -111,7 +111,7 @@ def _print_result(log: RunLog) -> int:
             if fault.effect and fault.proof != "confirmed":
                 status = 2
                 print(f"{fault.proof}: {fault.effect}", file=sys.stderr)
-            elif fault.action == "disk" and fault.args.get("way") in DAMAGES:
+            elif fault.did("damaged", "wiped") and not fault.did("ended") and fault.losses is None:
                 print(fault.effect)
             elif losses := describe_losses(fault.losses or ()):
                 print(losses)

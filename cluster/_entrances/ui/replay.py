@@ -6,16 +6,16 @@ import math
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
-from itertools import permutations
 
 from cluster._base.cluster_names import cluster_of, split
 from cluster._base.spool import Spool
 from cluster._entrances.ui import ledger
 from cluster._entrances.ui.history import History
-from cluster._entrances.ui.network import EFFECTS, Fault
+from cluster._entrances.ui.network import CUT, Fault
 from cluster._entrances.ui.picture import Picture
 from cluster._entrances.ui.world_picture import WorldPicture
 from cluster._experiments.checkers.clients.requests import requests_of
+from cluster._experiments.history.effects import ON_LINKS
 from cluster._experiments.history.members import cluster_of_client
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import InjectedFault, Run
@@ -23,6 +23,8 @@ from cluster._kubernetes.topology import PORTS
 from cluster._world.faults import Rule
 from cluster._world.journal import Record
 
+_LOOKS = {"cut": CUT, "slowed": "slow", "lossy": "lossy", "disturbed": "faulty"}
+"""How the page draws each effect on links."""
 RATE = 20
 """Pictures for each second of the run."""
 UNANSWERED = 1.0
@@ -112,34 +114,13 @@ class _Replay:
 
     def _toggle(self, now: float, strike: InjectedFault) -> None:
         if not self._faults.pop(strike.id, None):
-            effect, hit = EFFECTS.get(strike.action, ""), f"in all: {strike.effect}" if strike.effect else ""
-            rules = self._rules(strike) if effect else ()
+            on_links = [each for each in strike.effects_of(*ON_LINKS) if each.receivers]
+            kinds = tuple(strike.args.get("kinds", ()))
+            rules = tuple(Rule(each.targets, each.receivers, kinds) for each in on_links)
+            effect = CUT if strike.groups else next((_LOOKS[each.kind] for each in on_links), "")
+            hit = f"in all: {strike.effect}" if strike.effect else ""
             self._faults[strike.id] = Fault(strike.id, strike.name, effect, rules, hit, strike.until or 0.0)
         self.picture.faults(now, list(self._faults.values()))
-
-    def _rules(self, strike: InjectedFault) -> tuple[Rule, ...]:
-        """A run keeps no rules, but the groups of a cut, and the links on which each fault met messages."""
-        args, groups = strike.args, strike.groups
-        if not groups and (ends := self._clusters_at_ends(strike)):
-            return (Rule(ends[0], ends[1], tuple(args.get("kinds", ())), both=bool(args.get("both"))),)
-        if not groups or args.get("shape") in ("bridge", "majorities-ring"):
-            end = {h: (h if h in strike.targets else m,) for h, m in self.run.meta.machines.items()}
-            pairs = [(end[link.src], end[link.dst]) for link in strike.links if link.src in end and link.dst in end]
-            return tuple(Rule(src, dst, tuple(args.get("kinds", ()))) for src, dst in dict.fromkeys(pairs))
-        only_out, only_in = args.get("oneWay") or args.get("direction") == "out", args.get("direction") == "in"
-        return tuple(
-            Rule(src, dst, tuple(args.get("kinds", ())))
-            for src, dst in permutations(groups, 2)
-            if not (only_out and src != groups[0]) and not (only_in and dst != groups[0])
-        )
-
-    def _clusters_at_ends(self, strike: InjectedFault) -> list[tuple[str, ...]]:
-        """Returns the machines at both ends of a fault between two clusters. Two members exchange no messages of the
-        bus, so the links that it met would not show it."""
-        sides = list(dict.fromkeys(map(cluster_of, strike.targets)))
-        if len(sides) != 2 or not all("cluster:" in str(strike.args.get(end)) for end in ("from", "to")):
-            return []
-        return [tuple(name for name in strike.targets if cluster_of(name) == side) for side in sides]
 
     def _picture_of(self, operation: Operation) -> Picture:
         return self.picture.of(cluster_of_client(self.run, operation.client))

@@ -33,8 +33,6 @@ Touch = Literal["pods", "nodes", ""]
 machines under it or its clients, with their kubelets and proxies, while the containers ran on."""
 NOT_RECORDED = "an earlier release has recorded the run"
 _INGRESS, _DNS = "kube-system/kube-ingress", "kube-system/kube-dns"
-_END_PODS = ("poweroff", "drain", "leave")
-"""These actions on a machine end the containers on it."""
 _WORKLOADS = frozenset("Deployment ReplicaSet ReplicationController StatefulSet DaemonSet Job CronJob".split())
 _OWNED = _WORKLOADS.union("Pod Service ConfigMap Secret PersistentVolumeClaim Node Namespace".split())
 """The pods tell which objects of these kinds are the application's. An object of another kind, such as a NetworkPolicy
@@ -216,7 +214,7 @@ def _ends_any(fault: InjectedFault, under: Sequence[SeenPod]) -> bool:
     if fault.evictions:
         evicted = {each.pod for each in fault.evictions if each.evicted}
         return any(meta.key_of(pod.object) in evicted for pod in under)
-    return bool(under) and (fault.action in _END_PODS or fault.losses is not None)
+    return bool(under) and fault.did("containers ended", "evicted")
 
 
 def _hits_containers(fault: InjectedFault, under: Sequence[SeenPod]) -> bool:
@@ -246,7 +244,7 @@ def _meets_pods(application: Application, fault: InjectedFault) -> bool:
     # A rule on the network may name many pods, and its counts say whose connections it has really hit.
     ends = [end for link in fault.links if link.hit for end in (link.src, link.dst.partition(":")[2])]
     named = () if any(is_traffic(link.dst) for link in fault.links) else fault.targets
-    if application.unseen and (fault.action == "delete" or any(name.startswith(POD) for name in (*ends, *named))):
+    if application.unseen and (fault.did("deleted") or any(name.startswith(POD) for name in (*ends, *named))):
         return True
     return any(name.startswith(POD) and name.removeprefix(POD) in application.pods for name in (*ends, *named))
 

@@ -39,7 +39,7 @@ def last_crash_point(run: Run, time: float, pods: Set[str] | None = None) -> str
 
 
 def _reached(run: Run, pods: Set[str] | None) -> list[InjectedFault]:
-    points = (each for each in run.strikes if each.action == "crashPoint" and not each.error)
+    points = (each for each in run.strikes if each.did("cut at a call"))
     cutting = (each for each in points if any(pods is None or loss.pod in pods for loss in each.losses or ()))
     return sorted(cutting, key=lambda each: each.since)
 

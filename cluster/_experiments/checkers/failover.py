@@ -5,35 +5,37 @@ The bound is the scenario's, or what `failover_timeline` predicts from the run's
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field, fields, replace
+import math
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from operator import attrgetter
 
-from cluster._base.config import Timing
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.checker import Check, Finding, Needs, PodChoice, nothing_to_check
 from cluster._experiments.checkers.failover_timeline import FailoverStep, FailoverTimeline, Object
-from cluster._experiments.checkers.fault_windows import fault_end, machine_of, struck_by
+from cluster._experiments.checkers.fault_windows import struck_by
+from cluster._experiments.checkers.lost_hosts import Loss, leader_timeout, losses_of_leader, lost_nodes, timing_of
 from cluster._experiments.checkers.object_checks import journal_events, observer_events
 from cluster._experiments.checkers.options import Option, Options
+from cluster._experiments.checkers.reach import Reach
 from cluster._experiments.history.run import InjectedFault, ObjectEvent, Run
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.pod_selectors import PodSelector, parse_pods, split_namespace
 from cluster._kubernetes.api.selectors import from_workload_selector
 
 NAME = "failover"
-LEADER_LOSS_ACTIONS = ("kill", "pause", "poweroff", "isolate", "loseUnsynced", "crashLoop", "moveLeader")
-"""Faults that always end a leadership; a partition does only if the leader is on the minority's side."""
-NODE_LOSS_ACTIONS = ("kill", "pause", "poweroff", "isolate", "partition", "crashLoop")
 NODE_LEASE_NAMESPACE = "kube-node-lease"
+_Election = tuple[float, str]
 
 
 @dataclass(slots=True)
 class _FailoverReport:
-    """`late`: sentences about steps that took too long or did not happen."""
+    """`late`: sentences about steps that took too long or did not happen. `excuses`: why a loss needed no failover."""
 
     looked_at: int = 0
     sentences: list[str] = field(default_factory=list)
     late: list[str] = field(default_factory=list)
+    excuses: list[str] = field(default_factory=list)
     figures: dict[str, float] = field(default_factory=dict)
     hosts: list[str] = field(default_factory=list)
 
@@ -58,7 +60,8 @@ def _check_failover(run: Run, options: Options) -> Finding:
         what = f"faults that took away the leader of {options['role']}"
         _check_leader_failover(run, options, report)
     if not report.looked_at:
-        return nothing_to_check(NAME, what)
+        finding = nothing_to_check(NAME, what)
+        return replace(finding, summary=f"nothing to check: {report.excuses[0]}") if report.excuses else finding
     if report.late:
         return Finding(
             NAME, "violated", report.late[0], report.looked_at, report.sentences, {}, report.figures, hosts=report.hosts
@@ -69,7 +72,7 @@ def _check_failover(run: Run, options: Options) -> Finding:
 # ── leaders ──────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def _leader_elections(run: Run, role: str) -> list[tuple[float, str]]:
+def _leader_elections(run: Run, role: str) -> list[_Election]:
     """(time, host) of each election: of the store by term, of other components by their Lease."""
     found = []
     for time, host, data, _ in journal_events(run, "role"):
@@ -82,46 +85,57 @@ def _leader_elections(run: Run, role: str) -> list[tuple[float, str]]:
 def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) -> None:
     role, within = options["role"], options["within"]
     elections = _leader_elections(run, role)
-    for fault in run.strikes:
-        before = [host for time, host in elections if time <= fault.since]
-        if fault.error or not before or not _takes_leadership(run, fault, before[-1]):
-            continue
-        old = before[-1]
-        after = next((e for e in elections if e[0] > fault.since and (e[1] != old or fault.action == "kill")), None)
-        if after is None and fault.action not in LEADER_LOSS_ACTIONS:
-            continue  # the leader was on the majority's side, and stayed
-        if after is not None and fault.action == "partition" and after[0] > fault_end(fault, run):
-            continue
+    for fault, since, old, after in _lost_leaderships(run, role, elections, report):
         report.looked_at += 1
         report.hosts += [old, *struck_by([fault])]
-        head = f"{fault.name} at {fault.since:.3f} s took away {old}, the leader of {role}"
+        head = f"{fault.name} at {since:.3f} s took away {old}, the leader of {role}"
         if after is None:
             report.add(f"{head}; no new leader was elected", True)
             continue
-        took = after[0] - fault.since
+        took = after[0] - since
         report.hosts.append(after[1])
         report.record_max("seconds", took)
         sentence = f"{head}; {after[1]} was elected {took:.3f} s later"
         writes = (o for o in run.operations if o.kind == "write" and o.workload not in run.meta.own_clients)
-        write = min((o.end for o in writes if o.outcome == "ok" and o.start > fault.since), default=None)
+        write = min((o.end for o in writes if o.outcome == "ok" and o.start > since), default=None)
         if role == "store" and write is not None:
-            report.record_max("firstWrite", write - fault.since)
-            sentence += f", and the first write was acknowledged after {write - fault.since:.3f} s"
+            report.record_max("firstWrite", write - since)
+            sentence += f", and the first write was acknowledged after {write - since:.3f} s"
         report.add(sentence, within is not None and took > within)
 
 
-def _takes_leadership(run: Run, fault: InjectedFault, host: str) -> bool:
-    """Whether `host` is a target, or on a side of the partition without a majority of its component's hosts."""
-    machine = machine_of(run, host)
-    if not fault.groups:
-        return bool({host, machine} & set(fault.targets))
-    component = host.rpartition("-")[0]
-    peers = [m for h, m in run.meta.machines.items() if h.rpartition("-")[0] == component]
-    for group in fault.groups:
-        inside = {machine_of(run, name) for name in group}
-        if machine in inside and 2 * sum(m in inside for m in peers) <= len(peers):
-            return len(peers) > 1
-    return False
+def _lost_leaderships(
+    run: Run, role: str, elections: Sequence[_Election], report: _FailoverReport
+) -> Iterator[tuple[InjectedFault, float, str, _Election | None]]:
+    """Yields each fault that has ended a leadership or had to, with the time, the leader, and the next election."""
+    for fault in run.strikes:
+        old = next((host for time, host in reversed(elections) if time <= fault.since), "")
+        if not old:
+            continue
+        losses = list(losses_of_leader(run, fault, old, role))
+        since = losses[0].since if losses else fault.since
+        after = next((election for election in elections if election[0] > since), None)
+        timeout = leader_timeout(run, role)
+        if any(loss.has_ended or (loss.is_replaceable and loss.seconds > timeout) for loss in losses):
+            yield fault, since, old, after
+        elif after is not None and after[0] <= _last_moment(run, fault, old, losses, timeout):
+            yield fault, since, old, after
+        elif losses:
+            report.excuses.append(_excuse(losses[0], "nothing could take over"))
+
+
+def _last_moment(run: Run, fault: InjectedFault, leader: str, losses: Sequence[Loss], timeout: float) -> float:
+    """Returns until when an election counts as the work of a fault that may depose a leader, and need not."""
+    if losses:
+        return losses[-1].until + timeout
+    effects = [*Reach(run, fault).effects_on(leader), *fault.effects_of("made leader")]
+    # A cut that is no loss has left the leader its majority.
+    return max((effect.until for effect in effects if effect.kind != "cut"), default=-math.inf)
+
+
+def _excuse(loss: Loss, otherwise: str) -> str:
+    why = "too short to be replaced" if loss.is_replaceable else f"while {otherwise}"
+    return f"{loss.name} was away for {loss.seconds:.1f} s, {why}"
 
 
 # ── nodes ────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -131,23 +145,33 @@ def _check_workload_failover(run: Run, selector: PodSelector, options: Options, 
     service = split_namespace(options["service"] or options["workload"])[1]
     namespace = split_namespace(options["service"])[0] or selector.namespace
     for fault in run.strikes:
-        for node in () if fault.error else _lost_nodes(run, fault):
+        for loss in _longest_losses(run, fault):
+            node = loss.name
             timeline = FailoverTimeline(node, {}, service)
-            timeline.start(list(filter(selector.matches, _pods_at(run, fault.since))))
+            timeline.start(list(filter(selector.matches, _pods_at(run, loss.since))))
             if not timeline.victims:
                 continue
-            renewed = fault.since
+            renewed = loss.since
             for event in observer_events(run, "Node", "Pod", "EndpointSlice", "Lease"):
                 if event.kind == "Lease":
-                    if event.time <= fault.since and meta.name_of(event.object) == node:
+                    if event.time <= loss.since and meta.name_of(event.object) == node:
                         renewed = event.time if meta.namespace_of(event.object) == NODE_LEASE_NAMESPACE else renewed
-                elif event.time > fault.since and _concerns(event, selector, namespace):
+                elif event.time > loss.since and _concerns(event, selector, namespace):
                     timeline.feed(event.kind, event.type, event.object, event.time)
+            steps = timeline.steps(renewed, timing_of(run))
+            eviction = next(step for step in steps if step.name == "evicted")
+            is_due = loss.is_replaceable and loss.until - renewed > eviction.predicted[1]
+            if eviction.seconds is None and not is_due:
+                report.excuses.append(_excuse(loss, "the control plane was away too"))
+                continue
             report.looked_at += 1
             report.hosts += [node, timeline.new_node, *struck_by([fault])]
-            _check_steps(
-                f"{node} ({fault.name} at {fault.since:.1f} s)", timeline.steps(renewed, _timing(run)), options, report
-            )
+            _check_steps(f"{node} ({fault.name} at {fault.since:.1f} s)", steps, options, report)
+
+
+def _longest_losses(run: Run, fault: InjectedFault) -> Iterable[Loss]:
+    """Returns one loss for each node, also if its kubelet has ended again and again."""
+    return {loss.name: loss for loss in sorted(lost_nodes(run, fault), key=attrgetter("seconds"))}.values()
 
 
 def _check_steps(subject: str, steps: list[FailoverStep], options: Options, report: _FailoverReport) -> None:
@@ -172,11 +196,6 @@ def _check_steps(subject: str, steps: list[FailoverStep], options: Options, repo
         report.add(f"{head} {step.seconds:.3f} s after the last renewal (expected: {expected}): {step.what}", wrong)
 
 
-def _timing(run: Run) -> Timing:
-    known = {f.name for f in fields(Timing)}
-    return Timing(**{name: value for name, value in run.meta.timing.items() if name in known})
-
-
 def _selector(run: Run, workload: str) -> PodSelector | None:
     """Returns what selects the workload's pods: a text such as shop/app=web, or the workload of that name."""
     namespace, name = split_namespace(workload)
@@ -196,19 +215,6 @@ def _concerns(event: ObjectEvent, selector: PodSelector, service_namespace: str)
     if event.kind == "Pod":
         return selector.matches(event.object)
     return event.kind == "Node" or service_namespace in ("", meta.namespace_of(event.object))
-
-
-def _lost_nodes(run: Run, fault: InjectedFault) -> Iterator[str]:
-    """Nodes that the fault stops or cuts off from all apiservers."""
-    if fault.action not in NODE_LOSS_ACTIONS:
-        return
-    names = {meta.name_of(event.object) for event in observer_events(run, "Node")}
-    lost = [machine_of(run, name) for name in fault.targets]
-    for group in fault.groups:
-        machines = [machine_of(run, name) for name in group]
-        if not any(m in machines for h, m in run.meta.machines.items() if h.startswith("apiserver")):
-            lost += machines
-    yield from dict.fromkeys(name for name in lost if name in names)
 
 
 def _pods_at(run: Run, time: float) -> list[Object]:

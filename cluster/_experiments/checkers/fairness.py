@@ -29,17 +29,13 @@ from cluster._experiments.checkers.fault_windows import Window, fault_end, machi
 from cluster._experiments.checkers.inventory import SeenPod
 from cluster._experiments.checkers.subjects import Subjects
 from cluster._experiments.checkers.volume_losses import why_spared
+from cluster._experiments.history.effects import ON_CONTROL_PLANE, ON_DISKS
 from cluster._experiments.history.record import CLIENT_OFF
 from cluster._experiments.history.run import AT_ONCE, InjectedFault, Run
 from cluster._kubernetes.api.meta import key_of
 from cluster._world.faults import POD
 
 NO_FAULT, NO_HIT, NO_POD = "there was no fault", "no fault hit anything", "no pod was touched"
-_OF_CONTROL_PLANE = ("api", "cloud", "alarm", "ambush")
-"""These actions need no target to mean the control plane."""
-_OF_CLOCKS = ("clockJump", "clockDrift", "clockStrobe")
-_OUTLASTING = ("delete", "restart", "evict", "drain", "leave", "crashPoint")
-"""What these actions do to pods goes on when the action is over."""
 _WRITABLE = ("persistentVolumeClaim", "ephemeral", "hostPath", "emptyDir")
 _MOST_NAMED = 3
 
@@ -88,7 +84,7 @@ def unfair_to_store(run: Run, subjects: Subjects) -> Missing | None:
 
 def names_control_plane(run: Run, fault: InjectedFault) -> bool:
     """Returns whether its entry means the control plane. A shape without `of` divides the masters only by default."""
-    if fault.action in _OF_CONTROL_PLANE:
+    if fault.did(*ON_CONTROL_PLANE):
         return True
     if fault.objects or any(name.startswith(POD) for name in fault.targets):
         return False
@@ -102,9 +98,9 @@ def weaknesses(run: Run, application: Application) -> Iterator[Weakness]:
         under = pods_under(run, application.members, fault)
         if fault.on_containers:
             yield from _spared_volumes(fault, under)
-        elif fault.action == "poweroff" and any(map(_has_volume, under)):
+        elif fault.did("powered off") and any(map(_has_volume, under)):
             yield Weakness(fault, "lost nothing in volumes, where a power cut loses what was not synced", of_data=True)
-        elif under and fault.action in _OF_CLOCKS:
+        elif under and fault.did("clock moved"):
             yield Weakness(fault, "did not change the clocks of containers", "name them with pod: or pods:")
         elif under and _harms_disks(fault) and _takes_whole_machine(run, fault):
             remedy = "use `disk` on pods, or delete a pod with its claim"
@@ -117,14 +113,14 @@ def weaknesses(run: Run, application: Application) -> Iterator[Weakness]:
 def _spared_volumes(fault: InjectedFault, under: Sequence[SeenPod]) -> Iterator[Weakness]:
     pods = {in_world(pod.cluster, key_of(pod.object)) for pod in under if _has_volume(pod)}
     spared = [each for each in fault.losses or () if each.spared and each.pod in pods]
-    if spared and fault.args.get("unsynced") != "kept":
+    if spared and fault.did("unsynced lost"):
         why, remedy = why_spared(spared[0])
         lacking = f"did not lose what was not synced in {spared[0].mount} of {spared[0].pod}, because {why}"
         yield Weakness(fault, lacking, remedy, of_data=True)
 
 
 def _harms_disks(fault: InjectedFault) -> bool:
-    return fault.action in ("disk", "loseUnsynced") or fault.args.get("disk", "keep") != "keep"
+    return fault.did(*ON_DISKS) and not fault.did("powered off")
 
 
 def _takes_whole_machine(run: Run, fault: InjectedFault) -> bool:
@@ -169,25 +165,16 @@ def _weaker(run: Run, applications: Sequence[Application]) -> Iterator[str]:
 def _unrevealed_lies(run: Run) -> Iterator[str]:
     """A volume that lies about its syncs behaves like any other until its machine loses power."""
     faults = _hitting(run)
-    cuts = [each for each in faults if each.losses and _loses_unsynced(each)]
-    for lie in (each for each in faults if each.action == "disk" and each.args.get("way") == "lie"):
+    cuts = [each for each in faults if each.losses and each.did("unsynced lost")]
+    for lie in (each for each in faults if each.did("disk lying") and not each.did("unsynced lost")):
         pods = {name.removeprefix(POD) for name in lie.targets if name.startswith(POD)}
-        later = (cut for cut in cuts if _time_of_cut(run, cut) >= lie.since)
+        later = (cut for cut in cuts if cut.effects_of("unsynced lost")[0].since >= lie.since)
         reveals = (
             any(loss.pod in pods for loss in cut.losses or ()) or machines_of(run, cut) & machines_of(run, lie)
             for cut in later
         )
         if (pods or lie.on_containers) and not any(reveals):
             yield f"no power cut followed `{lie.name}`, and only that would show what the lie loses"
-
-
-def _time_of_cut(run: Run, cut: InjectedFault) -> float:
-    return fault_end(cut, run) if cut.action in ("loseUnsynced", "crashPoint") else cut.since
-
-
-def _loses_unsynced(fault: InjectedFault) -> bool:
-    is_cut = fault.action in ("poweroff", "crashPoint", "loseUnsynced") and fault.args.get("unsynced") != "kept"
-    return is_cut or fault.args.get("disk") == "synced"
 
 
 def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[str]:
@@ -229,7 +216,8 @@ def _unasked(run: Run, applications: Sequence[Application]) -> Iterator[str]:
 
 def _time_of_effect(run: Run, fault: InjectedFault) -> Window:
     end = fault_end(fault, run)
-    is_momentary = fault.action in _OUTLASTING or fault.healed_at_once or end - fault.since < AT_ONCE
+    lingers = any(effect.lingers for effect in fault.effects)
+    is_momentary = lingers or fault.healed_at_once or end - fault.since < AT_ONCE
     return fault.since, math.inf if is_momentary else end
 
 

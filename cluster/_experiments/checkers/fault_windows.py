@@ -113,41 +113,13 @@ def _affects(fault: InjectedFault, names: set[str]) -> bool:
     return not names.isdisjoint(struck_by([fault]))
 
 
-_ACTION_EFFECTS = {
-    "isolate": "was cut off",
-    "kill": "was down",
-    "pause": "was paused",
-    "poweroff": "was powered off",
-    "crashPoint": "was powered off",
-    "crashLoop": "crashed repeatedly",
-    "restart": "was restarting",
-    "delay": "had a delayed network",
-    "loss": "lost messages",
-    "disk": "had a faulty disk",
-    "loseDisk": "had lost its disk",
-    "ambush": "was ambushed",
-    "clockJump": "had a wrong clock",
-    "clockDrift": "had a drifting clock",
-}
-_API_FAULT_EFFECTS = {
-    "slow": "answered slowly",
-    "overloaded": "rejected requests (429)",
-    "error": "answered with errors",
-    "stale": "served stale data",
-    "missed": "omitted watch events",
-}
-
-
 def explain_faults(run: Run, name: str, since: float, end: float) -> list[str]:
     """A sentence for each fault on this host or machine in that time: "worker-1 was cut off from 5.0 s to 15.0 s"."""
     return [_explain(run, fault, name) for fault in faults_affecting(run, name, since, end)]
 
 
 def _explain(run: Run, fault: InjectedFault, name: str) -> str:
-    table, key = (
-        (_API_FAULT_EFFECTS, str(fault.args.get("way"))) if fault.action == "api" else (_ACTION_EFFECTS, fault.action)
-    )
-    words = table.get(key) or _describe_cut(run, fault, name) or f"was affected by {fault.action}"
+    words = fault.nature.words_for(fault) or _describe_cut(run, fault, name) or f"was affected by {fault.action}"
     until = "on" if fault.until is None else f"to {fault.until:.1f} s"
     return f"{name} {words} from {fault.since:.1f} s {until} ({fault.name})"
 
@@ -157,7 +129,7 @@ def _describe_cut(run: Run, fault: InjectedFault, name: str) -> str:
     if not fault.groups:
         return ""
     names = {name, machine_of(run, name)}
-    shape, groups = "" if fault.args.get("oneWay") else fault.args.get("shape"), fault.groups
+    shape, groups = "" if fault.is_one_way else fault.args.get("shape"), fault.groups
     if shape == "majorities-ring":
         return "received messages only from its neighbours in a ring"
     if shape == "bridge" and len(groups) == 3:

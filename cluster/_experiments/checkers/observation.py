@@ -126,7 +126,7 @@ def _omissions(run: Run) -> Iterator[Gap]:
     if sum(host.startswith("apiserver-") for host in run.meta.machines) != 1:
         return
     for fault in run.strikes:
-        if fault.action == "api" and (way := fault.args.get("way")) in ("missed", "stale") and not fault.error:
-            until = math.inf if way == "missed" or fault.until is None else fault.until
+        for effect in fault.effects_of("stale", "events missed"):
+            until = effect.until if effect.kind == "stale" else math.inf
             for kind in dict.fromkeys(event.kind for event in run.events):
                 yield Gap(kind, fault.since, until, f"its only apiserver was under the fault {fault.name}")

@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, Violation, nothing_to_check, summarize
+from cluster._experiments.checkers.fault_windows import STORE_PREFIX
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
 from cluster._world.journal import JOURNAL_SPOOLING, Record
@@ -121,7 +122,7 @@ def _wiped_hosts(run: Run) -> set[str]:
     return {
         name
         for fault in run.strikes
-        if fault.args.get("disk") == "wipe" or fault.action in ("replaceMember", "loseDisk")
+        if fault.did("wiped")
         for target in fault.targets
         for name in (target, *(h for h, machine in run.meta.machines.items() if machine == target))
     }
@@ -131,9 +132,9 @@ def _check_removed_members(run: Run, options: Options) -> Finding:
     """Thesis 4.2.2: a leader that is not in the new configuration steps down once that is committed."""
     removed: dict[str, float] = {}
     for fault in run.strikes:
-        if fault.action == "shrink" and not fault.error:
-            for name in fault.targets:
-                removed.setdefault(name, fault.since + options["within"])
+        for effect in fault.effects_of("removed"):
+            for name in (name for name in effect.targets if name.startswith(STORE_PREFIX)):
+                removed.setdefault(name, effect.since + options["within"])
     if not removed:
         return nothing_to_check("removed-never-leads", "members that were removed")
     violations: list[RaftViolation] = [

@@ -35,9 +35,9 @@ from store.engines import engine
 
 CONTROL_ACTIONS = ("wait", "await", "heal", "parallel", "sequence", "say", "sync")
 """Actions that the timeline carries out itself."""
-WORKER_ACTIONS = ("join", "leave", "cordon", "drain", "evict")
+WORKER_ACTIONS = tuple(name for name, action in ACTIONS.items() if action.needs_workers)
 """Actions on worker machines, which a cluster of the store alone does not have."""
-RESHAPING_ACTIONS = ("grow", "shrink", "replaceMember", "join", "leave")
+RESHAPING_ACTIONS = tuple(name for name, action in ACTIONS.items() if action.reshapes)
 
 
 def check_supported(scenario: Scenario, world: str, joined: ClusterSpec | None = None) -> None:

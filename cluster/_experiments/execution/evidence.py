@@ -20,37 +20,23 @@ from cluster._experiments.checkers.volume_losses import describe_losses
 from cluster._experiments.execution.context import OBSERVER
 from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.execution.run_log import with_broken_disks
+from cluster._experiments.history.absences import ENDS, with_absences
+from cluster._experiments.history.effects import ON_DISKS, Direction
 from cluster._experiments.history.run import InjectedFault, LinkCount, Proof, TimelineEvent
-from cluster._experiments.scenario.actions import ACTIONS
-from cluster._world.container_rules import DAMAGES, why_out_of_reach
+from cluster._world.container_rules import why_out_of_reach
 from cluster._world.faults import POD
 from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, Record
 from cluster._world.ruleset import Count, is_traffic
 
-ENDS = ("crash", "exited", "poweroff")
-"""Journal events that end a host. In the world proc the supervisor records them, and a host that kills itself does
-too."""
 SLACK = 0.01
 """Seconds that may pass between a signal, its effect and its record in the journal."""
 UNDELIVERED = ("host is down", "queue is full")
 """Reasons of a dropped message that mean that its receiver was not running."""
-COUNTED = {
-    "disk": "sync",
-    "loseUnsynced": "sync",
-    "loseDisk": "sync",
-    "api": "request",
-    "cloud": "request",
-    "reset": "connection",
-    "halfOpen": "connection",
-    "dns": "lookup",
-    "http": "request",
-}
-"""What the rules of an action count, if not messages."""
 _NO_CONTAINER_HIT = {
     "clock": "no container read a wrong time while it lasted",
     "disk": "no container made a call that it applies to while it lasted",
 }
-"""Why an action on pods had nothing to hit, by the action's group."""
+"""Why an action on pods had nothing to hit, by the family of its faults."""
 MAX_NAMED = 6
 """Things that an effect names; the links have all."""
 
@@ -72,6 +58,15 @@ def link_of(row: Sequence[Any]) -> LinkCount:
     """Decodes a count as the worlds and the actions pass it on."""
     src, dst, hit, passed = row
     return LinkCount(src, dst, hit, passed, why_out_of_reach(dst))
+
+
+def directions_of(result: ActionResult) -> tuple[Direction, ...]:
+    """Returns the links that the rules of an action name."""
+    found: list[Direction] = []
+    for rule in result.installed.values():
+        if rule.dst:
+            found += [(rule.src, rule.dst), (rule.dst, rule.src)] if rule.both else [(rule.src, rule.dst)]
+    return tuple(dict.fromkeys(found))
 
 
 def describe_changes(links: Sequence[LinkCount]) -> str:
@@ -134,7 +129,8 @@ def confirm_faults(
         found.append(_with_containers(replace(fault, links=tuple(links), effect=effect), result, evidence))
     unreached = {rule: r[5]["why"] for r in host_events if r[4] == "unreached" for rule in r[5]["rules"]}
     acknowledged = {r[5]["rule"] for r in host_events if r[4] == "acknowledged"}
-    return [_with_acknowledgements(_with_unreached(fault, unreached), acknowledged) for fault in found]
+    found = [_with_acknowledgements(_with_unreached(fault, unreached), acknowledged) for fault in found]
+    return list(with_absences(found, records))
 
 
 def _with_acknowledgements(fault: InjectedFault, rules: set[str]) -> InjectedFault:
@@ -155,7 +151,7 @@ def _with_containers(
     links = (*fault.links, *more, *lost)
     # That the hosts had nothing to hit is not worth a word if their containers had.
     own = "" if not fault.links and (more or lost) else fault.effect
-    if fault.action == "disk" and result.container_rules and not links:
+    if fault.did(*ON_DISKS) and result.losses is None and result.container_rules and not links:
         own = _why_no_container(fault)
     effect = "; ".join(filter(None, (own, describe_changes(more), describe_losses(losses or ()))))
     reached = bool(result.container_rules) or losses is not None
@@ -211,16 +207,16 @@ def _is_observer(name: str) -> bool:
 
 
 def _why_no_container(fault: InjectedFault) -> str:
-    if fault.action == "disk" and (way := fault.args.get("way")) in DAMAGES:
+    if fault.did("damaged", "wiped") and not fault.did("ended"):
         matching = f" that matches {' or '.join(files)}" if (files := fault.args.get("files")) else ""
-        return f"the volumes had no file{'' if way == 'wipe' else ' with data'}{matching}"
-    return _NO_CONTAINER_HIT.get(ACTIONS[fault.action].group, "no container was running")
+        return f"the volumes had no file{'' if fault.did('wiped') else ' with data'}{matching}"
+    return _NO_CONTAINER_HIT.get(fault.nature.family, "no container was running")
 
 
 def _describe_counts(fault: InjectedFault, links: Sequence[LinkCount]) -> str:
-    if _out_of_reach(links) or (_names_pods(fault) and ACTIONS[fault.action].group != "network"):
+    if _out_of_reach(links) or (_names_pods(fault) and fault.nature.family != "network"):
         return describe_changes(links) or _why_no_container(fault)
-    what = "watch event" if fault.args.get("way") == "missed" else COUNTED.get(fault.action, "message")
+    what = "watch event" if fault.did("events missed") else fault.nature.counts
     hit, passed = sum(link.hit for link in links), sum(link.passed for link in links)
     if not links and _names_pods(fault) and what == "message":
         what = "connection"
@@ -258,9 +254,7 @@ def _hosts_with_event(fault: InjectedFault, records: Iterable[Record], events: S
 
 
 def _times_ended(fault: InjectedFault, host: str, records: Iterable[Record]) -> int:
-    """Each end in a crash loop is followed by one boot, while the journal may have the end itself twice."""
-    if fault.action != "crashLoop":
-        return 1
+    """Each end is followed by one boot, while the journal may have the end itself twice."""
     return max(1, sum(r[4] == "boot" and r[2] == host and _during(fault, r[0]) for r in records))
 
 

@@ -82,7 +82,10 @@ def _input(run: Run, options: Mapping[str, Any]) -> dict[str, Any]:
         "keys": run.finals.get("keys"),
         "objects": _objects(run, options["objects"]),
     }
-    faults = [{"action": f.action, "targets": f.targets, "start": f.since, "end": f.until} for f in run.strikes]
+    faults = []
+    for fault in run.strikes:
+        row = {"action": fault.action, "targets": fault.targets, "start": fault.since, "end": fault.until}
+        faults.append(row | {"effects": [effect.to_data() for effect in fault.effects]})
     return {"seed": run.meta.seed, "history": history, "final": final, "faults": faults}
 
 

@@ -39,6 +39,8 @@ from cluster._base.state_folder import make_output_folder
 from cluster._base.trees import sync_trees
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.execution.source import source
+from cluster._experiments.history.absences import with_absences
+from cluster._experiments.history.effects import Absence
 from cluster._experiments.history.old_failures import failure_from_words
 from cluster._experiments.history.record import NEVER, OF_RUNS, Operation, freeze, read_failure, read_turns
 from cluster._experiments.history.run import (
@@ -150,13 +152,14 @@ def load(directory: Path) -> tuple[Run, Verdict | None]:
         remedy = "repeat the run: the file is damaged"
         raise UsageError(f"a field is missing or wrong: {error}", place=str(place), remedy=remedy) from None
     events, watches = _events(directory / EVENTS)
+    records = JOURNAL_SPOOLING.collect(_read_rows(directory / JOURNAL))
     run = Run(
         meta,
         (directory / SCENARIO).read_text() if (directory / SCENARIO).exists() else "",
         tuple(_operation(row, directory / HISTORY) for row in _read_rows(directory / HISTORY)),
-        strikes,
+        with_absences(strikes, records),
         moments,
-        JOURNAL_SPOOLING.collect(_read_rows(directory / JOURNAL)),
+        records,
         events,
         watches,
         data.get("finals") or {},
@@ -208,7 +211,7 @@ def _write_summary(directory: Path, run: Run, place: str) -> None:
         "place": place,
         "source": _this_source(),
         "meta": asdict(run.meta),
-        "strikes": [asdict(strike) for strike in run.strikes],
+        "strikes": list(map(_strike_row, run.strikes)),
         "moments": [asdict(moment) for moment in run.moments],
         "finals": dict(run.finals),
         "gaps": [asdict(gap) for gap in run.gaps],
@@ -220,6 +223,11 @@ def _write_summary(directory: Path, run: Run, place: str) -> None:
     if run.members:
         data[_MEMBERS] = {name: _member_summary(member) for name, member in run.members.items()}
     _replace_text(directory / SUMMARY, json.dumps(data, indent=1, default=_plain))
+
+
+def _strike_row(fault: InjectedFault) -> dict[str, Any]:
+    """The effects are for other programs. `load` derives them anew, as it does for the folders that lack them."""
+    return asdict(fault) | {"effects": [effect.to_data() for effect in fault.effects]}
 
 
 def _member_summary(member: MemberRecord) -> dict[str, Any]:
@@ -271,7 +279,12 @@ def _meta(data: dict[str, Any]) -> Meta:
 
 
 def _strike(data: dict[str, Any]) -> InjectedFault:
+    data = {name: value for name, value in data.items() if name != "effects"}
     rest = {name: tuple(data[name]) for name in ("targets", "rules")}
+    if data.get("directions") is not None:
+        rest["directions"] = tuple((tuple(senders), tuple(receivers)) for senders, receivers in data["directions"])
+    if data.get("absences") is not None:
+        rest["absences"] = tuple(Absence(**row) for row in data["absences"])
     rest["evictions"] = tuple(Eviction(**row | {"budgets": tuple(row["budgets"])}) for row in data.get("evictions", ()))
     rest["objects"] = tuple(map(tuple, data.get("objects", ())))
     losses = None if data.get("losses") is None else tuple(map(VolumeLoss.from_data, data["losses"]))

@@ -161,5 +161,5 @@ class MemberLog(RunLog):
 
 def with_broken_disks(faults: Iterable[InjectedFault]) -> set[str]:
     """Returns the hosts that have a reason to stop. A slow disk is none."""
-    broken = (f for f in faults if f.action in ("disk", "loseUnsynced", "loseDisk") and f.args.get("way") != "slow")
+    broken = (fault for fault in faults if fault.did("damaged", "disk failing", "disk lying"))
     return {name for fault in broken for name in fault.targets}

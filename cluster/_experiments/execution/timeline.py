@@ -16,18 +16,16 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution import injector
 from cluster._experiments.execution.conditions import ConditionEvaluator
 from cluster._experiments.execution.context import RunContext
-from cluster._experiments.execution.evidence import describe_changes, link_of, proof_of
+from cluster._experiments.execution.evidence import describe_changes, directions_of, link_of, proof_of
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.targets import Drawn, TargetResolver
 from cluster._experiments.history.run import AT_ONCE, InjectedFault
-from cluster._experiments.scenario.actions import ACTIONS
+from cluster._experiments.scenario.actions import ACTIONS, NON_FAULT_GROUPS
 from cluster._experiments.scenario.model import Condition, Step
 from cluster._experiments.scenario.semantics import walk_steps
 
-NON_FAULT_GROUPS = ("objects", "control")
-"""Groups of actions that are not faults: the run records them as events of the timeline. `delete` is a fault."""
-BACKGROUND_ACTIONS = ("grow", "shrink", "replaceMember", "join", "leave", "drain", "evict", "alarm", "ambush")
+BACKGROUND_ACTIONS = tuple(name for name, action in ACTIONS.items() if action.is_slow)
 """Slow actions: the next entry begins while they are still going on."""
 
 
@@ -260,6 +258,7 @@ class Timeline:
                 evictions=result.evictions,
                 objects=result.objects,
                 planned=step.lasting,
+                directions=directions_of(result),
             )
         )
         self.results[number] = result
@@ -335,7 +334,7 @@ class Timeline:
 
 def _fault_name(step: Step, result: ActionResult) -> str:
     """A crash point is of use only with its call, so the entry's name does not replace that."""
-    return f"{step.name}: {result.name}" if step.name and step.action == "crashPoint" else step.name or result.name
+    return f"{step.name}: {result.name}" if step.name and result.names_its_moment else step.name or result.name
 
 
 def _is_brief(fault: ActiveFault, undone_at: float, logged: InjectedFault) -> bool:
@@ -345,7 +344,7 @@ def _is_brief(fault: ActiveFault, undone_at: float, logged: InjectedFault) -> bo
 
 
 def _is_fault(step: Step) -> bool:
-    return ACTIONS[step.action].group not in NON_FAULT_GROUPS or step.action == "delete"
+    return ACTIONS[step.action].is_fault
 
 
 def _conditions(steps: Sequence[Step]) -> list[Condition]:

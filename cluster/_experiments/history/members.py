@@ -46,8 +46,13 @@ def _renamed_fault(fault: InjectedFault, hosts: Container[str], rename: Callable
     def if_named(word: str) -> str:  # a link may also name a folder, a user, a verb or an effect
         return rename(word) if word in hosts or word in fault.targets else word
 
+    directions = fault.directions and tuple(
+        (tuple(map(rename, senders)), tuple(map(rename, receivers))) for senders, receivers in fault.directions
+    )
     return replace(
         fault,
+        directions=directions,
+        absences=fault.absences and tuple(replace(each, host=rename(each.host)) for each in fault.absences),
         targets=tuple(map(rename, fault.targets)),
         groups=tuple(tuple(map(rename, group)) for group in fault.groups),
         links=tuple(replace(link, src=if_named(link.src), dst=if_named(link.dst)) for link in fault.links),

@@ -13,13 +13,15 @@ from typing import Any, Literal
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.spool import Spooling
+from cluster._experiments.history.effects import Effect, EffectKind
+from cluster._experiments.history.fault_record import Eviction as Eviction
+from cluster._experiments.history.fault_record import FaultRecord
+from cluster._experiments.history.fault_record import LinkCount as LinkCount
+from cluster._experiments.history.fault_record import Proof as Proof
+from cluster._experiments.history.fault_table import NATURES, UNKNOWN, Nature
 from cluster._experiments.history.record import Operation
 from cluster._world.journal import Record
-from cluster._world.power import VolumeLoss
 
-Proof = Literal["confirmed", "not confirmed", "nothing to hit", "out of reach"]
-"""Whether a fault took effect. "confirmed": it hit messages, requests or processes; "not confirmed": it let them all
-pass; "nothing to hit": there were none; "out of reach": this machine cannot apply it to all that it names."""
 AT_ONCE = 0.1
 """A fault that is undone within so many seconds was healed at once: few clients send a request in that time."""
 COMPARE: Mapping[str, Callable[[Any, Any], bool]] = {"=": eq, "!=": ne, "<": lt, "<=": le, ">": gt, ">=": ge}
@@ -91,69 +93,29 @@ class Meta:
 
 
 @dataclass(frozen=True, slots=True)
-class LinkCount:
-    """Messages that a fault hit and let pass on one link between hosts. For disk faults `src` and `dst` are host and
-    folder, for API faults user and verb."""
+class InjectedFault(FaultRecord):
+    """One fault of the timeline, with the effects that follow from its record."""
 
-    src: str
-    dst: str
-    hit: int
-    passed: int
-    out_of_reach: str = ""
-    """Why the fault cannot be applied to `src`. No hit elsewhere confirms such a fault."""
+    @property
+    def nature(self) -> Nature:
+        return NATURES.get(self.action, UNKNOWN)
 
+    @property
+    def effects(self) -> tuple[Effect, ...]:
+        """What it did, to which targets, and from when to when. One that could not be injected has none."""
+        return () if self.error else tuple(self.nature.effects(self))
 
-@dataclass(frozen=True, slots=True)
-class Eviction:
-    """What came of the eviction of one pod, which is named NAMESPACE/NAME. If the API has refused it until the end,
-    `budgets` has the names of the PodDisruptionBudgets that cover the pod."""
+    def effects_of(self, *kinds: EffectKind) -> list[Effect]:
+        return [effect for effect in self.effects if effect.kind in kinds]
 
-    pod: str
-    node: str
-    evicted: bool
-    budgets: tuple[str, ...] = ()
+    def did(self, *kinds: EffectKind) -> bool:
+        """Returns whether it has an effect of one of these kinds."""
+        return bool(self.effects_of(*kinds))
 
-
-@dataclass(frozen=True, slots=True)
-class InjectedFault:
-    """One fault of the timeline. `id`: unique in the run ("s3"). `until`: None if it lasted to the end. `targets`:
-    hosts or machines, resolved. `groups`: the sides of a partition. `args`: the action's resolved arguments. `rules`:
-    ids of its rules, as the journal's `drop` records name them. `error`: why it could not be injected.
-    `effect`: what it hit, or why it hit nothing, in words."""
-
-    id: str
-    action: str
-    name: str
-    """The entry's own name, or a short description: "partition master-0 | master-1,master-2"."""
-    place: str
-    since: float
-    until: float | None
-    targets: tuple[str, ...] = ()
-    groups: tuple[tuple[str, ...], ...] = ()
-    args: Mapping[str, Any] = field(default_factory=dict)
-    rules: tuple[str, ...] = ()
-    links: tuple[LinkCount, ...] = ()
-    proof: Proof = "nothing to hit"
-    error: str = ""
-    effect: str = ""
-    installing: float = 0.0
-    healing: float = 0.0
-    """Seconds after `since` and before `until` in which its rules were in force in some processes only."""
-    may_miss: bool = False
-    """Its entry has `mayMiss`, so that a miss leaves the run unknown only if no fault has hit."""
-    evictions: tuple[Eviction, ...] = ()
-    """The pods that a `drain` or an `evict` has tried to evict."""
-    objects: tuple[tuple[str, str], ...] = ()
-    """The kind and the name, with its namespace, of each object that a `delete` has deleted."""
-    healed_at_once: bool = False
-    """It was undone the moment it was in force."""
-    planned: float = 0.0
-    """The seconds of its entry's `for`."""
-    losses: tuple[VolumeLoss, ...] | None = None
-    """What each volume lost when the fault ended the real containers of machines. It is None if it ended none, and in
-    the runs of earlier releases."""
-    on_containers: bool = False
-    """It is a fault of machines, and has been applied to their containers too."""
+    @property
+    def is_one_way(self) -> bool:
+        """Whether it divides sides, and loses the messages of only one direction."""
+        return bool(self.groups) and len(self.effects_of("cut", "lossy")) == 1
 
 
 Role = Literal["steady", "steady again", "await", "trigger", "change", ""]

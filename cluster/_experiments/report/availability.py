@@ -171,9 +171,7 @@ def availability_rows(run: Run) -> list[AvailabilityRow]:
     if run.members:
         parts = clusters_of(run, journal=False).items()
         return [replace(row, side=f"{name}, {row.side}") for name, part in parts for row in availability_rows(part)]
-    cuts = [
-        band for band in fault_bands(run) if band.strike.action in ("partition", "isolate") and not band.strike.error
-    ]
+    cuts = [band for band in fault_bands(run) if band.divides]
     ledger = Ledger(run.operations)
     rows: dict[tuple[str, str, str, str], list[Request]] = {}
     layouts = [(band, layout(band, run)) for band in cuts]

@@ -15,6 +15,7 @@ from cluster._base.cluster_names import in_world, seen_from
 from cluster._base.config import Timing
 from cluster._base.spool import Spool
 from cluster._experiments.checkers.failover_timeline import STEPS, FailoverStep, FailoverTimeline
+from cluster._experiments.checkers.lost_hosts import lost_nodes
 from cluster._experiments.history.run import EVENT_SPOOLING, Run
 from cluster._experiments.report.fault_bands import Band, fault_bands
 from cluster._experiments.report.federation import clusters_of
@@ -22,8 +23,6 @@ from cluster._experiments.report.messages import Message
 from cluster._kubernetes.api.meta import condition, controller_of, key_of, labels_of, name_of, uid_of
 from cluster._kubernetes.api.views import pod_node, pod_terminal
 
-NODE_LOSS_ACTIONS = ("poweroff", "kill", "pause", "isolate", "partition", "crashLoop")
-"""Actions that can stop a node or disconnect it from the apiservers."""
 RENEWALS = ("lease.renew", "lease.update", "lease.patch")
 _Objects = dict[str, dict[str, Mapping[str, Any]]]
 _ENDPOINT = "endpoint"
@@ -81,35 +80,17 @@ def node_failovers(run: Run, messages: Sequence[Message] = ()) -> list[NodeFailo
         return []
     found: list[NodeFailover] = []
     for band in fault_bands(run):
-        if band.strike.action in NODE_LOSS_ACTIONS and not band.strike.error:
+        if nodes := sorted({loss.name for loss in lost_nodes(run, band.strike) if loss.is_replaceable}):
             objects = _as_of(run, band.since)
-            for node in _nodes(band, run):
+            for node in nodes:
                 found.extend(_of_node(node, objects, band, run, timing, messages))
     return found
 
 
 def _of_member(name: str, run: Run, messages: Sequence[Message]) -> list[NodeFailover]:
-    """Leaves out the faults that stop all masters of the member, since nothing is left to move its pods."""
-    masters = {machine for machine in run.meta.machines.values() if machine.startswith("master-")}
-    strikes = tuple(fault for fault in run.strikes if fault.action != "poweroff" or not masters <= set(fault.targets))
     renewals = [m._replace(src=seen_from(name, m.src)) for m in messages if m.kind in RENEWALS]
-    found = node_failovers(replace(run, strikes=strikes), renewals)
+    found = node_failovers(run, renewals)
     return [replace(clock, node=in_world(name, clock.node)) for clock in found]
-
-
-def _nodes(band: Band, run: Run) -> list[str]:
-    """Nodes among the targets of the fault; for a partition, nodes on a side without a majority of the store."""
-    machines = run.meta.machines
-    nodes = {name_of(e.object) for e in EVENT_SPOOLING.select(run.events, ("Node",))}
-    named = set(band.strike.targets)
-    if band.strike.groups:
-        members = [host for host in machines if host.rpartition("-")[0] == "store"]
-        named = set()
-        for group in band.strike.groups:
-            if 2 * sum(m in group or machines[m] in group for m in members) <= len(members):
-                named.update(group)
-    # A node becomes NotReady when its kubelet stops; other processes of the machine do not matter.
-    return sorted({machines.get(t, t) for t in named if t in nodes or t.startswith("kubelet-")} & nodes)
 
 
 def _of_node(

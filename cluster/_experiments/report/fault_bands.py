@@ -6,34 +6,15 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from cluster._experiments.history.fault_table import NATURES, UNKNOWN
 from cluster._experiments.history.run import InjectedFault, Run
 
 FAMILIES: Mapping[str, tuple[str, ...]] = {
-    "network": (
-        "partition",
-        "isolate",
-        "delay",
-        "loss",
-        "duplicate",
-        "reorder",
-        "corrupt",
-        "bandwidth",
-        "dropNth",
-        "reset",
-        "halfOpen",
-        "dns",
-        "http",
-    ),
-    "process": ("kill", "pause", "resume", "restart", "crashLoop", "killAfter", "stress", "idle", "ambush"),
-    "machine": ("poweroff", "poweron", "crashPoint", "join", "leave", "cordon", "drain", "evict"),
-    "clock": ("clockJump", "clockDrift", "clockStrobe"),
-    "disk": ("disk", "loseUnsynced", "loseDisk", "alarm"),
-    "membership": ("grow", "shrink", "replaceMember", "moveLeader"),
-    "api": ("api", "cloud"),
+    family: tuple(action for action, nature in NATURES.items() if nature.family == family)
+    for family in dict.fromkeys(nature.family for nature in NATURES.values())
+    if family != UNKNOWN.family
 }
 """Actions by family; each family has a colour (assets/page.css). All other actions are in the family "other"."""
-_FAMILY = {action: family for family, actions in FAMILIES.items() for action in actions}
-CUTS = ("partition", "isolate")
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,6 +29,11 @@ class Band:
     open: bool
     hit: int
     passed: int
+
+    @property
+    def divides(self) -> bool:
+        """Whether it has cut sides off from each other."""
+        return bool(self.strike.groups) and not self.strike.error
 
     @property
     def sides(self) -> list[list[str]]:
@@ -86,8 +72,8 @@ class Band:
             "targets": list(strike.targets),
             "groups": [list(group) for group in strike.groups],
             "rules": list(strike.rules),
-            "cut": strike.action in CUTS and not strike.error,
-            "oneWay": bool(strike.args.get("oneWay")) or strike.args.get("direction") in ("in", "out"),
+            "cut": self.divides,
+            "oneWay": strike.is_one_way,
         }
 
 
@@ -97,6 +83,6 @@ def fault_bands(run: Run) -> list[Band]:
     for strike in sorted(run.strikes, key=lambda s: (s.since, s.id)):
         end = run.meta.seconds if strike.until is None else strike.until
         hit, passed = sum(c.hit for c in strike.links), sum(c.passed for c in strike.links)
-        family = _FAMILY.get(strike.action, "other")
+        family = strike.nature.family
         found.append(Band(strike, family, strike.since, max(end, strike.since), strike.until is None, hit, passed))
     return found

@@ -89,6 +89,17 @@ class ActionSpec:
     """Why not in both worlds."""
     gives_up: bool = False
     """It tries for a limited time, which its entry's `within` may set."""
+    is_slow: bool = False
+    """The next entry begins while it is still going on."""
+    needs_workers: bool = False
+    reshapes: bool = False
+    """It changes which members or workers the cluster has."""
+    deletes: bool = False
+    """It counts as a fault, unlike the other writes of objects."""
+
+    @property
+    def is_fault(self) -> bool:
+        return self.deletes or self.group not in NON_FAULT_GROUPS
 
 
 def _targets_field(doc: str) -> FieldSpec:
@@ -127,6 +138,8 @@ _AMBUSHES = (
     *("vote", "leader", "rivals", "read", "lease", "transfer", "append", "commit", "overwrite", "late-append"),
     *("older-term", "copies", "joint", "old-majority", "two-changes"),
 )
+NON_FAULT_GROUPS = ("objects", "control")
+"""Groups of actions that a run records as events of its timeline."""
 RAFT_GROUPS = ("membership", "store")
 """The groups of the actions that need our own Raft."""
 _INSIDE = "it looks inside the store's members"
@@ -406,11 +419,27 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "Boot the hosts of machines.", "machine", {"targets": _targets_field("machines, or pods for their nodes")}
     ),
     "join": ActionSpec(
-        "Add workers.", "machine", {"workers": FieldSpec("integer", "number", 1, short=True, most=2000)}
+        "Add workers.",
+        "machine",
+        {"workers": FieldSpec("integer", "number", 1, short=True, most=2000)},
+        is_slow=True,
+        needs_workers=True,
+        reshapes=True,
     ),
-    "leave": ActionSpec("Remove workers for good.", "machine", {"targets": _targets_field("worker machines")}),
+    "leave": ActionSpec(
+        "Remove workers for good.",
+        "machine",
+        {"targets": _targets_field("worker machines")},
+        is_slow=True,
+        needs_workers=True,
+        reshapes=True,
+    ),
     "cordon": ActionSpec(
-        "Mark nodes as unschedulable.", "machine", {"targets": _targets_field("workers")}, reversible=True
+        "Mark nodes as unschedulable.",
+        "machine",
+        {"targets": _targets_field("workers")},
+        reversible=True,
+        needs_workers=True,
     ),
     "drain": ActionSpec(
         "Cordon nodes, then evict their pods, node by node. It gives up on a node after `within`, by default 30s.",
@@ -418,6 +447,8 @@ ACTIONS: Mapping[str, ActionSpec] = {
         {"targets": _targets_field("workers")},
         reversible=True,
         gives_up=True,
+        is_slow=True,
+        needs_workers=True,
     ),
     "evict": ActionSpec(
         "Evict pods all at once, as drains of several nodes do. Evictions that a disruption budget refuses are "
@@ -425,6 +456,8 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "machine",
         {"targets": _targets_field("pods")},
         gives_up=True,
+        is_slow=True,
+        needs_workers=True,
     ),
     # ── clocks ──
     "clockJump": ActionSpec(
@@ -490,11 +523,25 @@ ACTIONS: Mapping[str, ActionSpec] = {
     ),
     # ── membership of the store ──
     "grow": ActionSpec(
-        "Add members to the store.", "membership", {"members": FieldSpec("integer", "number", 1, short=True, most=20)}
+        "Add members to the store.",
+        "membership",
+        {"members": FieldSpec("integer", "number", 1, short=True, most=20)},
+        is_slow=True,
+        reshapes=True,
     ),
-    "shrink": ActionSpec("Remove members from the store.", "membership", {"targets": _targets_field("members")}),
+    "shrink": ActionSpec(
+        "Remove members from the store.",
+        "membership",
+        {"targets": _targets_field("members")},
+        is_slow=True,
+        reshapes=True,
+    ),
     "replaceMember": ActionSpec(
-        "Replace a member by a new one.", "membership", {"targets": _targets_field("one member")}
+        "Replace a member by a new one.",
+        "membership",
+        {"targets": _targets_field("one member")},
+        is_slow=True,
+        reshapes=True,
     ),
     "moveLeader": ActionSpec(
         "Transfer the store's leadership.",
@@ -502,7 +549,9 @@ ACTIONS: Mapping[str, ActionSpec] = {
         {"to": FieldSpec("targets", "new leader; default: any member", (), short=True)},
     ),
     # ── the store ──
-    "alarm": ActionSpec("Raise the store's alarm NOSPACE, under which it refuses writes.", "store", reversible=True),
+    "alarm": ActionSpec(
+        "Raise the store's alarm NOSPACE, under which it refuses writes.", "store", reversible=True, is_slow=True
+    ),
     "loseDisk": ActionSpec(
         "Let a member lose its disk. At the end of `for` it is removed, and added again with the new one. It is "
         "refused unless a majority keeps its data.",
@@ -529,6 +578,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         },
         worlds=("sim",),
         world_reason=_INSIDE,
+        is_slow=True,
     ),
     # ── the API ──
     "api": ActionSpec(
@@ -577,6 +627,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "namespace": FieldSpec("text", "namespace", "default"),
             "grace": FieldSpec("duration", "grace period; -1: the object's own", -1.0, signed=True),
         },
+        deletes=True,
     ),
     "scale": ActionSpec(
         "Change the number of replicas.",

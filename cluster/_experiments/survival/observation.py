@@ -171,7 +171,7 @@ def _hit_pods(faults: Iterable[InjectedFault], pods: Mapping[str, PodLife]) -> s
 
 
 def _struck_machines(faults: Iterable[InjectedFault]) -> set[str]:
-    harmful = (fault for fault in faults if fault.action != "cordon")
+    harmful = (fault for fault in faults if not fault.did("cordoned") or fault.did("evicted") or fault.evictions)
     return {name for fault in harmful for name in fault.targets}
 
 

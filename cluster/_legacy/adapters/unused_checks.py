@@ -20,6 +20,9 @@ from cluster._experiments.history.run import Run
 from cluster._experiments.report.hosts import UP
 from cluster._experiments.report.traffic import SUFFIXES
 
+FATAL = ("kill", "pause", "poweroff", "isolate", "loseUnsynced", "crashLoop", "moveLeader")
+LOSING = ("kill", "pause", "poweroff", "isolate", "partition", "crashLoop")
+
 
 def count_operations(run: Run, operations: Iterable[Operation]) -> list[OperationCounts]:
     """One for each side, kind and mode. The side is that of the partition, or without one the client's site."""

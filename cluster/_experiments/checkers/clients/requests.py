@@ -134,9 +134,10 @@ def longest_silence(run: Run, requests: Iterable[Request], windows: Sequence[Win
     groups = by_group(requests)
     end = max((max(r.due, _waited_until(r.operation)) for g in groups.values() for r in g), default=0.0)
     longest = Silence()
+    switched_off = [effect for fault in run.strikes for effect in fault.effects_of("powered off", "removed")]
     for group, found in groups.items():
         site = found[0].operation.site
-        stops = [s.since for s in run.strikes if s.action in ("poweroff", "crashPoint", "leave") and site in s.targets]
+        stops = [effect.since for effect in switched_off if site in effect.targets]
         stops = sorted([*stops, *(r.operation.end for r in found if r.outcome == "ok"), end])
         for request in found:
             at = min(bisect.bisect_right(stops, request.due), len(stops) - 1)

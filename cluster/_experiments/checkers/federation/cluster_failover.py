@@ -84,7 +84,7 @@ def _predict_detection(run: Run, loss: _Loss) -> tuple[float, float]:
     earliest, latest = settings.monitor_grace - settings.lease_renew, settings.monitor_grace
     if separates(run, loss.fault, loss.member):
         # After a cut in one direction, one more renewal may reach the hub.
-        return earliest, latest + (settings.lease_renew if loss.fault.args.get("oneWay") else 0.0)
+        return earliest, latest + (settings.lease_renew if loss.fault.is_one_way else 0.0)
     if stops_all(run, loss.fault, loss.member, "federation-agent"):
         return earliest, latest
     # The agent has outlived its cluster's API. It reports its probes and renews for as long as it still leads there.

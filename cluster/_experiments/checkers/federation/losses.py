@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from itertools import product
 
 from cluster._base.cluster_names import HUB, cluster_of, split
 from cluster._base.config import FederationSettings, Timing
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.federation.state import State, disagreements
+from cluster._experiments.checkers.reach import Reach
 from cluster._experiments.history.run import InjectedFault, Run
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.federation import names
 
-_STOPS = ("poweroff", "kill", "pause")
+_SIGNALLING = 1.0
+"""A fault ends or stops its hosts within so many seconds."""
 _WRITING = 1.0
 """An entry of the timeline is taken to write its objects within so many seconds."""
 
@@ -34,29 +37,30 @@ def _among(run: Run, hosts: Collection[str], named: Collection[str]) -> int:
     return sum(host in named or run.meta.machines[host] in named for host in hosts)
 
 
+def _away(run: Run, fault: InjectedFault) -> set[str]:
+    """Returns what did not run from the beginning of the fault to its end."""
+    first, last = fault.since + _SIGNALLING, fault_end(fault, run) - _SIGNALLING
+    throughout = (each for each in fault.effects_of("ended", "stopped") if each.since <= first and each.until >= last)
+    return {name for effect in throughout for name in effect.targets}
+
+
 def stops(run: Run, fault: InjectedFault, cluster: str) -> bool:
     """Returns whether the fault stops a cluster's API, or all hosts that run the federation's controllers there."""
-    if fault.error or fault.action not in _STOPS:
-        return False
     stores, needed = _hosts(run, cluster, "store"), ("apiserver", "federation-manager", "federation-agent")
-    has_no_quorum = bool(stores) and 2 * _among(run, stores, fault.targets) >= len(stores)
+    has_no_quorum = bool(stores) and 2 * _among(run, stores, _away(run, fault)) >= len(stores)
     return has_no_quorum or any(stops_all(run, fault, cluster, component) for component in needed)
 
 
 def stops_all(run: Run, fault: InjectedFault, cluster: str, component: str) -> bool:
     hosts = _hosts(run, cluster, component)
-    return fault.action in _STOPS and bool(hosts) and _among(run, hosts, fault.targets) == len(hosts)
+    return bool(hosts) and _among(run, hosts, _away(run, fault)) == len(hosts)
 
 
 def separates(run: Run, fault: InjectedFault, member: str) -> bool:
     """Returns whether the fault cuts all masters of a member off from those of the hub."""
-    if fault.error or fault.action not in ("partition", "isolate"):
-        return False
-    if fault.args.get("kinds") or fault.args.get("shape") in ("bridge", "majorities-ring"):
-        return False
-    own, hubs = (_hosts(run, cluster, "apiserver") for cluster in (member, HUB))
-    sides = [[_among(run, hosts, group) == len(hosts) for hosts in (own, hubs)] for group in fault.groups]
-    return [True, False] in sides and [False, True] in sides
+    reach = Reach(run, fault)
+    pairs = product(_hosts(run, member, "apiserver"), _hosts(run, HUB, "apiserver"))
+    return fault.did("cut") and all(reach.are_apart(*pair) for pair in pairs)
 
 
 def clusters_hit(fault: InjectedFault) -> set[str]:

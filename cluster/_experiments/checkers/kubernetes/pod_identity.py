@@ -82,7 +82,7 @@ def _unaware(run: Run, new: ContainerRun, history: Mapping[str, list[ObjectEvent
 
 def _stale_apiservers(run: Run, at: float) -> list[str]:
     """Apiservers that served stale data or omitted events at that time because of a fault."""
-    faults = [f for f in run.strikes if f.action == "api" and f.args.get("way") in ("stale", "missed") and not f.error]
+    faults = [f for f in run.strikes if f.did("stale", "events missed")]
     return list(dict.fromkeys(name for f in faults if f.since <= at < fault_end(f, run) for name in f.targets))
 
 

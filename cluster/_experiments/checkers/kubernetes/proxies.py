@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs
-from cluster._experiments.checkers.fault_windows import fault_end, faults_affecting
+from cluster._experiments.checkers.fault_windows import faults_affecting
 from cluster._experiments.checkers.kubernetes.containers import RECONNECT, connected_windows
 from cluster._experiments.checkers.kubernetes.endpoints import SERVICE
 from cluster._experiments.checkers.object_checks import ViolationCollector, journal_events, observer_events
@@ -128,11 +128,8 @@ def check_policies(run: Run, options: Options) -> Finding:
 
     def caught_up(proxy: str, policy: str, now: float) -> None:
         since = behind.pop((proxy, policy), now)
-        absent = any(
-            f.action in ("poweroff", "crashPoint", "join", "leave")
-            for f in faults_affecting(run, proxy, 0.0, now)
-            if f.action == "leave" or fault_end(f, run) >= since
-        )
+        faults = faults_affecting(run, proxy, 0.0, now)
+        absent = any(e.until >= since for f in faults for e in f.effects_of("powered off", "joined", "removed"))
         if now - since > options["within"] and not absent:
             violations.add_violation(
                 f"{proxy} lacked the latest NetworkPolicy {policy} for {now - since:.1f} s, from {since:.1f} s on",

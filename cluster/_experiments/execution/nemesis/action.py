@@ -51,6 +51,8 @@ class ActionResult:
     """The rules by which a fault of machines reaches their containers."""
     holder: str = ""
     """The word under which it keeps nodes cordoned, so that another program can end it."""
+    names_its_moment: bool = False
+    """The name says after which call it struck, so the name of its entry must not replace it."""
     installed: dict[str, Rule] = field(default_factory=dict, init=False, repr=False, compare=False)
     id: str = field(default="", init=False, compare=False)
     """The ID under which a running cluster lists a fault that is more than its rules."""

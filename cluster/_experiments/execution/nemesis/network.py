@@ -19,6 +19,8 @@ from cluster._experiments.execution.nemesis.action import (
     join_names,
 )
 from cluster._experiments.execution.targets import TargetKind
+from cluster._experiments.history.effects import Names
+from cluster._experiments.history.fault_table import loses_everything
 from cluster._experiments.scenario.target import names_pods
 from cluster._experiments.scenario.target_semantics import MIN_SHAPE_SIZES
 from cluster._world.faults import (
@@ -143,13 +145,23 @@ def _link_action(
             "both": act.arg("both"),
             "kinds": tuple(act.arg("kinds")),
         }
-        rules = await act.install_rules([make(act, fields)])
+        rule = make(act, fields)
+        rules = await act.install_rules([rule])
+        is_cut = isinstance(rule, Loss | Corrupt) and loses_everything(act.plain_args())
+        sides = _sides(src, dst, any_machine) if is_cut else ()
         arrow = "<->" if act.arg("both") else "->"
         links = f"{act.listed(src) or 'anyone'} {arrow} {act.listed(dst) or 'anyone'}"
         name = f"{word} {amount(act)}{_of(act.arg('kinds'))} {links}"
-        return ActionResult(name, (*src, *dst), (), act.plain_args(), rules, undo=act.undo_rules(rules))
+        return ActionResult(name, (*src, *dst), sides, act.plain_args(), rules, undo=act.undo_rules(rules))
 
     return run
+
+
+def _sides(src: Names, dst: Names, machines: Names) -> tuple[Names, ...]:
+    """Returns the sides of the partition that the loss of all messages amounts to, if it divides any."""
+    named = src or dst
+    others = dst if src and dst else tuple(machine for machine in machines if machine not in named)
+    return (named, others) if named and others and set(named).isdisjoint(others) else ()
 
 
 def _distribution(act: ActionContext) -> str:

@@ -93,7 +93,7 @@ async def crash_point(act: ActionContext) -> ActionResult:
             hits = [row for row in counts if why_out_of_reach(row[1])]
             hits = hits or [(join_names(pods), f"made only {progress.count} of {n} calls", 0, 0)]
             name = f"crash point {n} of {join_names(pods)}"
-            return ActionResult(name, pods, (), act.plain_args(), hits=hits, evidence="done")
+            return ActionResult(name, pods, (), act.plain_args(), hits=hits, evidence="done", names_its_moment=True)
         pod = next((each for each in pods if each == POD + progress.pod), pods[0])
         await act.observer.load("Pod")
         off = act.half_done = await cut_power(act, (progress.machine,), _power_cut(act))
@@ -105,7 +105,7 @@ async def crash_point(act: ActionContext) -> ActionResult:
     act.half_done = None
     await _wait_until_back(act, pod)
     name = f"{off.name} at crash point {n}, after {progress.call} of {progress.path} by {pod}"
-    return replace(off, name=name, undo=None)
+    return replace(off, name=name, undo=None, names_its_moment=True)
 
 
 async def _count(act: ActionContext, rule: str) -> CrashProgress:

@@ -78,7 +78,7 @@ def victims(
 
 def struck_by(fault: InjectedFault) -> set[str]:
     """Returns its targets. A partition names every side, and counts as striking all but a largest one."""
-    if fault.action != "partition" or not fault.groups:
+    if not fault.groups or not set(fault.targets).issuperset(fault.groups[-1]):
         return set(fault.targets)
     sizes = sorted(map(len, fault.groups))
     spared = sizes[-1] if sizes.count(sizes[-1]) == 1 else 0

@@ -1,0 +1,100 @@
+"""Finds the leaders and the nodes that a fault has really taken away, and for how long."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, fields
+
+from cluster._base.config import Timing
+from cluster._experiments.checkers.fault_windows import Window, machine_of
+from cluster._experiments.checkers.reach import Reach, hosts_of
+from cluster._experiments.history.run import InjectedFault, Run
+
+
+@dataclass(frozen=True, slots=True)
+class Loss:
+    """A time in which a leader or a node could not do its work. With `has_ended` it has forgotten its role, and with
+    `is_replaceable` enough of the cluster was left to take over."""
+
+    name: str
+    since: float
+    until: float
+    is_replaceable: bool
+    has_ended: bool = False
+
+    @property
+    def seconds(self) -> float:
+        return self.until - self.since
+
+
+def timing_of(run: Run) -> Timing:
+    known = {field.name for field in fields(Timing)}
+    return Timing(**{name: value for name, value in run.meta.timing.items() if name in known})
+
+
+def leader_timeout(run: Run, role: str) -> float:
+    """Returns the seconds after which the others must have given up on a leader that is silent."""
+    timing = timing_of(run)
+    if role == "store":  # a timeout is up to twice the configured one, and a first round of votes may be split
+        return 4 * timing.raft_election
+    return timing.leader_lease + 3 * timing.leader_retry
+
+
+def losses_of_leader(run: Run, fault: InjectedFault, leader: str, role: str) -> Iterator[Loss]:
+    reach = Reach(run, fault)
+    peers = hosts_of(run, leader.rpartition("-")[0])
+    ends = [effect.since for effect in reach.effects_on(leader) if effect.kind in ("ended", "removed")]
+    cuts = [window for window in reach.cut_windows() if not _can_lead(run, reach, leader, role, _middle(window))]
+    for since, until in reach.absences(leader) or cuts:
+        others = (peer for peer in peers if peer != leader)
+        is_replaceable = any(_can_lead(run, reach, peer, role, _middle((since, until))) for peer in others)
+        yield Loss(leader, since, until, is_replaceable, has_ended=any(since <= end <= until for end in ends))
+
+
+def _can_lead(run: Run, reach: Reach, host: str, role: str, time: float) -> bool:
+    if role == "store":
+        return reach.has_majority(host, _members(run, time), time)
+    return reach.runs(host, time) and _reaches_api(reach, host, _serving(run, reach, time))
+
+
+def lost_nodes(run: Run, fault: InjectedFault) -> Iterator[Loss]:
+    """Yields the times in which a node could not renew its Lease. Only its kubelet matters for that."""
+    reach = Reach(run, fault)
+    kubelets = hosts_of(run, "kubelet")
+    for kubelet in kubelets:
+        for window in reach.absences(kubelet):
+            yield Loss(machine_of(run, kubelet), *window, bool(_serving(run, reach, _middle(window))))
+    for window in reach.cut_windows():
+        serving = _serving(run, reach, _middle(window))
+        for kubelet in kubelets if serving else ():
+            if not _reaches_api(reach, kubelet, serving):
+                yield Loss(machine_of(run, kubelet), *window, is_replaceable=True)
+
+
+def _reaches_api(reach: Reach, host: str, apiservers: list[str]) -> bool:
+    return any(not reach.are_apart(host, apiserver) for apiserver in apiservers)
+
+
+def _serving(run: Run, reach: Reach, time: float) -> list[str]:
+    """Returns the apiservers that can write, which they do through any member that has a majority."""
+    members = _members(run, time)
+    quorate = [member for member in members if reach.has_majority(member, members, time)]
+    running = [apiserver for apiserver in hosts_of(run, "apiserver") if reach.runs(apiserver, time)]
+    if not members or run.meta.engine == "eventual":
+        return running
+    return [apiserver for apiserver in running if any(not reach.are_apart(apiserver, each) for each in quorate)]
+
+
+def _members(run: Run, time: float) -> list[str]:
+    """Returns the members of the store at this time."""
+    others: set[str] = set()
+    for effect in (effect for fault in run.strikes for effect in fault.effects_of("joined", "removed")):
+        has_happened = effect.since <= time
+        if has_happened == (effect.kind == "removed"):
+            others.update(effect.targets)
+    return [member for member in hosts_of(run, "store") if member not in others]
+
+
+def _middle(window: Window) -> float:
+    """The hosts of one fault end and return one after the other, so they are compared between those moments."""
+    return (window[0] + window[1]) / 2

@@ -1,0 +1,83 @@
+"""What a fault did to its targets, and from when to when. Checks and reports read these values, never its name."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import asdict, dataclass
+from typing import Any, Literal
+
+EffectKind = Literal[
+    # processes and machines
+    "ended",
+    "stopped",
+    "started",
+    "strained",
+    "powered off",
+    "cut at a call",
+    "containers ended",
+    "joined",
+    "removed",
+    # links
+    "cut",
+    "slowed",
+    "lossy",
+    "disturbed",
+    # disks and volumes
+    "unsynced lost",
+    "wiped",
+    "damaged",
+    "disk failing",
+    "disk lying",
+    "disk slowed",
+    # clocks
+    "clock moved",
+    # objects
+    "cordoned",
+    "evicted",
+    "deleted",
+    # the control plane
+    "refusing",
+    "stale",
+    "events missed",
+    "made leader",
+    "ambushed",
+]
+"""docs/reference/runs.md explains each."""
+
+NOT_RUNNING: tuple[EffectKind, ...] = ("ended", "stopped", "removed")
+ON_LINKS: tuple[EffectKind, ...] = ("cut", "slowed", "lossy", "disturbed")
+ON_DISKS: tuple[EffectKind, ...] = ("unsynced lost", "wiped", "damaged", "disk failing", "disk lying", "disk slowed")
+ON_CONTROL_PLANE: tuple[EffectKind, ...] = ("refusing", "stale", "events missed", "ambushed")
+
+Names = tuple[str, ...]
+Direction = tuple[Names, Names]
+"""The senders and the receivers of messages. No names stand for all."""
+
+
+@dataclass(frozen=True, slots=True)
+class Effect:
+    """One thing that a fault did to these `targets`, which are hosts, machines or pods.
+
+    `until` is infinite if nothing has ended it. An effect on links concerns the messages from the `targets` to the
+    `receivers`, where no names stand for all. One that `lingers` leaves it to the cluster to bring the pods back, so
+    clients may notice it long after `until`."""
+
+    kind: EffectKind
+    targets: Names
+    since: float
+    until: float
+    receivers: Names = ()
+    lingers: bool = False
+
+    def to_data(self) -> dict[str, Any]:
+        return asdict(self) | {"until": None if self.until == math.inf else self.until}
+
+
+@dataclass(frozen=True, slots=True)
+class Absence:
+    """A time in which a host did not run, by the journal. `until` is None if it never ran again."""
+
+    host: str
+    kind: Literal["ended", "stopped"]
+    since: float
+    until: float | None

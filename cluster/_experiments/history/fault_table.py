@@ -1,0 +1,253 @@
+"""Says for each action what its fault does. Nothing else in a run's record has to be known by an action's name.
+
+The effects follow from what the run has recorded of a fault, so the folders of earlier releases have them too.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from itertools import permutations
+
+from cluster._experiments.history.effects import Direction, Effect, EffectKind
+from cluster._experiments.history.fault_record import FaultRecord
+from cluster._world.faults import POD
+
+Effects = Callable[[FaultRecord], Iterable[Effect]]
+
+
+@dataclass(frozen=True, slots=True)
+class Nature:
+    """Describes the faults of one action. The `family` gives their colour in reports, `words` say what happened to a
+    target, and `counts` is what their rules count as evidence."""
+
+    family: str
+    effects: Effects
+    words: str = ""
+    counts: str = "message"
+    words_by_way: Mapping[str, str] = field(default_factory=dict)
+
+    def words_for(self, fault: FaultRecord) -> str:
+        return self.words_by_way.get(str(fault.args.get("way")), self.words)
+
+
+def _effect(fault: FaultRecord, kind: EffectKind, *, lingers: bool = False) -> Effect:
+    until = math.inf if fault.until is None else fault.until
+    return Effect(kind, fault.targets, fault.since, until, lingers=lingers)
+
+
+def _just(kind: EffectKind, *, lingers: bool = False) -> Effects:
+    return lambda fault: [_effect(fault, kind, lingers=lingers)]
+
+
+# ── links ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _on_links(kind: EffectKind) -> Effects:
+    def effects(fault: FaultRecord) -> Iterator[Effect]:
+        for senders, receivers in _directions(fault):
+            yield replace(_effect(fault, kind), targets=senders, receivers=receivers)
+
+    return effects
+
+
+def _directions(fault: FaultRecord) -> Iterable[Direction]:
+    """Earlier releases kept only the sides of a partition, and the links on which a fault has met messages."""
+    if fault.directions is not None:
+        return fault.directions
+    groups, args = fault.groups, fault.args
+    if fault.targets and not groups and not fault.links:
+        return [(fault.targets, ()), ((), fault.targets)]
+    if not groups or args.get("shape") in ("bridge", "majorities-ring"):
+        return [((link.src,), (link.dst,)) for link in fault.links if link.hit]
+    others = tuple(name for group in groups[1:] for name in group)
+    if args.get("oneWay") or args.get("direction") == "out":
+        return [(groups[0], others)]
+    if args.get("direction") == "in":
+        return [(others, groups[0])]
+    return [(senders, receivers) for senders, receivers in permutations(groups, 2)]
+
+
+def loses_everything(args: Mapping[str, object]) -> bool:
+    """Returns whether an action that loses messages lets none of them through."""
+    return not args.get("kinds") and args.get("probability", 1.0) == 1.0
+
+
+def _losing(fault: FaultRecord) -> Iterable[Effect]:
+    return _on_links("cut" if loses_everything(fault.args) else "lossy")(fault)
+
+
+# ── processes and machines ───────────────────────────────────────────────────────────────────────────────────
+
+
+def _absent(fault: FaultRecord, kind: EffectKind, *, lingers: bool = False) -> Iterator[Effect]:
+    """The journal has the times of hosts. For pods, and without a journal, those of the fault stand in."""
+    whole = _effect(fault, kind, lingers=lingers)
+    if fault.absences is None:
+        yield whole
+        return
+    if pods := tuple(name for name in fault.targets if name.startswith(POD)):
+        yield replace(whole, targets=pods)
+    for absence in fault.absences:
+        if absence.kind == kind:
+            until = math.inf if absence.until is None else absence.until
+            yield Effect(kind, (absence.host,), absence.since, until, lingers=lingers)
+
+
+def _pause(fault: FaultRecord) -> Iterable[Effect]:
+    return _absent(fault, "stopped")
+
+
+def _kill(fault: FaultRecord, *, lingers: bool = False) -> Iterator[Effect]:
+    yield from _absent(fault, "ended", lingers=lingers)
+    if fault.losses is not None:
+        yield _effect(fault, "containers ended", lingers=lingers)
+    if fault.args.get("disk") == "synced":
+        yield _effect(fault, "unsynced lost")
+    if fault.args.get("disk") == "wipe":
+        yield _effect(fault, "wiped")
+
+
+def _restart(fault: FaultRecord) -> Iterable[Effect]:
+    return _kill(fault, lingers=True)
+
+
+def _power_off(fault: FaultRecord) -> Iterator[Effect]:
+    yield _effect(fault, "powered off")
+    yield from _absent(fault, "ended")
+    yield _effect(fault, "containers ended")
+    if fault.args.get("unsynced") != "kept":
+        yield _effect(fault, "unsynced lost")
+
+
+def _crash_point(fault: FaultRecord) -> Iterator[Effect]:
+    if fault.losses is not None:  # or else it was never reached
+        yield from _power_off(fault)
+        yield _effect(fault, "cut at a call", lingers=True)
+
+
+def _leave(fault: FaultRecord) -> Iterator[Effect]:
+    yield replace(_effect(fault, "removed", lingers=True), until=math.inf)
+    yield _effect(fault, "containers ended")
+
+
+def _drain(fault: FaultRecord) -> Iterator[Effect]:
+    yield _effect(fault, "cordoned")
+    yield from _evict(fault)
+
+
+def _evict(fault: FaultRecord) -> Iterator[Effect]:
+    """Earlier releases did not keep the pods, so there the nodes stand for them."""
+    pods = tuple(POD + eviction.pod for eviction in fault.evictions if eviction.evicted)
+    if pods or not fault.evictions:
+        yield replace(_effect(fault, "evicted", lingers=True), targets=pods or fault.targets)
+
+
+# ── disks ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+_OF_DISKS: Mapping[str, EffectKind] = {
+    "slow": "disk slowed",
+    "lie": "disk lying",
+    "wipe": "wiped",
+    **dict.fromkeys(("flip", "tear", "truncate"), "damaged"),
+}
+
+
+def _disk(fault: FaultRecord) -> Iterable[Effect]:
+    return [_effect(fault, _OF_DISKS.get(str(fault.args.get("way")), "disk failing"))]
+
+
+def _lose_unsynced(fault: FaultRecord) -> Iterator[Effect]:
+    lie = _effect(fault, "disk lying")
+    cut_at = min((absence.since for absence in fault.absences or ()), default=lie.until)
+    yield replace(lie, until=cut_at)
+    yield from _absent(fault, "ended")
+    if fault.losses is not None:
+        yield replace(lie, kind="containers ended", since=cut_at)
+    yield replace(lie, kind="unsynced lost", since=cut_at)
+
+
+def _lose_disk(fault: FaultRecord) -> Iterator[Effect]:
+    yield _effect(fault, "damaged")
+    yield _effect(fault, "wiped")
+    yield from _absent(fault, "ended")
+
+
+# ── the control plane ────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _shrink(fault: FaultRecord) -> Iterable[Effect]:
+    return [replace(_effect(fault, "removed"), until=math.inf)]
+
+
+def _replace_member(fault: FaultRecord) -> Iterator[Effect]:
+    """The old member leaves when the new one has caught up, which is the end of the action."""
+    joined = _effect(fault, "joined")
+    yield replace(joined, targets=fault.targets[1:])
+    yield Effect("removed", fault.targets[:1], joined.until, math.inf)
+    yield _effect(fault, "wiped")
+
+
+_OF_APIS: Mapping[str, EffectKind] = {"stale": "stale", "missed": "events missed"}
+_API_WORDS = {
+    "slow": "answered slowly",
+    "overloaded": "rejected requests (429)",
+    "error": "answered with errors",
+    "stale": "served stale data",
+    "missed": "omitted watch events",
+}
+
+
+def _api(fault: FaultRecord) -> Iterable[Effect]:
+    return [_effect(fault, _OF_APIS.get(str(fault.args.get("way")), "refusing"))]
+
+
+NATURES: Mapping[str, Nature] = {
+    "partition": Nature("network", _losing),
+    "isolate": Nature("network", _losing, "was cut off"),
+    "delay": Nature("network", _on_links("slowed"), "had a delayed network"),
+    "loss": Nature("network", _losing, "lost messages"),
+    "duplicate": Nature("network", _on_links("disturbed")),
+    "reorder": Nature("network", _on_links("disturbed")),
+    "corrupt": Nature("network", _losing),
+    "bandwidth": Nature("network", _on_links("slowed")),
+    "dropNth": Nature("network", _on_links("lossy")),
+    "reset": Nature("network", _on_links("disturbed"), counts="connection"),
+    "halfOpen": Nature("network", _on_links("disturbed"), counts="connection"),
+    "dns": Nature("network", _just("disturbed"), counts="lookup"),
+    "http": Nature("network", _just("disturbed"), counts="request"),
+    "kill": Nature("process", _kill, "was down"),
+    "pause": Nature("process", _pause, "was paused"),
+    "resume": Nature("process", _just("started")),
+    "restart": Nature("process", _restart, "was restarting"),
+    "crashLoop": Nature("process", _kill, "crashed repeatedly"),
+    "killAfter": Nature("process", _kill),
+    "stress": Nature("process", _just("strained")),
+    "idle": Nature("process", _just("ended")),
+    "ambush": Nature("process", _just("ambushed"), "was ambushed"),
+    "poweroff": Nature("machine", _power_off, "was powered off"),
+    "poweron": Nature("machine", _just("started")),
+    "crashPoint": Nature("machine", _crash_point, "was powered off"),
+    "join": Nature("machine", _just("joined")),
+    "leave": Nature("machine", _leave),
+    "cordon": Nature("machine", _just("cordoned")),
+    "drain": Nature("machine", _drain),
+    "evict": Nature("machine", _evict),
+    "clockJump": Nature("clock", _just("clock moved"), "had a wrong clock"),
+    "clockDrift": Nature("clock", _just("clock moved"), "had a drifting clock"),
+    "clockStrobe": Nature("clock", _just("clock moved")),
+    "disk": Nature("disk", _disk, "had a faulty disk", "sync"),
+    "loseUnsynced": Nature("disk", _lose_unsynced, counts="sync"),
+    "loseDisk": Nature("disk", _lose_disk, "had lost its disk", "sync"),
+    "alarm": Nature("disk", _just("refusing")),
+    "grow": Nature("membership", _just("joined")),
+    "shrink": Nature("membership", _shrink),
+    "replaceMember": Nature("membership", _replace_member),
+    "moveLeader": Nature("membership", _just("made leader")),
+    "api": Nature("api", _api, counts="request", words_by_way=_API_WORDS),
+    "cloud": Nature("api", _just("refusing"), counts="request"),
+    "delete": Nature("other", _just("deleted", lingers=True)),
+}
+UNKNOWN = Nature("other", lambda fault: ())
+"""The nature of a fault whose action this release does not have."""
