@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 import os
 import subprocess
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from functools import cached_property
@@ -64,10 +64,10 @@ def _matches(pattern: str, host: str, path: str) -> bool:
 
 
 class DockerLogin:
-    """What `docker login` has left for a registry. It is read only when it is needed, since a helper may prompt."""
+    """What `docker login` has left for a repository. It is read only when it is needed, since a helper may prompt."""
 
-    def __init__(self, host: str) -> None:
-        self._host = host
+    def __init__(self, host: str, path: str) -> None:
+        self._host, self._path = host, path
         self.helper_failure = ""
 
     @cached_property
@@ -79,12 +79,25 @@ class DockerLogin:
             helpers = {_host_of(key): str(name) for key, name in member(config, "credHelpers", dict).items()}
             helper = helpers.get(host) or member(config, "credsStore", str)
             auths = member(config, "auths", dict)
-            stored = (_login_of(entry, host) for key, entry in auths.items() if _host_of(key) == host)
+            stored = (_login_of(auths[key], host) for key in self._matching(auths))
             return (self._from_helper(helper) if helper else None) or next(filter(None, stored), None)
         except (FileNotFoundError, PermissionError):
             return None
         except BadImage as error:
             raise BadImage(f"{file}: {error}", error.remedy or "mend that file") from None
+
+    def _matching(self, keys: Iterable[str]) -> list[str]:
+        """Returns the keys that cover the repository, the longest path first, as podman and skopeo choose them."""
+        lengths = {}
+        for key in keys:
+            if _host_of(key) != self._host:
+                continue
+            prefix = key.rpartition("://")[2].partition("/")[2].strip("/")
+            if f"{self._path}/".startswith(f"{prefix}/"):
+                lengths[key] = len(prefix)
+            elif prefix in ("", "v1", "v2") or "://" in key:  # Docker's older keys are the address of the whole API
+                lengths[key] = 0
+        return sorted(lengths, key=lambda key: -lengths[key])
 
     def _from_helper(self, name: str) -> Login | None:
         """Asks a credential helper. Returns None if that fails, so that public images can still be pulled."""

@@ -2,7 +2,8 @@
 
 Every file belongs to the user who unpacks it. Modes and times are kept, with three exceptions: setuid and setgid bits
 are dropped, the owner may read each file, and the owner may change each folder. Without the last two, an ordinary user
-could neither build on the layer nor delete it. Device nodes and extended attributes are left out.
+could neither build on the layer nor delete it. Device nodes, hard links to them and extended attributes are left
+out.
 
 Nothing is written through a link. The parent of each entry is first resolved inside the stack, and then made of real
 folders.
@@ -43,6 +44,7 @@ class LayerWriter:
         self._parents: dict[str, str] = {}
         self._times: dict[str, float] = {}
         self._whiteouts: set[str] = set()
+        self._devices: set[str] = set()
         self._entries = self._bytes = 0
 
     def count(self, size: int) -> None:
@@ -85,8 +87,18 @@ class LayerWriter:
         os.chmod(place, mode & 0o777)
         _set_time(place, mtime)
 
+    def device(self, path: str) -> None:
+        """Leaves a device node out, which an ordinary user cannot make. What it replaces is gone all the same."""
+        self._devices.add(self._resolved(path))
+        if self.stack.find(path, follow=False) is not None:
+            self._cleared(path)
+            self.whiteout(path)
+
     def hard_link(self, path: str, target: str) -> None:
         found = self.stack.find(target, follow=False)
+        if found is None and self._resolved(target) in self._devices:
+            self.device(path)
+            return
         if found is None or found.folders:
             raise BadImage(f"{path!r} is a hard link to {target!r}, which is no file of the image")
         if found.source != self._place(path):
@@ -138,6 +150,9 @@ class LayerWriter:
         """Sets the times of the folders, which each entry in them has changed."""
         for place, mtime in self._times.items():
             _set_time(place, mtime)
+
+    def _resolved(self, path: str) -> str:
+        return "/".join(name for name, _ in self.stack.walk(path, follow=False))
 
     def _place(self, path: str) -> str:
         folder, name = posixpath.split(path.strip("/"))
@@ -242,6 +257,8 @@ def write_entry(writer: LayerWriter, path: str, entry: tarfile.TarInfo, tar: tar
         writer.hard_link(path, posixpath.join(below, inside(entry.linkname)))
     elif entry.isfifo():
         writer.fifo(path, entry.mode, entry.mtime)
+    elif entry.ischr() or entry.isblk():
+        writer.device(path)
 
 
 def inside(name: str) -> str:

@@ -36,7 +36,7 @@ def pull(
     An image that is there already is searched for damage only with `verify`, since a node may pull it for every pod.
     Of several processes that pull one image, one downloads it and the others wait."""
     host, path = reference.host_and_path()
-    docker, refusals = DockerLogin(host), []
+    docker, refusals = DockerLogin(host, path), []
     try:
         for login in _in_turn(secret_logins(host, path, secrets), docker):
             try:

@@ -137,6 +137,16 @@ def test_modes_implied_folders_and_links_to_lower_layers():
     assert (len(set(image.layers)), os.listxattr(stack.find("tmp/x").source)) == (3, [])
 
 
+def test_a_device_is_left_out_with_its_hard_links_and_with_what_it_replaces():
+    lower = Layer().file("dev/disk", "replaced").file("dev/again", "replaced").symlink("devices", "dev")
+    upper = Layer(parents=False).add("dev/null", tarfile.CHRTYPE, devmajor=1, devminor=3)
+    upper.hard_link("dev/again", "devices/null").hard_link("third", "dev/again")
+    upper.file("dev/disk", "replaced too").add("dev/disk", tarfile.BLKTYPE, devmajor=8).hard_link("sda", "dev/disk")
+    upper.file("dev/null", "a file now").hard_link("kept", "dev/null")
+    expected = {"dev": None, "devices": "-> dev", "dev/null": "a file now", "kept": "a file now"}
+    assert tree(stacked(lower, upper)) == expected
+
+
 def test_nothing_leads_outside(tmp_path, capsys):
     outside = tmp_path / "outside"
     outside.mkdir()

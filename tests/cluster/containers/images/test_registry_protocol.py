@@ -274,3 +274,24 @@ def test_the_keys_of_secrets_match_as_on_a_kubelet(image, expected):
     keys = ["*.example.test", "https://a.example.test/v2/", "a.example.test/team", "a*.*.test:5000", "docker.io/team"]
     secrets = [secret(key, key) for key in (*keys, "https://index.docker.io/v1/")]
     assert [login.user for login in secret_logins(*Reference.parse(image).host_and_path(), secrets)] == expected
+
+
+@pytest.mark.parametrize(
+    ("keys", "chosen"),
+    [
+        (["HOST", "HOST/other", "HOST/team"], "HOST/team"),
+        (["HOST/team", "HOST/team/app", "HOST/team/app/below"], "HOST/team/app"),
+        (["HOST/te", "HOST/other", "HOST"], "HOST"),
+        (["HOST/other", "http://HOST/v1/"], "http://HOST/v1/"),
+        (["http://HOST/v1/", "HOST/team"], "HOST/team"),
+        (["HOST/other", "HOST/team/ap"], None),
+    ],
+)
+def test_of_the_logins_in_dockers_file_the_longest_matching_path_is_used(mock, keys, chosen):
+    registry = mock(challenge=BEARER)
+    headers = {key: Login(f"user-{number}", "sesame").header() for number, key in enumerate(keys)}
+    auths = {key.replace("HOST", registry.host): {"auth": headers[key].removeprefix("Basic ")} for key in keys}
+    Path("config.json").write_text(json.dumps({"auths": auths}))
+    pulls(registry.image)
+    skopeo("inspect", "--raw", "--tls-verify=false", "--authfile=config.json", f"docker://{registry.image}")
+    assert {each.login for each in registry.seen if each.path.startswith("/token")} == {headers.get(chosen)}
