@@ -7,6 +7,7 @@ VENV := .venv
 BIN := $(VENV)/bin
 SEEDS ?= 200
 SEED ?= 0
+COMMIT ?= HEAD
 JOBS ?= $(shell n=$$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN); echo $$((n < 8 ? n : 8)))
 CORES = $(if $(shell $(BIN)/python -m cluster._base.compiled.build --list),compiled,plain)
 PIP := $(BIN)/python -m pip install --disable-pip-version-check --quiet
@@ -19,7 +20,7 @@ SIDE_BY_SIDE := --no-print-directory --keep-going --output-sync=recurse
 # Tests start hundreds of commands, and each would compile its modules anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: tour quick test soak mutants differential fidelity conformance durations pure plain cores core-types mypy-cache test-cache check coverage sim proc bench site bytecode clean
+.PHONY: tour quick test soak slice soak-record mutants differential fidelity conformance durations pure plain cores core-types mypy-cache test-cache check coverage sim proc bench site bytecode clean
 
 tour: bytecode
 	@$(BIN)/python launch.py tour
@@ -48,6 +49,14 @@ plain: $(VENV)/.installed
 soak: SEEDS = 10
 soak: MORE = --seeds $(SEEDS)
 soak: core-types plain pure proc mutants differential
+
+# The part of tests/soak.py that CI runs for a commit.
+slice: bytecode cores
+	$(BIN)/python -m tests.soak_slices slice $(COMMIT)
+
+# Runs the tests of tests/soak.py that have not run yet, and records those that pass; ARGS=--help has the options.
+soak-record: bytecode cores
+	$(BIN)/python -m tests.soak_slices record $(ARGS)
 
 # Every mechanical change of every lab's reference (docs/course/writing-a-lab.md).
 mutants: bytecode

@@ -68,6 +68,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         items[:] = _of_lane(lane, items)
     if (lane or config.getoption("--until", None)) and not examples.is_soaking:
         long = {item: soak.is_long(item.nodeid) for item in items}
+        if lane and config.args_source == pytest.Config.ArgsSource.TESTPATHS:
+            _check_record(lane, {item.nodeid for item in items if long[item]})
         config.hook.pytest_deselected(items=[item for item in items if long[item]])
         items[:] = [item for item in items if not long[item]]
     if lane == "proc":
@@ -78,6 +80,16 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         # Files of long tests come first, so that no worker ends long after the others.
         seconds, count = lanes.durations(), Counter(map(lanes.file_of, items))
         items.sort(key=lambda item: -seconds.get(file := lanes.file_of(item), 1.0) / count[file])
+
+
+def _check_record(lane: str, listed: set[str]) -> None:
+    """Stops the run if the soak's record names a test that is gone, which would fail the slice of a later commit."""
+    for cost in soak.recorded().values():
+        if cost.lane == lane and cost.test not in listed:
+            raise pytest.UsageError(
+                f"{cost.test} is no longer a test of the soak in the lane {lane}; "
+                f"delete its line in tests/{soak.RECORD.name}, or run `make soak-record`"
+            )
 
 
 def _of_lane(lane: str, items: list[pytest.Item]) -> Generator[pytest.Item]:

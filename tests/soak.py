@@ -1,8 +1,16 @@
-"""The long experiments and further cases that only `make soak` runs. pytest runs them too if it is given no lane.
+"""The long experiments and further cases that `make test` leaves out. pytest runs them if it is given no lane.
+
+`make soak` runs them all, and CI a slice of those that have a record (tests/soak_slices.py).
 
 Each line has a file, the beginning of a test's name without `test_`, and perhaps the beginnings of its cases. Above
 each group stands what `make test` runs in its place.
 """
+
+from pathlib import Path
+from typing import NamedTuple
+
+RECORD = Path(__file__).with_name("soak_durations.txt")
+HEAD = "# CPU seconds, wall seconds, lane and test. `make soak-record` writes this, and CI draws only these tests.\n"
 
 LONG = """
 # The longest shipped scenarios. Their twins stay, and so do all other scenarios.
@@ -229,11 +237,34 @@ cluster/experiments/campaign/test_shrink.py a_planted_bug_of_raft_is_found_and_s
 federation/test_data_protection.py scaling_to_zero_and_back duplicated
 """
 ROWS = [line.split() for line in LONG.splitlines() if line and not line.startswith("#")]
+ROWS_OF_FILE = {f"tests/{file}": [row for row in ROWS if row[0] == file] for file, *_ in ROWS}
+
+
+class Cost(NamedTuple):
+    """The seconds that a listed test took in a pytest of its own."""
+
+    cpu: float
+    wall: float
+    lane: str
+    test: str
+
+
+def matches(row, nodeid):
+    file, name, *cases = row
+    test, _, case = nodeid.partition("[")
+    return test.startswith(f"tests/{file}::test_{name}") and (not cases or case.startswith(tuple(cases)))
 
 
 def is_long(nodeid):
-    test, _, case = nodeid.partition("[")
-    return any(
-        test.startswith(f"tests/{file}::test_{name}") and (not cases or case.startswith(tuple(cases)))
-        for file, name, *cases in ROWS
-    )
+    return any(matches(row, nodeid) for row in ROWS_OF_FILE.get(nodeid.partition("::")[0], ()))
+
+
+def recorded():
+    """Returns the cost of each test that has passed in its last recorded run, by its name."""
+    rows = (line.split(" ", 3) for line in RECORD.read_text().splitlines() if not line.startswith("#"))
+    return {test: Cost(float(cpu), float(wall), lane, test) for cpu, wall, lane, test in rows}
+
+
+def write(costs):
+    lines = [f"{cpu:.1f} {wall:.1f} {lane} {test}\n" for cpu, wall, lane, test in sorted(costs, key=lambda c: c.test)]
+    RECORD.write_text(HEAD + "".join(lines))

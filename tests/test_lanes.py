@@ -22,7 +22,7 @@ def project(tmp_path):
     for path in (lanes.ROOT / "tests").glob("*.py"):
         if not path.match("test_*.py"):
             shutil.copy(path, tmp_path / "tests")
-    for name in ("store/__init__.py", "durations.txt"):
+    for name in ("store/__init__.py", "durations.txt", soak.RECORD.name):
         (tmp_path / "tests" / name).touch()
     shutil.copy(lanes.ROOT / "pyproject.toml", tmp_path)
     return tmp_path
