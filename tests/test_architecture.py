@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from cluster._experiments.scenario.actions import ACTIONS
 from cluster._legacy.paths import STAYING
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -935,6 +936,78 @@ def test_tests_without_real_processes_do_not_sleep_on_the_wall_clock():
         for node in ast.walk(ast.parse(text)) if "sleep" in text else ():
             if isinstance(node, ast.Attribute) and isinstance(node.value, ast.Name):
                 assert (node.value.id, node.attr) != ("time", "sleep"), f"{path.relative_to(ROOT)}:{node.lineno} sleeps"
+
+
+KNOW_ACTIONS = (
+    "cluster._experiments.scenario",
+    "cluster._experiments.execution.nemesis",
+    "cluster._experiments.history.fault_table",
+    "cluster._legacy",
+)
+"""These define the actions, or read and write the files that name them."""
+WRITE_ENTRIES = (
+    "cluster._course.maelstrom.nemesis",
+    "cluster._entrances.admin.runs",
+    "cluster._entrances.cli.strike",
+    "cluster._entrances.cli.faults",
+    "cluster._entrances.ui",
+    "cluster._entrances.admin.faults",
+    "cluster._entrances.admin.fault_list",
+    "cluster._entrances.admin.simulated_faults",
+    "cluster._experiments.campaign.pinned_timeline",
+    "cluster._experiments.hunt",
+)
+"""These offer some actions as commands, buttons or moves, and look at the entries that they have written."""
+
+
+def compared_actions(module):
+    """Yields the lines on which an action is compared with the name of a fault, or looked up among such names."""
+    faults = {name for name, action in ACTIONS.items() if action.is_fault}
+    tree = ast.parse(module.text)
+
+    def names_faults(node):
+        parts = [constants.get(each.id, each) if isinstance(each, ast.Name) else each for each in ast.walk(node)]
+        return any(isinstance(each, ast.Constant) and each.value in faults for part in parts for each in ast.walk(part))
+
+    def is_action(node):
+        return getattr(node, "attr", None) == "action"
+
+    constants = {}
+    for node in tree.body:
+        for target in getattr(node, "targets", [getattr(node, "target", None)]):
+            if isinstance(target, ast.Name) and node.value is not None:
+                constants[target.id] = node.value
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Compare):
+            action, others = [node.left, *node.comparators], [node.left, *node.comparators]
+        elif isinstance(node, ast.Subscript):
+            action, others = [node.slice], [node.value]
+        elif isinstance(node, ast.Call) and getattr(node.func, "attr", None) == "get":
+            action, others = node.args[:1], [node.func.value]
+        elif isinstance(node, ast.Match):
+            action, others = [node.subject], [case.pattern for case in node.cases]
+        else:
+            continue
+        if any(map(is_action, action)) and any(map(names_faults, others)):
+            yield node.lineno
+
+
+def test_no_code_knows_a_fault_by_its_name(modules):
+    judged = [m for m in modules if within(m.name, WINGS[4:7]) and not within(m.name, (*KNOW_ACTIONS, *WRITE_ENTRIES))]
+    assert [f"{m.where}:{line}" for m in judged if ".action" in m.text for line in compared_actions(m)] == []
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "x = fault.action == 'kill'",
+        "STOPS = ('kill', 'pause')\nx = fault.action in STOPS",
+        "WORDS = {'poweroff': 'off'}\nx = WORDS.get(fault.action)",
+        "match fault.action:\n    case 'drain': pass",
+    ],
+)
+def test_a_planted_name_of_a_fault_is_found(line):
+    assert list(compared_actions(planted("cluster/_experiments/checkers/failover.py", line)))
 
 
 def test_time_limits_cannot_lose_a_cancellation(modules):

@@ -3,6 +3,10 @@
 MOVED: dict[str, tuple[str, str]] = {
     "cluster.api.admissionregistration.validation": ("", "MAX_MATCH_CONDITIONS=@unused_kubernetes"),
     "cluster.api.autoscaling.validation": ("", "MAX_STABILIZATION_SECONDS=@unused_kubernetes MAX_PERIOD_SECONDS=@unused_kubernetes"),
+    "cluster.checkers.failover": ("", "LEADER_LOSS_ACTIONS=@unused_checks NODE_LOSS_ACTIONS=@unused_checks"),
+    "cluster.experiments.evidence": ("", "COUNTED=@unused_checks"),
+    "cluster.report.failover_clocks": ("", "NODE_LOSS_ACTIONS=@unused_checks"),
+    "cluster.report.fault_bands": ("", "CUTS=@unused_checks"),
     "cluster.api.managed_fields": ("", "entries_for_change=@old_versions check_conflicts=@old_versions"),
     "cluster.apiserver.apiextensions.served_kinds": ("cluster._kubernetes.apiserver.call", "with_version_conversion=@old_versions"),
     "cluster.apiserver.registry.field_manager": ("", "OTHER_VERSION_MANAGER=@old_versions"),

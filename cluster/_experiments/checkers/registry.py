@@ -8,7 +8,16 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Literal, Protocol
 
 from cluster._base.errors import UsageError
-from cluster._experiments.checkers import clusters, failover, fairness, inspection, own_check, raft, run_validity
+from cluster._experiments.checkers import (
+    clusters,
+    crashes,
+    failover,
+    fairness,
+    inspection,
+    own_check,
+    raft,
+    run_validity,
+)
 from cluster._experiments.checkers.checker import (
     COULD_NOT_START,
     Check,
@@ -34,7 +43,7 @@ from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.crash_points import last_crash_point
 from cluster._experiments.checkers.datatypes import check as datatypes_check
 from cluster._experiments.checkers.federation import cluster_failover, convergence, hub_loss, once, replicas
-from cluster._experiments.checkers.grounds import Grounds
+from cluster._experiments.checkers.grounds import OF_PODS, Grounds
 from cluster._experiments.checkers.kubernetes import (
     api_watches,
     autoscaling,
@@ -56,10 +65,10 @@ from cluster._experiments.checkers.kubernetes import (
 )
 from cluster._experiments.checkers.linearizability import check as linearizability_check
 from cluster._experiments.checkers.options import Clock, Options, resolve
-from cluster._experiments.checkers.subjects import Subject
+from cluster._experiments.checkers.subjects import Scope, Subject, scope_of
 from cluster._experiments.checkers.transactions import check as transactions_check
 from cluster._experiments.checkers.transactions import rw_register
-from cluster._experiments.history.run import EVENT_SPOOLING, Run
+from cluster._experiments.history.run import EVENT_SPOOLING, Run, TimelineEvent
 from cluster._kubernetes.api.meta import revision_of
 
 
@@ -240,10 +249,10 @@ def _pods_ran(run: Run) -> bool:
 
 def _add_up(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
     if wrong := [r for r in results if not r.as_expected and r.finding.outcome != "unknown"]:
-        return _decided_by(wrong, "violated", results)
+        verdict = _decided_by(wrong, "violated", results)
+        return replace(verdict, reason=_after_crash(grounds, _pods_of(grounds, wrong[0].finding), verdict.reason))
     if failed := [m for m in grounds.run.moments if m.outcome == "violated"]:
-        reason = f"{failed[0].place or 'timeline'}: {failed[0].text}{last_crash_point(grounds.run, failed[0].time)}"
-        return Verdict("violated", reason, results, failed_event=failed[0])
+        return Verdict("violated", _reason_of_event(grounds, failed[0]), results, failed_event=failed[0])
     if missing := _missing_of_run(grounds, results):
         return _unknown(missing, results)
     if undecided := [r for r in results if not r.as_expected]:
@@ -256,6 +265,35 @@ def _add_up(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
     if missing := _missing_at_last(grounds, results):
         return _unknown(missing, results)
     return Verdict("holds", _success_reason(results), results)
+
+
+def _reason_of_event(grounds: Grounds, event: TimelineEvent) -> str:
+    pods = _pods_behind(grounds, event)
+    text = f"did not hold: {event.text}" if event.role == "steady again" else event.text
+    reason = f"{event.place or 'timeline'}: {text}"
+    with_crash = _after_crash(grounds, pods, reason)
+    return reason + last_crash_point(grounds.run, event.time, pods) if with_crash == reason else with_crash
+
+
+def _pods_behind(grounds: Grounds, event: TimelineEvent) -> Scope:
+    is_of_pods = event.about in OF_PODS or grounds.subjects.of_event(event).application is not None
+    return grounds.subjects.scope_of_event(event) if is_of_pods else frozenset()
+
+
+def _pods_of(grounds: Grounds, finding: Finding) -> Scope:
+    """Returns the pods whose failure could have violated a check."""
+    if "moments" in check_named(finding.check).looks_at:
+        failed = (event for event in grounds.run.moments if event.outcome == "violated")
+        return next((_pods_behind(grounds, event) for event in failed), frozenset())
+    judged = (each.application for each in grounds.judged if each.name == finding.subject)
+    return next(map(scope_of, filter(None, judged)), frozenset())
+
+
+def _after_crash(grounds: Grounds, pods: Scope, reason: str) -> str:
+    """Returns the reason after the thing that broke, if one of these pods has a program that fails by itself."""
+    found = () if pods == frozenset() else crashes.crashes_in(grounds.run.events)
+    first = next((crash for crash in found if pods is None or crash.pod in pods), None)
+    return f"{crashes.describe(grounds.run, first)}; {reason}" if first else reason
 
 
 def _missing_of_run(grounds: Grounds, results: Sequence[CheckResult]) -> Missing | None:

@@ -23,6 +23,7 @@ from cluster._experiments.execution.ended_containers import is_ready, node_of
 from cluster._experiments.execution.followed_object import FollowedObject
 from cluster._experiments.execution.kinds import kind_named
 from cluster._experiments.execution.observer import POLL_INTERVAL, PROBE_TIMEOUT, Observer, leader_of
+from cluster._experiments.execution.patience import Patience
 from cluster._experiments.execution.readiness import unready
 from cluster._experiments.execution.subjects import unmatched
 from cluster._experiments.execution.targets import TargetResolver
@@ -101,6 +102,7 @@ class ConditionEvaluator:
         self._followed: dict[int, FollowedObject] = {}
         """By a condition's id, the object that it has looked into during its latest wait."""
         self._kinds: dict[str, Kind] = {}
+        self._patience = Patience(observer.context.log, observer.context.scenario.steady.conditions)
         self._members: dict[str, ConditionEvaluator] = {}
         self.dark = False
         """Whether this member could not be seen when a condition on its objects was last evaluated."""
@@ -216,6 +218,13 @@ class ConditionEvaluator:
             await self.observer.wait_change(left if notified else min(POLL_INTERVAL, left))
 
     async def wait_for_known(self, condition: Condition, within: float) -> bool | None:
+        """Waits as `pause_until` does, but not again for a program that is dead."""
+        began = self.observer.context.log.now()
+        held = await self.pause_until(condition, self._patience.allowed(condition, within))
+        self._patience.note(condition, began, has_held=bool(held))
+        return held
+
+    async def pause_until(self, condition: Condition, within: float) -> bool | None:
         """Waits as `wait` does, but a condition that names nothing which the run has seen is unknown."""
         loop = asyncio.get_running_loop()
         end = loop.time() + within
@@ -230,7 +239,8 @@ class ConditionEvaluator:
         self, condition: Condition, within: float, text: str, place: str, never: bool = False, role: Role = "await"
     ) -> str:
         """Waits for the condition, or makes sure that it `never` holds. Logs and returns the outcome."""
-        held = await self.wait_for_known(condition, within)
+        wait = self.pause_until if never else self.wait_for_known  # "never" needs all of its time
+        held = await wait(condition, within)
         if never and held is False and (self._unmatched(condition) or any(o.doubt for o in self._objects(condition))):
             held = None
         outcome = "unknown" if held is None else "ok" if held is not never else "violated"

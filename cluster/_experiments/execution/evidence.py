@@ -24,7 +24,7 @@ from cluster._experiments.history.absences import ENDS, with_absences
 from cluster._experiments.history.effects import ON_DISKS, Direction
 from cluster._experiments.history.run import InjectedFault, LinkCount, Proof, TimelineEvent
 from cluster._world.container_rules import why_out_of_reach
-from cluster._world.faults import POD
+from cluster._world.faults import OUTSIDE, POD
 from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, Record
 from cluster._world.ruleset import Count, is_traffic
 
@@ -64,8 +64,11 @@ def directions_of(result: ActionResult) -> tuple[Direction, ...]:
     """Returns the links that the rules of an action name."""
     found: list[Direction] = []
     for rule in result.installed.values():
-        if rule.dst:
-            found += [(rule.src, rule.dst), (rule.dst, rule.src)] if rule.both else [(rule.src, rule.dst)]
+        if not rule.dst:
+            continue
+        src = (*rule.src, OUTSIDE) if "src" in rule.outside else rule.src
+        dst = (*rule.dst, OUTSIDE) if "dst" in rule.outside else rule.dst
+        found += [(src, dst), (dst, src)] if rule.both else [(src, dst)]
     return tuple(dict.fromkeys(found))
 
 

@@ -120,7 +120,7 @@ class Timeline:
         while step.repeat == 0 or count < step.repeat:
             if step.until is None:
                 await asyncio.sleep(step.every)
-            elif await self.conditions.wait_for_known(step.until, step.every):
+            elif await self.conditions.pause_until(step.until, step.every):
                 return
             elif loop.time() >= end:
                 text = f"{step.action} is no longer repeated: not within {step.within:g} s: {step.until.text}"

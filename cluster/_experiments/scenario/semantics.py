@@ -122,6 +122,11 @@ def possible_worlds(scenario: Scenario) -> tuple[WorldName, ...]:
     return tuple(world for world in scenario.worlds if all(world in worlds for worlds in needs))
 
 
+def clock_rates(steps: Sequence[Step]) -> list[float]:
+    """Returns the speeds that these entries give to clocks."""
+    return [float(step.args["rate"]) for step in walk_steps(steps) if step.action == "clockDrift"]
+
+
 def walk_steps(steps: Iterable[Step]) -> Iterator[Step]:
     """All entries, those inside of others as well."""
     for step in steps:

@@ -14,14 +14,17 @@ from cluster._experiments.checkers.kubernetes.jobs import JobHistories
 from cluster._experiments.checkers.linearizability.models import SearchHints, State, no_hints
 from cluster._experiments.checkers.object_checks import RawWatchEvent
 from cluster._experiments.history import edn_lines
+from cluster._experiments.history.fault_table import NATURES
 from cluster._experiments.history.jepsen import from_elements
 from cluster._experiments.history.record import Operation, OperationBuilder
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.hosts import UP
 from cluster._experiments.report.traffic import SUFFIXES
 
-FATAL = ("kill", "pause", "poweroff", "isolate", "loseUnsynced", "crashLoop", "moveLeader")
-LOSING = ("kill", "pause", "poweroff", "isolate", "partition", "crashLoop")
+CUTS = ("partition", "isolate")
+COUNTED = {action: nature.counts for action, nature in NATURES.items() if nature.counts != "message"}
+LEADER_LOSS_ACTIONS = ("kill", "pause", "poweroff", "isolate", "loseUnsynced", "crashLoop", "moveLeader")
+NODE_LOSS_ACTIONS = ("kill", "pause", "poweroff", "isolate", "partition", "crashLoop")
 
 
 def count_operations(run: Run, operations: Iterable[Operation]) -> list[OperationCounts]:

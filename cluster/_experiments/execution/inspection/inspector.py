@@ -18,7 +18,7 @@ from cluster._experiments.execution.inspection.calls import Call, HeldLease
 from cluster._experiments.execution.inspection.member import InspectedMember
 from cluster._experiments.execution.run_log import RunLog, with_broken_disks
 from cluster._experiments.scenario.model import Scenario
-from cluster._experiments.scenario.semantics import walk_steps
+from cluster._experiments.scenario.semantics import clock_rates
 from cluster._world.sim import SimWorld
 from store.mvcc.rows import EventRow, KeyRow
 from store.raft.messages import CONFIGURATION, Entry
@@ -67,9 +67,7 @@ class Inspector:
         """The member whose disk is being replaced."""
         self.changes = 0
         """The number of actions that are changing the members."""
-        self.fastest = max(
-            [1.0, *(float(step.args["rate"]) for step in walk_steps(scenario.timeline) if step.action == "clockDrift")]
-        )
+        self.fastest = max([1.0, *clock_rates(scenario.timeline)])
         """The highest rate that a member's clock has in this run."""
         self.counts: Counter[str] = Counter()
         self.report: dict[str, Any] = {"broken": {}, "counts": self.counts, "finished": False}

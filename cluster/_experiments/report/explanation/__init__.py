@@ -6,6 +6,7 @@ faults      the faults with which each part begins, and what they struck
 scenes      what was seen when a condition failed
 outages     when an application did not answer, which clients got what, and what was behind it
 own_clients why a client of the user could not work, and what happened around a violation that it saw
+mistakes    the usual mistakes of a tester whose signs a violation shows
 operators   the webhooks whose calls failed, and the Leases whose holders were struck
 pod_network lines of logs that point to the pod network `loopback` as the cause
 pods        the pods that were not well, Warning Events, and the ends of logs
@@ -22,6 +23,7 @@ from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.history.members import cluster_of_client
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.counterexample import valid_indexes
+from cluster._experiments.report.explanation.mistakes import usual_mistakes
 from cluster._experiments.report.explanation.operators import leaders, webhooks
 from cluster._experiments.report.explanation.outages import outages
 from cluster._experiments.report.explanation.own_clients import client_problems, violations
@@ -51,7 +53,8 @@ def explain(run: Run, verdict: Verdict) -> list[Section]:
     first = min(violation_times(run, verdict), default=None)
     seen = [*each(scenes), *each(outages)] or each(lambda part: last_scene(part, verdict, first))
     seen += of_operators
-    return each_log_once([*each(loopback_hints), *each(client_problems), *violations(run, verdict), *seen])
+    hints = [*each(loopback_hints), *usual_mistakes(run, verdict)]
+    return each_log_once([*hints, *each(client_problems), *violations(run, verdict), *seen])
 
 
 def violation_times(run: Run, verdict: Verdict) -> list[float]:

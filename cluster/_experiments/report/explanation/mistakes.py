@@ -1,0 +1,75 @@
+"""Suggests the usual mistakes of a tester, where a violation that own clients have seen shows their signs."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections import Counter
+from collections.abc import Iterator, Sequence
+
+from cluster._experiments.checkers.checker import Finding, Verdict
+from cluster._experiments.history.record import Operation
+from cluster._experiments.history.run import Run
+from cluster._experiments.report.counterexample import valid_indexes
+from cluster._experiments.report.explanation.section import Section, section
+from cluster._experiments.report.templates import some_of
+
+_UNCERTAIN = re.compile(r"time[d ]*out|deadline|reset|broken pipe|closed|\bEOF\b|expecting value", re.IGNORECASE)
+"""Errors after which a request may have been carried out."""
+
+
+def usual_mistakes(run: Run, verdict: Verdict) -> Iterator[Section]:
+    sentences = []
+    for result in verdict.results:
+        finding = result.finding
+        numbers = valid_indexes(finding.evidence.get("operations"), run.operations)
+        shown = [run.operations[n] for n in numbers if run.operations[n].workload in run.meta.own_clients]
+        if finding.outcome == "violated" and not result.as_expected and shown:
+            sentences += [*_wrong_mount(run, finding), *_failure_for_unknown(shown), *_retries(run, shown[0].workload)]
+    if sentences:
+        yield section("The experiment may have a mistake", run.meta.seconds, run.meta.seconds, sentences, ())
+
+
+def _wrong_mount(run: Run, finding: Finding) -> Iterator[str]:
+    cuts = [fault for fault in run.strikes if fault.did("containers ended")]
+    volumes = [loss for fault in cuts for loss in fault.losses or ()]
+    has_other_cause = any(fault.did("wiped", "damaged", "disk failing", "deleted") for fault in run.strikes)
+    has_lost_bytes = any(loss.bytes or loss.names or loss.spared for loss in volumes)
+    if not finding.figures.get("lost") or not volumes or has_lost_bytes or has_other_cause:
+        return
+    mounts = some_of(sorted({f"{loss.mount} of {loss.pod}" for loss in volumes}))
+    yield (
+        f"Writes were lost, although no power cut took anything from {mounts}. The program may have held them in "
+        "memory, or it may write to another folder, which a container loses at every restart. Compare the `mountPath` "
+        "with the folder of its data."
+    )
+
+
+def _failure_for_unknown(shown: Sequence[Operation]) -> Iterator[str]:
+    refused = (each for each in shown if each.outcome == "fail" and each.kind != "read")
+    if doubtful := next((each for each in refused if _UNCERTAIN.search(each.error)), None):
+        yield (
+            f'The client answered `fail` after "{doubtful.error}", and yet the write took effect. `fail` promises that '
+            "it never will. After a timeout or a lost connection, the client has to answer `unknown`."
+        )
+
+
+def _retries(run: Run, workload: str) -> Iterator[str]:
+    own = (each for each in run.operations if each.workload == workload and each.outcome == "ok")
+    first = next(filter(_has_duplicate, own), None)
+    if first is None or run.meta.own_clients[workload] not in ("set", "append"):
+        return
+    calm = first.end < min((fault.since for fault in run.strikes), default=math.inf)
+    yield (
+        f"An element that was written once was read twice{', before any fault' if calm else ''}. The client or its "
+        "library may repeat a request that got no answer. Switch retries off, and answer `unknown` instead."
+    )
+
+
+def _has_duplicate(operation: Operation) -> bool:
+    if operation.kind == "txn":
+        lists = [values for step, _, values in operation.result or () if step == "r"]
+    else:
+        lists = [operation.result] if operation.kind == "read" else []
+    counts = (Counter(values) for values in lists if isinstance(values, tuple))
+    return any(count > 1 for counter in counts for count in counter.values())

@@ -1,0 +1,43 @@
+"""A violation that shows the signs of a tester's usual mistake gets a hint, and no other does."""
+
+from dataclasses import replace
+
+import pytest
+
+from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
+from cluster._experiments.history.record import FINAL_MODE
+from cluster._experiments.report.explanation.mistakes import usual_mistakes
+from cluster._world.power import VolumeLoss
+from tests.cluster.experiments.checkers.runs import op, run, strike
+
+
+def add(element, time, **more):
+    return op("add", element, time, time + 0.1, workload="set", **more)
+
+
+def read(time, *elements, mode=FINAL_MODE):
+    return op("read", None, time, time + 0.1, result=elements, mode=mode, workload="set")
+
+
+def cut(**loss):
+    return strike("poweroff", 5, 6, "worker-0", losses=(VolumeLoss("default/db-0", "/date", **loss),))
+
+
+@pytest.mark.parametrize(
+    ("operations", "fault", "hint"),
+    [
+        ([add(1, 1), add(2, 7), read(9, 2)], cut(), "no power cut took anything from /date of default/db-0"),
+        ([add(1, 1), add(2, 7), read(9, 2)], cut(bytes=8), ""),
+        ([add(1, 1), add(2, 2, outcome="fail", error="timed out"), read(9, 1, 2)], cut(), 'after "timed out"'),
+        ([add(1, 1), add(2, 2, outcome="fail", error="read-only replica"), read(9, 1, 2)], cut(), ""),
+        ([add(1, 1), read(2, 1, 1, mode=""), read(9, 1, 1)], cut(), "read twice, before any fault. The client"),
+        ([add(1, 1), read(9, 1, 1)], cut(), "read twice. The client"),
+    ],
+)
+def test_a_hint_needs_its_sign(operations, fault, hint):
+    found = run(operations=operations, strikes=[fault])
+    found = replace(found, meta=replace(found.meta, own_clients={"set": "set"}))
+    verdict = evaluate(found, [ManualCheckRequest("set")])
+    assert verdict.outcome == "violated"
+    sentences = [sentence for part in usual_mistakes(found, verdict) for sentence in part.sentences]
+    assert [hint in sentence for sentence in sentences] == ([True] if hint else [])
