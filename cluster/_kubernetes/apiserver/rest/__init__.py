@@ -4,6 +4,7 @@ nothing that the bus would not decide.
     server, response_writers        sockets, TLS and HTTP; everything else here is tested without them
     simple_connection               the same without aiohttp, for the usual requests and answers (`simple_http`)
     http2/                          the same for clients that choose HTTP/2
+    strangers                       the memory for requests whose senders are not known
     handlers, filters               a request on its way: authentication, flow control, audit, authorization, verb
     request_info, requests          what a path names; the verb and its arguments from method, query and body
     discovery, openapi, nonresource documents about the API, health checks, /metrics

@@ -6,7 +6,7 @@ Without sockets: `server.py` hands requests in and writes answers out, tests do 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -21,7 +21,7 @@ from cluster._kubernetes.apiserver import errors
 from cluster._kubernetes.apiserver.arguments import Arguments
 from cluster._kubernetes.apiserver.audit.policy import AuditRecord
 from cluster._kubernetes.apiserver.auth.attributes import Attributes
-from cluster._kubernetes.apiserver.auth.authentication import strip_bearer_protocol
+from cluster._kubernetes.apiserver.auth.authentication import bearer_token, strip_bearer_protocol
 from cluster._kubernetes.apiserver.auth.authorization import authorize
 from cluster._kubernetes.apiserver.call import SHARE, Call
 from cluster._kubernetes.apiserver.flowcontrol import width_of_list
@@ -91,6 +91,14 @@ class Handlers:
         self.catalog = KindCatalog(server.custom_kinds)
         self.nonresource = NonResourceHandler(self.catalog, address, server.readiness_checks, server.auth)
         self.nonresource.remote_apis = server.aggregator.remote_apis
+
+    def knows_sender(self, headers: Mapping[str, str]) -> bool:
+        """Tells whether a request has a valid token, or needs none. It does not wait for a token that is very new."""
+        auth = self._server.auth
+        if auth is None:
+            return True
+        token = bearer_token(headers)
+        return bool(token) and auth.has_audience(token, auth.access.issuer)
 
     async def handle(self, http: HttpRequest) -> HttpAnswer:
         """Never raises StatusError: that is a Status."""

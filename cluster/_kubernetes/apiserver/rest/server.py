@@ -26,6 +26,7 @@ from cluster._kubernetes.apiserver.rest.http_messages import (
     ByteTunnel,
     ChannelSession,
     ForwardedResponse,
+    HttpAnswer,
     HttpRequest,
     HttpResponse,
     error_response,
@@ -34,6 +35,7 @@ from cluster._kubernetes.apiserver.rest.http_messages import (
 from cluster._kubernetes.apiserver.rest.request_metrics import InstrumentedHandlers, RequestMetrics, metrics_renderer
 from cluster._kubernetes.apiserver.rest.serialization import bodies
 from cluster._kubernetes.apiserver.rest.simple_connection import Outcome, SimpleConnection, SimpleServer, discard
+from cluster._kubernetes.apiserver.rest.strangers import CONNECTION_BYTES, Allowance, Claim, Strangers, no_room
 
 MAX_READS_AFTER_ALERT = 16
 """After a refused handshake: what the client may still send, usually its first request, before the connection ends."""
@@ -219,7 +221,7 @@ async def serve_https(server: Apiserver, config: HttpsConfig) -> None:
     terminated = asyncio.Event()
     loop = asyncio.get_running_loop()
     loop.add_signal_handler(signal.SIGTERM, terminated.set)
-    https = HttpsServer(config, InstrumentedHandlers(handlers, metrics))
+    https = HttpsServer(config, InstrumentedHandlers(handlers, metrics), Strangers(handlers.knows_sender))
     running = asyncio.ensure_future(https.run(lambda: server.host.note("listening", {})))
     waiting = asyncio.ensure_future(terminated.wait())
     try:
@@ -236,9 +238,12 @@ async def serve_https(server: Apiserver, config: HttpsConfig) -> None:
 
 
 class HttpsServer:
-    def __init__(self, config: HttpsConfig, handlers: Handlers | InstrumentedHandlers) -> None:
+    def __init__(
+        self, config: HttpsConfig, handlers: Handlers | InstrumentedHandlers, strangers: Strangers | None = None
+    ) -> None:
         self._config = config
         self._handlers = handlers
+        self._strangers = strangers or Strangers()
         self._stopping = asyncio.Event()
         self._long_running: set[asyncio.Future[None]] = set()
         """Watches, logs, exec and port-forward sessions."""
@@ -276,7 +281,7 @@ class HttpsServer:
         )
         server.simple = SimpleServer(self._handlers.handle, server.general, HEADER_TIMEOUT, IDLE_TIMEOUT)
         timeouts = BODY_TIMEOUT, response_writers.WRITE_TIMEOUT, IDLE_TIMEOUT
-        server.multiplexed = http2.Http2Server(self._handlers.handle, MAX_HEAD_BYTES, *timeouts)
+        server.multiplexed = http2.Http2Server(self._handlers.handle, MAX_HEAD_BYTES, *timeouts, self._strangers)
         runner = web.ServerRunner(server, shutdown_timeout=SHUTDOWN_TIMEOUT)
         await runner.setup()
         config = self._config
@@ -298,12 +303,26 @@ class HttpsServer:
         answer, connection.outcome = connection.outcome, None
         if isinstance(answer, Exception):
             raise answer
-        if answer is None:
-            try:
-                http = await _read_request(request)
-            except StatusError as error:
-                return response_writers.build_response(error_response(error), request)
-            answer = await self._handlers.handle(http)
+        if answer is not None:
+            return await self._send(request, answer)
+        http = _read_head(request)
+        claim = None
+        if http.user is ANONYMOUS:  # a connection of HTTP/1.1 has one request at a time
+            claim = Claim(self._strangers, http.headers, Allowance(CONNECTION_BYTES))
+        try:
+            return await self._send(request, await self._answer(request, http, claim))
+        finally:
+            if claim is not None:
+                claim.release()
+
+    async def _answer(self, request: web.BaseRequest, http: HttpRequest, claim: Claim | None) -> HttpAnswer:
+        try:
+            http.body = await _read_body(request, claim)
+        except StatusError as error:
+            return error_response(error)
+        return await self._handlers.handle(http)
+
+    async def _send(self, request: web.BaseRequest, answer: HttpAnswer) -> web.StreamResponse:
         if isinstance(answer, HttpResponse):
             if answer.chunks is not None and request.version >= HttpVersion11:
                 return await response_writers.write_chunked(request, answer)
@@ -321,10 +340,8 @@ class HttpsServer:
         return await response_writers.write_stream(request, answer, partial(self._track_stream, request))
 
 
-async def _read_request(request: web.BaseRequest) -> HttpRequest:
-    """The whole request. TooLarge before more than the limit is read."""
-    bodies.check_size(request.content_length or 0)
-    body = await _read_body(request) if request.can_read_body else b""
+def _read_head(request: web.BaseRequest) -> HttpRequest:
+    """Returns the request without its body."""
     url = request.rel_url
     query: dict[str, str] = {}
     values: dict[str, list[str]] = {}
@@ -338,22 +355,36 @@ async def _read_request(request: web.BaseRequest) -> HttpRequest:
         headers[name] = f"{headers[name]}, {value}" if name in headers else value
     user = getattr(request.protocol, "user", ANONYMOUS)
     return HttpRequest(
-        request.method, url.raw_path, query, headers, body, user, values, url.raw_path_qs, request.remote or ""
+        request.method, url.raw_path, query, headers, b"", user, values, url.raw_path_qs, request.remote or ""
     )
 
 
-async def _read_body(request: web.BaseRequest) -> bytes:
-    parts, size = [], 0
+async def _read_body(request: web.BaseRequest, claim: Claim | None) -> bytes:
+    """Raises StatusError before it has kept more than the limit or the claim allows, and if the body breaks off."""
+    bodies.check_size(request.content_length or 0)
+    head_bytes = len(request.raw_path) + sum([len(name) + len(value) for name, value in request.raw_headers])
+    _claim_room(claim, head_bytes)
+    if not request.can_read_body:
+        return b""
+    body = bytearray()
     try:
-        if request.content.is_eof() and request.content_length:
-            return request.content.read_nowait()  # it arrived together with the head
+        if request.version >= HttpVersion11 and request.headers.get("Expect", "").lower() == "100-continue":
+            await request.writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
+            request.writer.output_size = 0  # or aiohttp would take the answer for begun, and send no error
         async with asyncio.timeout(BODY_TIMEOUT):
             async for part in request.content.iter_any():
-                size += len(part)
-                bodies.check_size(size)
-                parts.append(part)
+                bodies.check_size(len(body) + len(part))
+                _claim_room(claim, head_bytes + len(body) + len(part))
+                body += part
+        return bytes(body)
     except TimeoutError:
         raise bodies.too_slow(BODY_TIMEOUT) from None
-    except (BadHttpMessage, RequestPayloadError) as error:
+    except (BadHttpMessage, RequestPayloadError, OSError) as error:  # with OSError the client has left
         raise StatusError("BadRequest", f"the body cannot be read: {error}") from None
-    return b"".join(parts)
+    finally:
+        body.clear()  # an error's traceback refers to this frame, and may live until the next collection
+
+
+def _claim_room(claim: Claim | None, size: int) -> None:
+    if claim is not None and not claim.grow_to(size):
+        raise no_room()

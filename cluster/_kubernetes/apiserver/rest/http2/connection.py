@@ -12,6 +12,7 @@ from aiohttp.log import server_logger
 
 from cluster._base import http2
 from cluster._base.errors import StatusError
+from cluster._kubernetes.apiserver.auth.attributes import ANONYMOUS
 from cluster._kubernetes.apiserver.auth.authentication import user_from_certificate
 from cluster._kubernetes.apiserver.errors import bad_request
 from cluster._kubernetes.apiserver.outbound.backends import CallFailed
@@ -29,6 +30,14 @@ from cluster._kubernetes.apiserver.rest.http_messages import (
 )
 from cluster._kubernetes.apiserver.rest.serialization import bodies
 from cluster._kubernetes.apiserver.rest.simple_http import MAX_UNCOMPRESSED, body_parts, ending
+from cluster._kubernetes.apiserver.rest.strangers import (
+    CONNECTION_BYTES,
+    FREE_BYTES,
+    Allowance,
+    Claim,
+    Strangers,
+    no_room,
+)
 
 PROTOCOL = "h2"
 """Names HTTP/2 in the TLS handshake."""
@@ -46,6 +55,7 @@ class Http2Server:
     body_timeout: float
     write_timeout: float
     idle_timeout: float
+    strangers: Strangers = field(default_factory=Strangers)
     connections: dict[Http2Connection, asyncio.Future[None]] = field(default_factory=dict)
     """Each future is done when its connection has ended."""
 
@@ -65,6 +75,8 @@ class Http2Connection(asyncio.Protocol):
         self._loop = asyncio.get_running_loop()
         self._session = Session(self, server.max_head_bytes, bodies.MAX_BODY_BYTES)
         self._tasks: dict[Stream, asyncio.Task[None]] = {}
+        self._allowance = Allowance(CONNECTION_BYTES)
+        self._claims: dict[Stream, Claim] = {}
         self._long_running: set[Stream] = set()
         """Only these are cancelled when their client leaves. A write goes on to its end, as over HTTP/1.1."""
         self._draining: dict[Stream, asyncio.Future[None]] = {}
@@ -156,6 +168,7 @@ class Http2Connection(asyncio.Protocol):
                 session.reset(stream, http2.CANCEL)
             elif not stream.is_handed_on and waited >= server.body_timeout:
                 stream.is_handed_on = True
+                self._release(stream)
                 self._send_whole(stream, error_response(bodies.too_slow(server.body_timeout)))
         if session.streams:
             self._active_at = now
@@ -164,6 +177,17 @@ class Http2Connection(asyncio.Protocol):
         self._flush()
 
     # ── the session's listener ───────────────────────────────────────────────────────────────────────────────
+
+    def has_room(self, stream: Stream, size: int) -> bool:
+        if size <= FREE_BYTES or self._user is not ANONYMOUS:
+            return True
+        if stream not in self._claims:
+            headers = messages.headers_of(stream.fields)
+            self._claims[stream] = Claim(self._server.strangers, headers, self._allowance)
+        if self._claims[stream].grow_to(size):
+            return True
+        self._release(stream)
+        return False
 
     def on_request(self, stream: Stream) -> None:
         self._active_at = self._loop.time()
@@ -180,8 +204,25 @@ class Http2Connection(asyncio.Protocol):
         self.on_drained(stream)
         if stream in self._long_running:
             self._tasks[stream].cancel()
+        if stream not in self._tasks:  # otherwise the task has the request until it ends
+            self._release(stream)
 
     # ── one request ──────────────────────────────────────────────────────────────────────────────────────────
+
+    def _release(self, stream: Stream) -> None:
+        stream.forget_request()
+        if (claim := self._claims.pop(stream, None)) is not None:
+            claim.release()
+
+    def _take_request(self, stream: Stream) -> HttpRequest:
+        """Raises StatusError for a request that is malformed, or for which there is no room."""
+        if stream.is_dropped:
+            raise no_room()
+        request = messages.read_request(stream.fields, bytes(stream.body), self._user, self._address)
+        if not self.has_room(stream, stream.head_bytes + len(request.body)):  # the body may have been compressed
+            raise no_room()
+        stream.forget_request()
+        return request
 
     async def _serve(self, stream: Stream) -> None:
         try:
@@ -189,8 +230,7 @@ class Http2Connection(asyncio.Protocol):
                 return
             request = HttpRequest("", "")
             try:
-                request = messages.read_request(stream.fields, bytes(stream.body), self._user, self._address)
-                stream.fields, stream.body = [], bytearray()
+                request = self._take_request(stream)
                 answer = await self._server.handle(request)
             except StatusError as error:
                 answer = error_response(error)
@@ -208,6 +248,7 @@ class Http2Connection(asyncio.Protocol):
             server_logger.exception("Error writing a response")
         finally:
             del self._tasks[stream]
+            self._release(stream)
             if not stream.is_ending:  # or the client would take a part of the body for the whole
                 self._session.reset(stream, http2.INTERNAL_ERROR)
             self._flush_soon()

@@ -24,9 +24,7 @@ _ZLIB_OR_GZIP = 32 + zlib.MAX_WBITS
 def read_request(fields: Sequence[Field], body: bytes, user: UserInfo, address: str) -> HttpRequest:
     """Raises BadRequest for a malformed request. None of those may pass, since the proxy writes it anew as HTTP/1.1."""
     bodies.check_size(len(body))
-    headers = {name: value for name, value, _ in fields}
-    if len(headers) < len(fields):
-        headers = _joined(fields)
+    headers = headers_of(fields)
     method, uri = headers.pop(":method", ""), _URI.fullmatch(headers.pop(":path", ""))
     if not (_METHOD.fullmatch(method) and uri and headers.pop(":scheme", "")):
         raise bad_request("this is not valid HTTP: a request needs a method, a scheme and a path")
@@ -42,8 +40,11 @@ def read_request(fields: Sequence[Field], body: bytes, user: UserInfo, address: 
     return HttpRequest(method, uri[1], query, headers, body, user, values, uri[0], address)
 
 
-def _joined(fields: Sequence[Field]) -> dict[str, str]:
+def headers_of(fields: Sequence[Field]) -> dict[str, str]:
     """Returns the headers as HTTP/1.1 has them, with one line for each name."""
+    headers = {name: value for name, value, _ in fields}
+    if len(headers) == len(fields):
+        return headers
     values: dict[str, list[str]] = {}
     for name, value, _ in fields:
         values.setdefault(MALFORMED if name.startswith(":") and name in values else name, []).append(value)

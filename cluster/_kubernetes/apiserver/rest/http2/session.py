@@ -1,7 +1,7 @@
 """The server's side of one HTTP/2 connection without its socket: frames, streams and flow control (RFC 9113).
 
-A request is handed on when it is whole. Its limit bounds what a stream can hold, so the client's windows are renewed
-without waiting for a handler. Priorities are ignored, as the specification allows.
+A request is handed on when it is whole. Its limit and the listener bound what a stream can hold, so the client's
+windows are renewed without waiting for a handler. Priorities are ignored, as the specification allows.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import ClassVar, Protocol
 
 from cluster._base import http2
 from cluster._base.http2 import ACK, DATA, END_HEADERS, END_STREAM, FRAME_HEAD, HEADERS, ProtocolError, frame
-from cluster._kubernetes.apiserver.rest.http2.header_decoder import Field, HeaderDecoder
+from cluster._kubernetes.apiserver.rest.http2.header_decoder import TABLE_BYTES, Field, HeaderDecoder
 
 MAX_STREAMS = 100
 """Open streams of one connection, as in kube-apiserver. For more, client-go opens another connection."""
@@ -21,6 +21,9 @@ WINDOW = 4 << 20
 """A client may send so many bytes ahead. A body that is not too large never waits for the window of its stream."""
 _MAX_WINDOW = _STREAM_BITS = (1 << 31) - 1
 _MAX_FRAME = (1 << 24) - 1
+_EMPTY_TABLE = b"\x20"
+"""Begins a header block, and sets the size of the client's table of recent headers to 0. No answer uses that table."""
+_CONTINUE = http2.header_block([(b":status", b"100")])
 
 
 @dataclass(slots=True, eq=False)
@@ -28,10 +31,13 @@ class Stream:
     number: int
     fields: list[Field]
     window: int
+    head_bytes: int
     body: bytearray = field(default_factory=bytearray)
     received_bytes: int = 0
     is_received: bool = False
     """The client has ended its request."""
+    is_dropped: bool = False
+    """The listener had no room for the request, so nothing of it is kept."""
     is_handed_on: bool = False
     is_ending: bool = False
     """The response ends with the last of the `pending` bytes."""
@@ -40,8 +46,14 @@ class Stream:
     pending_bytes: int = 0
     sent_bytes: int = 0
 
+    def forget_request(self) -> None:
+        self.fields, self.body = [], bytearray()
+
 
 class Listener(Protocol):
+    def has_room(self, stream: Stream, size: int) -> bool:
+        """Tells whether the request may take `size` bytes in all."""
+
     def on_request(self, stream: Stream) -> None:
         """The request is whole, or its body has twice the size that is allowed."""
 
@@ -61,6 +73,8 @@ class Session:
         self._decoder = HeaderDecoder(max_head_bytes)
         self._input = b""
         self._has_preface = self._is_paused = False
+        self._owes_table_size = False
+        """The client has limited its table of headers, which the next header block has to confirm (RFC 9113, 4.3.1)."""
         self._block: bytearray | None = None
         """The header block that awaits its continuation; `_block_of` has its stream and its first frame's flags."""
         self._block_of = (0, 0)
@@ -83,8 +97,13 @@ class Session:
 
     def send_head(self, stream: Stream, block: bytes) -> None:
         """Begins the response. Like the other methods, it does nothing if the stream is closed."""
+        if stream.is_closed:
+            return
+        if self._owes_table_size:
+            self._owes_table_size = False
+            block = _EMPTY_TABLE + block
         kind = HEADERS
-        while not stream.is_closed and block:
+        while block:
             part, block = block[: http2.DEFAULT_FRAME], block[http2.DEFAULT_FRAME :]
             self._output.append(frame(kind, 0 if block else END_HEADERS, stream.number, part))
             kind = http2.CONTINUATION
@@ -229,9 +248,13 @@ class Session:
             self._send_reset(number, http2.REFUSED_STREAM)
             return
         self._last_accepted = number
-        stream = self.streams[number] = Stream(number, fields, self._initial_window)
+        head_bytes = sum([size for _, _, size in fields])
+        stream = self.streams[number] = Stream(number, fields, self._initial_window, head_bytes)
+        self._keep(stream, b"")
         if flags & END_STREAM:
             self._hand_on(stream, is_received=True)
+        elif any(name == "expect" and value.lower() == "100-continue" for name, value, _ in fields):
+            self.send_head(stream, _CONTINUE)
 
     def _on_data(self, flags: int, number: int, payload: bytes) -> None:
         self._received += len(payload)
@@ -244,15 +267,24 @@ class Session:
         if stream.is_received:
             self.reset(stream, http2.STREAM_CLOSED)
             return
-        most = self._max_body_bytes
+        most, before = self._max_body_bytes, stream.received_bytes
         stream.received_bytes += len(data)
-        if not stream.is_handed_on and len(stream.body) <= most:
-            stream.body += data
-            if len(stream.body) > most:
+        if not stream.is_handed_on and before <= most:
+            self._keep(stream, data)
+            if stream.received_bytes > most:
                 # Some releases of curl drop an answer that a reset follows, so the client gets room to finish first.
                 self._output.append(frame(http2.WINDOW_UPDATE, 0, number, most.to_bytes(4)))
         if flags & END_STREAM or stream.received_bytes > 2 * most:
             self._hand_on(stream, is_received=bool(flags & END_STREAM))
+
+    def _keep(self, stream: Stream, data: bytes) -> None:
+        if stream.is_dropped:
+            return
+        if self._listener.has_room(stream, stream.head_bytes + len(stream.body) + len(data)):
+            stream.body += data
+        else:
+            stream.is_dropped = True
+            stream.forget_request()
 
     def _hand_on(self, stream: Stream, *, is_received: bool) -> None:
         stream.is_received = is_received
@@ -282,6 +314,8 @@ class Session:
         for key, value in http2.SETTING.iter_unpack(payload):
             if key == http2.SET_WINDOW:
                 self._initial_window = _window(value)
+            elif key == http2.SET_TABLE_BYTES and value < TABLE_BYTES:
+                self._owes_table_size = True
             elif key == http2.SET_FRAME and not http2.DEFAULT_FRAME <= value <= _MAX_FRAME:
                 raise ProtocolError(f"frames cannot be limited to {value} bytes")
         for stream in self.streams.values():

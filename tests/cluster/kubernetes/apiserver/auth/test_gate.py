@@ -299,3 +299,17 @@ def test_a_right_counts_from_the_moment_in_which_it_was_given(behind: Tell) -> N
             assert (await as_user(browser, who, "POST", path, review))["status"]["allowed"]
 
     behind(story)
+
+
+def test_a_sender_is_known_before_its_body_only_by_a_valid_token(behind: Tell) -> None:
+    async def story(browser: Browser) -> None:
+        await browser.ask("POST", ACCOUNTS, {"metadata": {"name": "bot"}})
+        valid, foreign = await token_of(browser), await token_of(browser, audiences=["vault"])
+        await with_token(browser, valid, "/version")  # which waits until the account has been heard of
+        tokens = {valid: True, "s3cret": True, foreign: False, valid[:-9]: False, "abcdef.0123456789abcdef": False}
+        assert {
+            token: browser.handlers.knows_sender({"authorization": f"Bearer {token}"}) for token in tokens
+        } == tokens
+        assert not browser.handlers.knows_sender({})
+
+    behind(story)

@@ -15,7 +15,7 @@ from cluster._base.http2 import ProtocolError, frame, header_block
 from cluster._kubernetes.apiserver.auth.attributes import ANONYMOUS
 from cluster._kubernetes.apiserver.rest.http2 import messages
 from cluster._kubernetes.apiserver.rest.http2.header_decoder import MALFORMED, HeaderDecoder
-from cluster._kubernetes.apiserver.rest.http2.session import MAX_STREAMS, Session
+from cluster._kubernetes.apiserver.rest.http2.session import MAX_STREAMS, WINDOW, Session
 from cluster._kubernetes.apiserver.rest.simple_http import HttpResponse, body_parts
 
 GET = [(":method", "GET"), (":scheme", "https"), (":authority", "x"), (":path", "/a?b=1&b=%20")]
@@ -27,6 +27,10 @@ class Listener:
     def __init__(self):
         self.requests, self.drained, self.resets = [], [], []
         self.on_request, self.on_drained, self.on_reset = self.requests.append, self.drained.append, self.resets.append
+        self.room = 1 << 30
+
+    def has_room(self, stream, size):
+        return size <= self.room
 
 
 def new_session(max_body=1 << 20):
@@ -123,6 +127,71 @@ def test_a_long_answer_takes_turns_with_the_others():
         client.increment_flow_control_window(1000)
         exchange(client, session)
     assert [stream.number for stream in listener.drained] == [3]
+
+
+def test_a_client_can_send_more_than_one_window_on_a_connection():
+    client, session, listener = connected()
+    exchange(client, session)
+    numbers = range(1, 2 * (2 * WINDOW >> 20) + 2, 2)
+    for number in numbers:
+        client.send_headers(number, GET)
+        for _ in range(64):
+            client.send_data(number, bytes(1 << 14))  # h2 raises if the window is used up
+        client.end_stream(number)
+        exchange(client, session)
+    assert [len(stream.body) for stream in listener.requests] == [1 << 20] * len(numbers)
+
+
+def test_a_new_initial_window_counts_for_streams_that_are_open():
+    client, session, listener = connected()
+    client.send_headers(1, GET, end_stream=True)
+    exchange(client, session)
+    (stream,) = listener.requests
+    client.update_settings({SettingCodes.INITIAL_WINDOW_SIZE: 10})
+    exchange(client, session)
+    session.send_head(stream, messages.head(200, ()))
+    session.send_data(stream, bytes(100))
+    assert stream.sent_bytes == 10
+    client.update_settings({SettingCodes.INITIAL_WINDOW_SIZE: 30})
+    exchange(client, session)
+    assert stream.sent_bytes == 30
+
+
+@pytest.mark.parametrize("size", [0, 100])
+def test_a_smaller_header_table_is_confirmed_by_the_next_answer(size):
+    client, session, listener = connected()
+    for number in (1, 3):
+        client.send_headers(number, GET, end_stream=True)
+    exchange(client, session)
+    client.update_settings({SettingCodes.HEADER_TABLE_SIZE: size})
+    client.reset_stream(1)  # its answer is never sent, so it cannot carry the confirmation
+    exchange(client, session)
+    for stream in listener.requests:
+        session.send_head(stream, messages.head(200, ()))
+    (answer,) = exchange(client, session)
+    assert answer.headers == [(b":status", b"200")]
+    assert client.decoder.header_table_size <= size
+
+
+def test_a_client_that_expects_it_gets_100_continue():
+    client, session, _ = connected()
+    exchange(client, session)
+    client.send_headers(1, [*GET, ("expect", "100-Continue")])
+    client.send_headers(3, [*GET, ("expect", "100-continue")], end_stream=True)
+    client.send_headers(5, GET)
+    told = [event for event in exchange(client, session) if isinstance(event, events.InformationalResponseReceived)]
+    assert [(event.stream_id, event.headers) for event in told] == [(1, [(b":status", b"100")])]
+
+
+def test_nothing_is_kept_of_a_request_without_room():
+    client, session, listener = connected()
+    listener.room = 1000
+    client.send_headers(1, [*GET, ("x-long", "b" * 1000)], end_stream=True)
+    client.send_headers(3, GET)
+    for size in (500, 500, 1):
+        client.send_data(3, bytes(size), end_stream=size == 1)
+    exchange(client, session)
+    assert [(stream.is_dropped, stream.fields, stream.body) for stream in listener.requests] == [(True, [], b"")] * 2
 
 
 def test_a_body_beyond_the_limit_is_not_kept_and_its_client_is_stopped():
