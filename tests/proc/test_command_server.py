@@ -1,8 +1,10 @@
 """A command that the command server carries out behaves as one that runs by itself."""
 
+import ctypes
 import json
 import os
 import pty
+import resource
 import shutil
 import signal
 import subprocess
@@ -11,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from cluster._entrances.cli.command_server import client
 from cluster._entrances.cli.command_server.client import OFF, VARIABLE, delegate
 from cluster._world.proc.process_table import name_of
 from cluster._world.proc.supervisor.os_process import children, is_alive
@@ -119,9 +122,11 @@ def test_output_that_cannot_be_written_is_a_failure(shell):
 @pytest.mark.parametrize(("number", "status"), [(signal.SIGINT, 130), (signal.SIGTERM, 130), (signal.SIGKILL, -9)])
 def test_a_watch_on_a_terminal_ends_with_its_caller(shell, number, status):
     ours, theirs = pty.openpty()
-    with open(ours, "rb", 0) as terminal, open(theirs), start(shell, "get", "nodes", "-w", stdout=theirs) as process:
+    streams = {"stdin": theirs, "stdout": theirs}
+    with open(ours, "rb", 0) as terminal, open(theirs), start(shell, "get", "nodes", "-w", **streams) as process:
         assert terminal.readline().startswith(b"NAME")
         (command,) = [child for pid in servers(shell) for child in children(pid)]
+        assert os.readlink(f"/proc/{command}/fd/0") == os.devnull
         until(lambda: int(Path(f"/proc/{process.pid}/status").read_text().split("SigCgt:")[1].split()[0], 16) >> 14 & 1)
         process.send_signal(number)
         assert process.wait(PATIENCE) == status
@@ -165,6 +170,73 @@ def test_the_usual_words_for_no_turn_the_server_off(value, is_tried, monkeypatch
     monkeypatch.setattr("cluster._entrances.cli.command_server.client._connect", connect)
     monkeypatch.setenv(VARIABLE, value)
     assert (delegate(["get", "pods"]), bool(tried)) == (None, is_tried)
+
+
+def server_after(change, words=("get", "pods")):
+    """Returns what names the server of a process that has made this change, or "none" if it would not be served."""
+    read, write = os.pipe()
+    if not (pid := os.fork()):
+        try:
+            os.environ[VARIABLE] = ""
+            change()
+            os.write(write, b"%d" % client._circumstances() if client._may_be_served(words) else b"none")
+        finally:
+            os._exit(0)
+    os.close(write)
+    with open(read) as answer:
+        os.waitpid(pid, 0)
+        return answer.read()
+
+
+def prctl(option, value):
+    assert ctypes.CDLL(None).prctl(option, *map(ctypes.c_ulong, (value, 0, 0, 0))) == 0
+
+
+CHANGES = {
+    "ulimit": lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (1024, 1024)),
+    "nice": lambda: os.nice(1),
+    "chrt": lambda: os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0)),
+    "taskset": lambda: os.sched_setaffinity(0, [min(os.sched_getaffinity(0))]),
+    "choom": lambda: Path("/proc/self/oom_score_adj").write_text("987"),
+    "timer slack": lambda: prctl(29, 123_456),
+    "preload": lambda: os.environ.update(LD_PRELOAD="libfaketime.so"),
+}
+
+
+@pytest.mark.parametrize("name", CHANGES)
+def test_a_shell_with_other_limits_has_a_server_of_its_own(name):
+    if (name == "taskset" and len(os.sched_getaffinity(0)) == 1) or (name == "nice" and os.nice(0) == 19):
+        pytest.skip("this process is at that limit already")
+    usual, again, changed = (int(server_after(change)) for change in (os.getpid, os.getpid, CHANGES[name]))
+    assert usual == again != changed
+
+
+def test_a_command_in_a_sandbox_runs_by_itself():
+    assert server_after(lambda: prctl(38, 1)) == "none"  # PR_SET_NO_NEW_PRIVS
+
+
+@pytest.mark.parametrize("file", ["-f -", "-f-", "--filename=-", "-f /dev/stdin", "-f /dev/pts/0", "-f map.yaml"])
+def test_a_command_that_reads_a_terminal_runs_by_itself(file):
+    server = server_after(lambda: os.dup2(pty.openpty()[1], 0), ["apply", *file.split()])
+    assert server.isdecimal() if file == "-f map.yaml" else server == "none"
+
+
+def test_a_command_does_not_get_the_limits_of_the_shell_that_came_first(shell):
+    def restrict():
+        CHANGES["ulimit"]()
+        signal.signal(signal.SIGTERM, signal.SIG_IGN)
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+
+    for pid in servers(shell):
+        os.kill(pid, signal.SIGTERM)
+    until(lambda: not servers(shell))
+    assert call(shell, "get", "nodes", preexec_fn=restrict)[0] == 0
+    restricted = only_server(shell)
+    with open(shell.folder / "roles.yaml", "w") as file:
+        assert call(shell, "get", "clusterroles", "-o", "yaml", stdout=file) == (0, None, "")
+    assert (shell.folder / "roles.yaml").stat().st_size > 1024
+    os.kill(restricted, signal.SIGTERM)
+    until(lambda: not is_alive(restricted))
 
 
 def test_a_killed_server_is_replaced(shell):

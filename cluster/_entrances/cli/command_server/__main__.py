@@ -31,6 +31,9 @@ Main = Callable[[Sequence[str]], int]
 def serve(home: str, listener: socket.socket) -> None:
     """Returns when it has been idle for long, or when a file that it has imported has changed."""
     set_process_name("command-server")
+    # The shell that has started the server may have blocked or ignored signals. Each client decides that for itself.
+    signal.pthread_sigmask(signal.SIG_SETMASK, ())
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
     supervisor = socket.socket(socket.AF_UNIX)
     supervisor.connect(str(Layout.of(home).control))
     _end_with(supervisor)

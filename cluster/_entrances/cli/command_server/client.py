@@ -21,8 +21,13 @@ SERVED = frozenset(
     "partition isolate delay loss heal".split()
 )
 """These commands only talk to a running cluster. None needs a terminal, or starts a process."""
-_READ_AT_START = ("CAPSTAN_", "PYTHON", "LANG", "LC_", "TZ", "TMPDIR")
+_READ_AT_START = ("CAPSTAN_", "PYTHON", "LANG", "LC_", "TZ", "TMPDIR", "LD_", "GLIBC_", "MALLOC_", "OPENSSL_")
 """Variables that begin so have their effect before a command runs, so other values need another server."""
+_INHERITED_FILES = ("limits", "cgroup", "oom_score_adj", "personality", "timerslack_ns", "attr/current")
+_INHERITED_STATUS = (b"Uid", b"Gid", b"Groups", b"Cap", b"Seccomp", b"Speculation", b"THP", b"Cpus_", b"Mems_")
+"""These files of /proc/self, and the lines of its `status` that begin so, show what a child gets from its parent."""
+_OWN_FILES = ("/fd/", "/dev/tty", "/dev/pts/", "/dev/console", "/dev/stdin", "/proc/self/")
+"""A path with one of these is another file in another process, as the shell's <(...) is, or may be a terminal."""
 _ROOT = Path(__file__).absolute().parents[4]
 
 
@@ -44,8 +49,23 @@ def _may_be_served(words: Sequence[str]) -> bool:
     is_off = os.environ.get(VARIABLE, "").lower() in (OFF, "0", "false", "no")
     if sys.platform != "linux" or is_off or "CAPSTAN_CONTAINER" in os.environ:
         return False
-    names_own_file = any("/fd/" in word or "/dev/tty" in word for word in words)  # such as the shell's <(...)
-    return bool(words) and words[0] in SERVED and not names_own_file and None not in (sys.stdin, sys.stdout, sys.stderr)
+    if not words or words[0] not in SERVED or None in (sys.stdin, sys.stdout, sys.stderr):
+        return False
+    if any(path in word for word in words for path in _OWN_FILES):
+        return False
+    # The server's children are no jobs of the shell. After Ctrl-Z one would read what is typed for the shell.
+    if os.isatty(0) and any(word.endswith("-") for word in words):  # as in `-f -`, `-f-` and `--filename=-`
+        return False
+    # A sandbox of seccomp or Landlock sets this flag. Its rules cannot be read, so no server is known to have the same.
+    return b"NoNewPrivs:\t0" in _about_self("status")
+
+
+def _about_self(name: str) -> bytes:
+    """Returns a file of /proc/self, which is empty if this kernel does not have it."""
+    try:
+        return Path("/proc/self", name).read_bytes()
+    except OSError:
+        return b""
 
 
 def _connect(server: socket.socket, home: Path) -> None:
@@ -66,11 +86,17 @@ def _connect(server: socket.socket, home: Path) -> None:
 
 
 def _circumstances() -> int:
-    """Returns a checksum of all that a process cannot take over from another."""
-    variables = sorted(each for each in os.environ.items() if each[0].startswith(_READ_AT_START))
-    namespaces = [os.readlink(f"/proc/self/ns/{name}") for name in ("mnt", "net", "pid", "user")]
-    account = os.geteuid(), os.getegid(), os.getgroups()
-    return zlib.crc32(ascii((sys.executable, sys.flags, _ROOT, variables, namespaces, account)).encode())
+    """Returns a checksum of all that a command would get from the shell that started the server, and not from its own.
+
+    Only commands with the same checksum share a server."""
+    variables = sorted(item for item in os.environ.items() if item[0].startswith(_READ_AT_START))
+    program = sys.executable, sys.flags, _ROOT, variables
+    namespaces = [os.readlink(f"/proc/self/ns/{name}") for name in sorted(os.listdir("/proc/self/ns"))]
+    root = os.stat("/")
+    files = [_about_self(name) for name in _INHERITED_FILES]
+    status = [line for line in _about_self("status").splitlines() if line.startswith(_INHERITED_STATUS)]
+    scheduling = os.getpriority(os.PRIO_PROCESS, 0), os.sched_getscheduler(0), os.sched_getparam(0).sched_priority
+    return zlib.crc32(ascii((program, namespaces, root.st_dev, root.st_ino, files, status, scheduling)).encode())
 
 
 def _start(address: str, home: Path) -> None:
@@ -99,7 +125,9 @@ def _hand_over(server: socket.socket, args: Sequence[str]) -> int:
     os.umask(umask)
     here = os.open(".", os.O_PATH)
     try:
-        socket.send_fds(server, [marshal.dumps((list(args), dict(os.environ), umask))], [0, 1, 2, here])
+        with open(os.devnull, "rb") as nothing:
+            stdin = nothing.fileno() if os.isatty(0) else 0
+            socket.send_fds(server, [marshal.dumps((list(args), dict(os.environ), umask))], [stdin, 1, 2, here])
     finally:
         os.close(here)
     return int(server.recv(32) or 0)
