@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Literal
 
 UNSYNCED = ("lost", "prefix", "pages", "kept", "any")
 ORDERS = ("posix", "ext4")
-Spared = Literal["", "untracked", "shared", "forgotten"]
+Spared = Literal["", "untracked", "shared", "forgotten", "interrupted", "incomplete"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,11 +41,13 @@ class FileLoss:
 @dataclass(frozen=True, slots=True)
 class VolumeLoss:
     """Says what a power cut has done to the volume that `pod` ("namespace/name") mounts at `mount`. `bytes` and
-    `names` are totals, and `files` has the files that lost most. With `spared`, nothing could be lost:
+    `names` are totals, and `files` has the files that lost most. With `spared`, it has not lost all that it should:
 
-        untracked  The cluster does not track its volumes. If it was asked to, `obstacle` says why it cannot.
-        shared     A container on another machine uses the same disk.
-        forgotten  The volume's file server had ended, so that what was unsynced then counted as synced."""
+        untracked    The cluster does not track its volumes. If it was asked to, `obstacle` says why it cannot.
+        shared       A container on another machine uses the same disk.
+        forgotten    The volume's file server had ended, so that what was unsynced then counted as synced.
+        interrupted  The file server ended during the cut, so that its losses are unknown.
+        incomplete   The error `obstacle` of the real disk has left unsynced changes at the paths in `unfinished`."""
 
     pod: str
     mount: str
@@ -54,11 +56,27 @@ class VolumeLoss:
     files: tuple[FileLoss, ...] = ()
     spared: Spared = ""
     obstacle: str = ""
+    unfinished: tuple[str, ...] = ()
 
     @classmethod
     def from_data(cls, data: Mapping[str, Any]) -> VolumeLoss:
         """Reads what `dataclasses.asdict` has made."""
-        return cls(**{**data, "files": tuple(FileLoss(**each) for each in data["files"])})
+        files = tuple(FileLoss(**each) for each in data["files"])
+        return cls(**{**data, "files": files, "unfinished": tuple(data.get("unfinished", ()))})
+
+
+@dataclass(frozen=True, slots=True)
+class DiskLoss:
+    """Says what a power cut has done to one disk, with paths that begin at "./". `unfinished` has the files and folders
+    that have kept unsynced changes against the cut's will, each with the real disk's error."""
+
+    files: tuple[FileLoss, ...] = ()
+    unfinished: Mapping[str, str] = field(default_factory=dict)
+
+    @classmethod
+    def from_data(cls, data: Mapping[str, Any]) -> DiskLoss:
+        """Reads what `dataclasses.asdict` has made."""
+        return cls(tuple(FileLoss(**each) for each in data["files"]), data["unfinished"])
 
 
 @dataclass(frozen=True, slots=True)

@@ -29,7 +29,7 @@ class Disk:
         if why := unavailable():
             pytest.skip(f"volumes cannot be tracked here: {why}")
         self.folder = place / "disk/claim"
-        self.folder.mkdir(parents=True)
+        self.folder.mkdir(parents=True, exist_ok=True)
         self.scratch = place / "scratch"
         paths = map(str, (self.folder, self.folder, self.folder.parent, self.scratch))
         self.volume = MountedVolume("/data", *paths, capacity, pod=POD, container="db", machine="worker-0")
@@ -79,14 +79,20 @@ class Disk:
             os.kill(pid, signal.SIGKILL)
         self.until(lambda: self.killed)
 
-    def cut(self, unsynced="lost", order="posix", seed=0):
-        """Cuts the power and restores it. Returns the volume's loss."""
+    def cut(self, unsynced="lost", order="posix", seed=0, restart=True):
+        """Cuts the power, and with `restart` restores it. Returns the volume's loss."""
         losses = []
         self.servers.cut_power("worker-0", PowerCut(unsynced, order, seed), losses.extend)
         self.until(lambda: losses)
         self.stop()
-        self.start()
+        if restart:
+            self.start()
         return losses[0]
+
+    def open_files(self):
+        """The kernel tells the server of a closed file a moment later."""
+        (pid,) = self.servers.pids
+        return [fd for fd in Path(f"/proc/{pid}/fd").iterdir() if Path(os.path.realpath(fd)).parent == self.folder]
 
     def strike(self, kind=VolumeFault, **fields):
         rule = kind(id=f"f{len(self._rules)}", src=(f"pod/{POD}",), **fields)

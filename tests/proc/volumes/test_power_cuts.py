@@ -111,7 +111,7 @@ def test_a_file_that_the_user_has_changed_in_the_folder_is_left_alone(disk):
     save(disk.mount / "f", b"synced")
     append(disk.mount / "f", b" and not")
     (disk.mount / "new").write_bytes(b"the program's")
-    disk.until(lambda: not open_files(disk))
+    disk.until(lambda: not disk.open_files())
     (disk.folder / "f").write_bytes(b"the user's")
     (disk.folder / "next").write_bytes(b"the user's too")
     (disk.folder / "next").rename(disk.folder / "new")
@@ -122,16 +122,10 @@ def test_a_file_that_the_user_has_changed_in_the_folder_is_left_alone(disk):
 def test_a_new_file_that_the_user_has_changed_keeps_its_name(disk):
     for name in ("edited", "untouched"):
         (disk.mount / name).write_bytes(b"the program's")
-    disk.until(lambda: not open_files(disk))
+    disk.until(lambda: not disk.open_files())
     (disk.folder / "edited").write_bytes(b"the user's")
     disk.cut()
     assert {name: data for name, (_, data) in contents(disk.folder).items()} == {"edited": b"the user's"}
-
-
-def open_files(disk):
-    """The kernel tells the server of a closed file a moment later."""
-    (pid,) = disk.servers.pids
-    return [fd for fd in Path(f"/proc/{pid}/fd").iterdir() if Path(os.path.realpath(fd)).parent == disk.folder]
 
 
 def test_a_cut_after_the_servers_end_says_that_it_could_lose_nothing(disk):

@@ -13,6 +13,7 @@ power cut loses anything: whatever else ends, the folder has all that programs h
     inodes      the files that are known, and their paths
     undo_log    what undoes the unsynced writes of one file
     names       the unsynced changes of folders
+    put_back    undoes a rename over another file, in steps after which a server may die
     durability  what is unsynced on a disk, and what a power cut makes of it
     space       how full a volume is
     faults      what the rules in force do to one call

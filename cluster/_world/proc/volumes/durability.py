@@ -7,16 +7,22 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from random import Random
+from typing import NamedTuple
 
-from cluster._world.power import FileLoss, PowerCut
+from cluster._world.power import DiskLoss, FileLoss, PowerCut
 from cluster._world.proc.volumes.inodes import Inode
 from cluster._world.proc.volumes.mounted import as_text
-from cluster._world.proc.volumes.names import NameChange, NameJournal
-from cluster._world.proc.volumes.undo_log import UndoLog, covered
+from cluster._world.proc.volumes.names import OF_OUTSIDE_CHANGES, NameChange, NameJournal
+from cluster._world.proc.volumes.undo_log import Target, UndoLog, covered
 
 WRITEBACK = 300.0
 """Seconds after which a change is durable without a sync. Linux takes about 35, but promises nothing."""
 _MOST_FILES, _MOST_BUFFERED = 20_000, 16 << 20
+
+
+class _GivenUp(NamedTuple):
+    error: str
+    since: float
 
 
 class Durability:
@@ -29,6 +35,8 @@ class Durability:
         """The oldest first."""
         self._replacing: dict[Inode, int] = {}
         """The step at which a file with a log has replaced another by a rename."""
+        self._given_up: dict[Inode, _GivenUp] = {}
+        """The files and folders with unsynced changes that cannot be undone, because the real disk has failed."""
         self._step = self._last_sync = self._buffered = 0
 
     def next_step(self) -> int:
@@ -51,8 +59,15 @@ class Durability:
                 for each in self._logs.values():
                     each.spill()
                 self._buffered = 0
-        except OSError:  # the real disk is full; a change that cannot be undone has to stay
-            self._forget_all()
+        except OSError as error:
+            self.give_up(error)
+
+    def give_up(self, error: OSError) -> None:
+        """Frees the space of all that would undo changes, since the real disk has failed. Those changes then stay, and
+        a power cut says so."""
+        given_up = self._given_up | dict.fromkeys(self._unsynced(), _GivenUp(f"{error.strerror}", time.monotonic()))
+        self.sync_all()
+        self._given_up = given_up
 
     def renamed(self, change: NameChange) -> None:
         """Notes a change of a folder that has been made."""
@@ -63,6 +78,7 @@ class Durability:
 
     def sync(self, inode: Inode) -> None:
         self._last_sync = self._step
+        self._given_up.pop(inode, None)
         if inode.is_folder:
             self.names.commit_folder(inode, self._step)
         else:
@@ -70,7 +86,9 @@ class Durability:
 
     def sync_all(self) -> None:
         self.names.commit_until(self._step)
-        self._forget_all()
+        self._given_up.clear()
+        for inode in list(self._logs):
+            self.forget(inode)
 
     def unsynced_paths(self) -> list[bytes]:
         """Returns the paths of the files and folders that have unsynced changes."""
@@ -84,10 +102,6 @@ class Durability:
 
     def _unsynced(self) -> list[Inode]:
         return [*self._logs, *dict.fromkeys(each for change in self.names.pending.values() for each in change.folders)]
-
-    def _forget_all(self) -> None:
-        for inode in list(self._logs):
-            self.forget(inode)
 
     def forget(self, inode: Inode) -> None:
         """Lets the data of a file count as durable."""
@@ -111,42 +125,70 @@ class Durability:
         for inode, log in list(self._logs.items()):
             if log.since < now - WRITEBACK or not (inode.links or inode.hidden):
                 self.forget(inode)
+        self._given_up = {inode: each for inode, each in self._given_up.items() if each.since >= now - WRITEBACK}
 
-    def cut(self, cut: PowerCut) -> list[FileLoss]:
-        """Takes the folder back to what a disk could have kept. Returns the losses, with paths that begin at "./"."""
+    def cut(self, cut: PowerCut) -> DiskLoss:
+        """Takes the folder back to what a disk could have kept.
+
+        Names go first, so that the cut may end after any step. Otherwise a new file that has replaced a synced one
+        would be emptied while it still has that name. It also frees space before old data needs some."""
         rng, is_ext4 = Random(cut.seed), cut.order == "ext4"
         way = rng.choice(("lost", "prefix", "pages")) if cut.unsynced == "any" else cut.unsynced
         if way == "kept":
-            return []
-        steps = [*self.names.pending, *(s for log in self._logs.values() if way == "prefix" for s in log.steps())]
-        moment = 0 if way == "lost" else rng.choice([0, *steps])
+            return DiskLoss()
+        moment = self._moment(way, rng)
         self.names.commit_until(max(moment, self._last_sync * is_ext4))
         touched = [*self._logs, *(inode for each in self.names.pending.values() for inode in each.inodes)]
         before = {inode: _name(inode) for inode in touched}
         spared = {inode for inode in before if inode.was_changed_outside()}  # first, since undoing changes the times
-        lost = self._undo_writes(way, moment, rng, is_ext4=is_ext4)
-        undone = list(self.names.undo_all(spared))
+        failures = {inode: each.error for inode, each in self._given_up.items()}
+        sizes = self._sizes(spared, failures)
+        kept_until = self._kept_by_renames() if is_ext4 else {}
+        undone: list[tuple[NameChange, bytes]] = []
+        try:
+            undone.extend(self.names.undo_all(spared))
+        except OSError as error:  # the names that stay keep their data too
+            failures |= dict.fromkeys(self._unsynced(), f"{error.strerror}")
+            sizes.clear()
+        lost: dict[Inode, int] = {}
+        for inode, size in sizes.items():
+            log, kept = self._logs[inode], kept_until.get(inode, 0)
+            with _noting(failures, inode), _opened(inode, size) as file:
+                if way == "pages":
+                    lost[inode] = covered(log.lose_pages(file, kept, rng, in_order=is_ext4))
+                else:
+                    lost[inode] = covered(log.undo_after(file, max(kept, moment), rng))
         # A file that came and went without a sync was there neither for the program nor for the disk.
         paths = {inode: path for inode in touched if (path := before[inode] or _name(inode))}
-        return _by_file(paths, lost, undone)
+        unfinished = {as_text(path): error for inode, error in failures.items() if (path := _name(inode))}
+        return DiskLoss(_by_file(paths, lost, undone), unfinished)
 
-    def _undo_writes(self, way: str, moment: int, rng: Random, *, is_ext4: bool) -> dict[Inode, int]:
-        """Returns the bytes that each file has lost."""
-        lost = {}
-        for inode, log in self._logs.items():
-            replaced = self._replacing.get(inode, 0)
-            kept = replaced if is_ext4 and replaced not in self.names.pending else 0
-            with suppress(OSError), _opened(inode) as fd:
-                if way == "pages":
-                    lost[inode] = covered(log.lose_pages(fd, kept, rng, in_order=is_ext4))
-                else:
-                    lost[inode] = covered(log.undo_after(fd, max(kept, moment), rng))
-        return lost
+    def _moment(self, way: str, rng: Random) -> int:
+        """Chooses the step up to which changes have reached the disk without a sync."""
+        if way == "lost":
+            return 0
+        steps = [0, *self.names.pending]
+        if way == "prefix":
+            steps += (step for log in self._logs.values() for step in log.steps())
+        return rng.choice(steps)
+
+    def _kept_by_renames(self) -> dict[Inode, int]:
+        """Returns the step of each durable rename over another file. ext4 writes the new file's data before it."""
+        return {inode: step for inode, step in self._replacing.items() if step not in self.names.pending}
+
+    def _sizes(self, spared: set[Inode], failures: dict[Inode, str]) -> dict[Inode, int]:
+        """Returns the size of each file whose writes are to be undone. Files that have gone are left out."""
+        sizes = {}
+        for inode in self._logs:
+            if inode not in spared:
+                with _noting(failures, inode):
+                    sizes[inode] = inode.stat().st_size
+        return sizes
 
 
 def _by_file(
     paths: dict[Inode, bytes], lost: dict[Inode, int], undone: list[tuple[NameChange, bytes]]
-) -> list[FileLoss]:
+) -> tuple[FileLoss, ...]:
     found: dict[bytes, list[int]] = {}
     for inode, count in lost.items():
         if count and inode in paths:
@@ -154,7 +196,7 @@ def _by_file(
     for change, path in undone:
         if any(inode in paths for inode in change.inodes):
             found.setdefault(path, [0, 0])[1] += 1
-    return [FileLoss(as_text(path), *counts) for path, counts in sorted(found.items())]
+    return tuple(FileLoss(as_text(path), *counts) for path, counts in sorted(found.items()))
 
 
 def _name(inode: Inode) -> bytes:
@@ -164,16 +206,25 @@ def _name(inode: Inode) -> bytes:
 
 
 @contextmanager
-def _opened(inode: Inode) -> Iterator[int]:
-    """Raises OSError for a file that was changed from outside of the mount, which must stay as it is."""
-    inode.stat()  # raises if another file has taken its place
-    if inode.fd >= 0:
-        yield inode.fd
-        return
-    if inode.was_changed_outside():
-        raise OSError("it was changed from outside")
-    fd = os.open(inode.path, os.O_RDWR | os.O_NOFOLLOW)
+def _noting(failures: dict[Inode, str], inode: Inode) -> Iterator[None]:
+    """Ends the work on one file at an error, and notes those of the real disk."""
     try:
-        yield fd
-    finally:
-        os.close(fd)
+        yield
+    except OSError as error:
+        if error.errno not in OF_OUTSIDE_CHANGES:
+            failures[inode] = f"{error.strerror}"
+
+
+@contextmanager
+def _opened(inode: Inode, size: int) -> Iterator[Target]:
+    if inode.fd >= 0:
+        yield Target(inode.fd if inode.stat().st_nlink else None, size)
+    elif not (inode.links or inode.hidden):
+        yield Target(None, size)
+    else:
+        inode.stat()  # raises if another file has taken its place
+        fd = os.open(inode.path, os.O_RDWR | os.O_NOFOLLOW)
+        try:
+            yield Target(fd, size)
+        finally:
+            os.close(fd)

@@ -18,9 +18,10 @@ from cluster._world.proc.syscalls import fallocate, rename
 from cluster._world.proc.volumes import protocol
 from cluster._world.proc.volumes.durability import Durability
 from cluster._world.proc.volumes.inodes import Entry, Inode, Inodes, stamp_of
-from cluster._world.proc.volumes.names import EXCHANGE, Displaced, NameChange
+from cluster._world.proc.volumes.names import Displaced, NameChange
 from cluster._world.proc.volumes.protocol import BODY, NUMBER, TRANSFER, TWO_WORDS, WORD
-from cluster._world.proc.volumes.space import Space
+from cluster._world.proc.volumes.put_back import EXCHANGE
+from cluster._world.proc.volumes.space import Space, VolumeFull
 from cluster._world.proc.volumes.undo_log import PAGE
 
 Handler = Callable[[Inode, memoryview], bytes]
@@ -71,6 +72,18 @@ class FileSystem:
             protocol.REMOVEXATTR: self._remove_xattr,
         }
 
+    def carry_out(self, op: int, inode: Inode, request: memoryview) -> bytes:
+        """Calls a handler. If the real disk is full, it first gets back the files that programs have removed, as ext4
+        commits its journal and tries again before it reports ENOSPC."""
+        try:
+            return self.handlers[op](inode, request)
+        except OSError as error:
+            # For an extended attribute the same error only says that the file has too many.
+            if not _is_real_disk_full(error) or op == protocol.SETXATTR or not self.durability.names.hidden_bytes:
+                raise
+            self.durability.give_up(error)
+        return self.handlers[op](inode, request)
+
     def space_of(self, path: bytes) -> Space:
         while path and path not in self.spaces:
             path = path.rpartition(b"/")[0]
@@ -78,6 +91,22 @@ class FileSystem:
 
     def space_of_open(self, inode: Inode) -> Space:
         return self._space_of_open.get(inode) or self.space_of(inode.path)
+
+    def _count(self, space: Space, inode: Inode) -> None:
+        """Tells a volume how much a file or folder takes after a change."""
+        if not space.is_counted or (inode.is_folder and _is_at(inode, space.path)):
+            return
+        try:
+            found = inode.stat()
+        except OSError:  # it has gone
+            space.note(inode.ino, 0)
+        else:
+            space.note(inode.ino, found.st_blocks if found.st_nlink > len(inode.hidden) else 0)
+
+    def drop(self, inode: Inode) -> None:
+        """Loses the unsynced writes of an open file now."""
+        self.durability.drop(inode)
+        self._count(self._space_of_open[inode], inode)
 
     def changed_outside(self, found: os.stat_result, *, is_removed: bool) -> list[bytes]:
         """Notes that a fault has changed a file for good. Returns the notices that make the kernel look again."""
@@ -99,10 +128,22 @@ class FileSystem:
         found = os.lstat(entry.path)
         return self._entry(self.inodes.at(entry, found), found)
 
+    def _renamed(self, change: NameChange) -> None:
+        space = self.space_of(change.target.folder.path)
+        origin = self.space_of(change.source.folder.path) if change.source else space
+        self.durability.renamed(change)
+        if origin is not space:  # only a mount that shows both volumes allows that
+            origin.forget()
+            space.forget()
+        if change.source and any(each.is_folder for each in change.inodes):
+            space.note_moved_folder()
+        for inode in {*change.inodes, *change.folders}:
+            self._count(space, inode)
+
     def _made(self, entry: Entry) -> tuple[Inode, bytes]:
         found = os.lstat(entry.path)
         inode = self.inodes.new(entry, found)
-        self.durability.renamed(NameChange(entry, inode))
+        self._renamed(NameChange(entry, inode))
         return inode, self._entry(inode, found)
 
     def _symlink(self, folder: Inode, request: memoryview) -> bytes:
@@ -117,7 +158,7 @@ class FileSystem:
 
     def _mkdir(self, folder: Inode, request: memoryview) -> bytes:
         entry = Entry(folder, protocol.names(request, 8)[0])
-        self.space_of(entry.path).take(PAGE, "mkdir")
+        self.space_of(entry.path).check(PAGE, "mkdir")
         os.mkdir(entry.path, stat.S_IMODE(WORD.unpack_from(request, BODY)[0]))
         return self._made(entry)[1]
 
@@ -132,7 +173,7 @@ class FileSystem:
         inode = self.inodes.by_node[NUMBER.unpack_from(request, BODY)[0]]
         entry = Entry(folder, protocol.names(request, 8)[0])
         os.link(inode.path, entry.path, follow_symlinks=False)
-        self.durability.renamed(NameChange(entry, inode))
+        self._renamed(NameChange(entry, inode))
         return self._entry(inode, inode.stat())
 
     @contextmanager
@@ -141,7 +182,6 @@ class FileSystem:
         found, journal, kept = entry.look(), self.durability.names, None
         if found is not None:
             kept = journal.keep(entry, self.inodes.at(entry, found), found, self.durability.next_step())
-            self.space_of(entry.path).freed()
         try:
             yield kept
         except OSError:
@@ -152,7 +192,7 @@ class FileSystem:
         entry = Entry(folder, protocol.names(request)[0])
         with self._displacing(entry) as kept:
             (os.rmdir if kept and kept.inode.is_folder else os.unlink)(entry.path)
-        self.durability.renamed(NameChange(entry, displaced=kept))
+        self._renamed(NameChange(entry, displaced=kept))
         return b""
 
     def renamed(self, folder: Inode, request: memoryview, skipped: int) -> tuple[Entry, Entry]:
@@ -173,7 +213,7 @@ class FileSystem:
         else:
             with self._displacing(target) as change.displaced:
                 rename(source.path, target.path, flags)
-        self.durability.renamed(change)
+        self._renamed(change)
         return b""
 
     # ── data ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -223,25 +263,32 @@ class FileSystem:
             return os.lseek(inode.fd, 0, os.SEEK_END)
         found = os.fstat(inode.fd)
         size, allocated = found.st_size, 512 * found.st_blocks
-        needed = max(0, min(length, offset + length - size))
-        if allocated < size and offset < size and os.lseek(inode.fd, offset, os.SEEK_HOLE) < min(size, offset + length):
-            needed = length
-        if needed:
-            space.take(needed if size else max(needed, PAGE))
+        end = offset + length
+        if not size:
+            space.check(max(length, PAGE))
+        elif allocated < size and offset < size and os.lseek(inode.fd, offset, os.SEEK_HOLE) < min(size, end):
+            space.check(length)
+        elif end > size:
+            paid_for = size + -size % PAGE  # the rest of its last page is counted already
+            space.check(max(0, min(length, end - paid_for)))
         return size
 
     def _write(self, inode: Inode, request: memoryview) -> bytes:
         _, offset, length = TRANSFER.unpack_from(request, BODY)
         self.durability.before_change(inode, offset, length, self._make_room(inode, offset, length))
-        return TWO_WORDS.pack(os.pwrite(inode.fd, request[protocol.WRITTEN :], offset), 0)
+        written = os.pwrite(inode.fd, request[protocol.WRITTEN :], offset)
+        self._count(self._space_of_open[inode], inode)
+        return TWO_WORDS.pack(written, 0)
 
     def _allocate(self, inode: Inode, request: memoryview) -> bytes:
         offset, length, mode = protocol.ALLOCATION.unpack_from(request, BODY)
         size = os.fstat(inode.fd).st_size if mode & _PUNCH_HOLE else self._make_room(inode, offset, length)
         zeroed = max(0, min(length, size - offset)) if mode & (_PUNCH_HOLE | _ZERO_RANGE) else 0
         self.durability.before_change(inode, offset, zeroed, size)
-        fallocate(inode.fd, mode, offset, length)
-        self._space_of_open[inode].freed()
+        try:
+            fallocate(inode.fd, mode, offset, length)
+        finally:  # one that fails may keep a part
+            self._count(self._space_of_open[inode], inode)
         return b""
 
     def _seek(self, inode: Inode, request: memoryview) -> bytes:
@@ -279,8 +326,8 @@ class FileSystem:
     def _resize(self, inode: Inode, old: int, new: int) -> None:
         if new != old:
             self.durability.before_change(inode, min(old, new), max(0, old - new), old, shrinks=new < old)
-            self._space_of_open[inode].freed()
         os.ftruncate(inode.fd, new)
+        self._count(self._space_of_open[inode], inode)
 
     # ── folders, and the rest ────────────────────────────────────────────────────────────────────────────────
 
@@ -306,7 +353,7 @@ class FileSystem:
 
     def _usage(self, inode: Inode, request: memoryview) -> bytes:
         real = os.statvfs(".")
-        return protocol.usage(*self.space_of_open(inode).usage(real), real)
+        return protocol.usage(*self.space_of_open(inode).usage(real, self.durability.names.hidden_bytes), real)
 
     def _get_xattr(self, inode: Inode, request: memoryview) -> bytes:
         value = os.getxattr(_place(inode), protocol.names(request, 8)[0], follow_symlinks=inode.fd >= 0)
@@ -320,11 +367,24 @@ class FileSystem:
         name, _, value = bytes(request[BODY + 8 :]).partition(b"\0")
         flags = TWO_WORDS.unpack_from(request, BODY)[1]
         os.setxattr(_place(inode), name, value, flags, follow_symlinks=inode.fd >= 0)
+        self._count(self.space_of_open(inode), inode)
         return b""
 
     def _remove_xattr(self, inode: Inode, request: memoryview) -> bytes:
         os.removexattr(_place(inode), protocol.names(request)[0], follow_symlinks=inode.fd >= 0)
+        self._count(self.space_of_open(inode), inode)
         return b""
+
+
+def _is_real_disk_full(error: OSError) -> bool:
+    return error.errno in (errno.ENOSPC, errno.EDQUOT) and not isinstance(error, VolumeFull)
+
+
+def _is_at(inode: Inode, path: bytes) -> bool:
+    try:
+        return inode.path == path
+    except OSError:  # it was removed
+        return False
 
 
 def _place(inode: Inode) -> int | bytes:

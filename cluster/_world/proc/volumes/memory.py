@@ -10,7 +10,7 @@ import stat
 from contextlib import suppress
 from pathlib import Path
 
-from cluster._world.power import FileLoss
+from cluster._world.power import DiskLoss, FileLoss
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.volumes.mounted import as_text
 
@@ -24,8 +24,8 @@ def files_of(folder: str) -> str:
     return f"{folder}{TMPFS_LINK}" if os.path.isdir(f"{folder}{TMPFS_LINK}") else folder
 
 
-def empty(folder: str) -> list[FileLoss]:
-    """Removes all that is in a folder, and follows no link. Returns what was lost, with paths that begin at "./"."""
+def empty(folder: str) -> DiskLoss:
+    """Removes all that is in a folder, and follows no link."""
     top, lost = os.fsencode(folder), []
     for parent, folders, files in os.walk(top):
         for path in (os.path.join(parent, name) for name in (*folders, *files)):
@@ -33,7 +33,13 @@ def empty(folder: str) -> list[FileLoss]:
                 found = os.lstat(path)
                 size = found.st_size if stat.S_ISREG(found.st_mode) else 0
                 lost.append(FileLoss(f".{as_text(path.removeprefix(top))}", size, 1))
-    with suppress(OSError):  # its pod has just been removed
+    errors = []
+    try:
         for name in os.listdir(folder):
-            remove_tree(Path(folder, name))
-    return lost
+            errors += remove_tree(Path(folder, name))
+    except FileNotFoundError:
+        pass  # its pod has just been removed
+    except OSError as error:
+        errors.append(error)
+    left = {"." + as_text(os.fsencode(each.filename).removeprefix(top)): f"{each.strerror}" for each in errors}
+    return DiskLoss(tuple(each for each in lost if each.path not in left), left)

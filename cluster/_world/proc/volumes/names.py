@@ -7,6 +7,7 @@ from the last to the first.
 
 from __future__ import annotations
 
+import errno
 import os
 import stat
 from collections import deque
@@ -16,14 +17,17 @@ from dataclasses import dataclass
 
 from cluster._world.proc.syscalls import rename
 from cluster._world.proc.volumes.inodes import Entry, Inode
+from cluster._world.proc.volumes.put_back import EXCHANGE, put_back_file, put_back_folder
 
-EXCHANGE = 2
+OF_OUTSIDE_CHANGES = frozenset((errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ESTALE, errno.ENOTEMPTY, errno.EEXIST))
+"""These errors mean that the kubelet or the user has changed the real folder, and not that the real disk has failed."""
 _MOST_CHANGES, _MOST_HIDDEN_BYTES = 20_000, 4 << 30
 
 
 @dataclass(slots=True, eq=False)
 class Displaced:
-    """Describes a file that has lost a name and is kept at `path`. A folder was empty, and is made anew."""
+    """Describes a file that has lost a name and is kept at `path`. `size` is the space that only
+    keeping it takes. A folder was empty, and is made anew."""
 
     inode: Inode
     mode: int
@@ -62,21 +66,24 @@ class NameJournal:
         self._by_folder: dict[Inode, deque[NameChange]] = {}
         self._placing: dict[Inode, NameChange] = {}
         """For each folder, the pending change that gave it its name."""
-        self._hidden_bytes = 0
+        self.hidden_bytes = 0
+        """The space of the files that are kept only to be brought back."""
 
     def keep(self, entry: Entry, inode: Inode, found: os.stat_result, step: int) -> Displaced:
         """Keeps a file that is about to lose this name."""
-        kept = Displaced(inode, stat.S_IMODE(found.st_mode), 512 * found.st_blocks)
+        kept = Displaced(inode, stat.S_IMODE(found.st_mode), 0)
         if not inode.is_folder:
+            if found.st_nlink - len(inode.hidden) == 1:
+                kept.size = 512 * found.st_blocks
             kept.path = b"%s/name-%d" % (self._scratch, step)
             os.link(entry.path, kept.path, follow_symlinks=False)
             inode.hidden.append(kept.path)
-        self._hidden_bytes += kept.size
+        self.hidden_bytes += kept.size
         return kept
 
     def release(self, kept: Displaced | None) -> None:
         if kept is not None:
-            self._hidden_bytes -= kept.size
+            self.hidden_bytes -= kept.size
         if kept is not None and kept.path:
             kept.inode.hidden.remove(kept.path)
             with suppress(OSError):
@@ -94,7 +101,7 @@ class NameJournal:
         for folder in change.folders:
             self._by_folder.setdefault(folder, deque()).append(change)
         self._placing.update((each, change) for each in (change.inode, change.exchanged) if each and each.is_folder)
-        while len(self.pending) > _MOST_CHANGES or (self._hidden_bytes > _MOST_HIDDEN_BYTES and len(self.pending) > 1):
+        while len(self.pending) > _MOST_CHANGES or (self.hidden_bytes > _MOST_HIDDEN_BYTES and len(self.pending) > 1):
             self.commit_until(next(iter(self.pending)))
 
     def commit_folder(self, folder: Inode, step: int) -> None:
@@ -137,12 +144,20 @@ class NameJournal:
 
     def undo_all(self, spared: Container[Inode | None]) -> Iterator[tuple[NameChange, bytes]]:
         """Undoes what is pending, and yields each change with the path of its target. One that meets a change from
-        outside of the mount is left as it is, and so is one that has given a `spared` file a name."""
-        for change in reversed(self.pending.values()):
-            with suppress(OSError):
+        outside of the mount is left as it is, and so is one that has given a `spared` file a name.
+
+        Raises OSError if the real disk fails, and leaves that change and the earlier ones pending. Going on could lose
+        a file: after `link a b` and `unlink a`, it would remove b although a has not come back."""
+        for change in reversed(list(self.pending.values())):
+            try:
                 path = change.target.path
-                if change.inode not in spared and _undo(change):
+                if change.inode not in spared and _is_as_left(change):
+                    _undo(change, self._scratch)
                     yield change, path
+            except OSError as error:
+                if error.errno not in OF_OUTSIDE_CHANGES:
+                    raise
+            del self.pending[change.step]
 
 
 def _upwards(folder: Inode) -> Iterator[Inode]:
@@ -151,30 +166,42 @@ def _upwards(folder: Inode) -> Iterator[Inode]:
         yield (folder := folder.links[0].folder)
 
 
-def _undo(change: NameChange) -> bool:
-    inode, source, target = change.inode, change.source, change.target
-    if not target.holds(inode) if inode else target.look():
+def _is_as_left(change: NameChange) -> bool:
+    if change.source and not _has(change.source, change.exchanged):
         return False
-    if inode and source:
-        if not source.holds(change.exchanged) if change.exchanged else source.look():
-            return False
+    return _has(change.target, change.inode)
+
+
+def _has(entry: Entry, inode: Inode | None) -> bool:
+    """Returns whether the name leads to this inode, or with None to nothing. Raises OSError if it cannot tell."""
+    try:
+        found = os.lstat(entry.path)
+    except FileNotFoundError:
+        return inode is None
+    return inode is not None and found.st_ino == inode.ino
+
+
+def _undo(change: NameChange, scratch: bytes) -> None:
+    inode, source, target, kept = change.inode, change.source, change.target, change.displaced
+    if source and kept and kept.path:
+        put_back_file(source.path, target.path, kept.path, scratch)
+    elif source and kept:
+        put_back_folder(source.path, target.path, kept.mode, scratch)
+    elif source:
         rename(target.path, source.path, EXCHANGE if change.exchanged else 0)
+    elif kept and kept.path:
+        os.rename(kept.path, target.path)
+    elif kept:
+        os.mkdir(target.path, kept.mode)
     elif inode:
         (os.rmdir if inode.is_folder else os.unlink)(target.path)
     if inode:
         inode.move(target, source)
     if change.exchanged:
         change.exchanged.move(source, target)
-    if change.displaced:
-        _bring_back(change.displaced, target)
-    return True
-
-
-def _bring_back(kept: Displaced, entry: Entry) -> None:
-    if kept.path:
-        os.rename(kept.path, entry.path)
-        kept.inode.hidden.remove(kept.path)
-    else:
-        os.mkdir(entry.path, kept.mode)
-        kept.inode.ino = os.lstat(entry.path).st_ino
-    kept.inode.move(None, entry)
+    if kept:
+        kept.inode.move(None, target)
+        if kept.path:
+            kept.inode.hidden.remove(kept.path)
+        else:
+            kept.inode.ino = os.lstat(target.path).st_ino

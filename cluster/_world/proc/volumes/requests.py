@@ -95,18 +95,17 @@ class Requests:
         files = self._files
         try:
             with self.lock:
-                handler = files.handlers.get(op)
-                if handler is None:
+                if op not in files.handlers:
                     return self._answer_other(op, unique, node, request)
                 inode = files.inodes.by_node[node]
                 if effect is None and self._faults.rules and (effect := self._meet(op, inode, request, thread)) is None:
                     return None
                 if effect is not None and (effect.error or effect.lies):
                     if effect.drops and files.durability.is_dirty(inode):
-                        files.durability.drop(inode)
+                        files.drop(inode)
                     # After ENOSYS the kernel would never send such a request again, and later syncs would do nothing.
                     return self._reply(unique, b"", errno.EOPNOTSUPP if effect.error == errno.ENOSYS else effect.error)
-                body = handler(inode, request)
+                body = files.carry_out(op, inode, request)
             if op == protocol.FSYNC or op == protocol.FSYNCDIR:
                 (os.fdatasync if request[BODY + 8] & 1 else os.fsync)(inode.fd)
         except OSError as error:

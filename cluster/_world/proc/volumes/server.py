@@ -6,7 +6,7 @@ The fork server's orders come over a socket, in the frames of `control_protocol.
     {op: damage, rule}
     {op: rules, version, rules}     -> {version, counts, progress}, when they hold; the same comes unasked now and then
     {op: sync, req, pod, container} -> {req, error}      a program has called sync(2) or syncfs(2)
-    {op: cut, req, cut}             -> {req, losses: [FileLoss]}, and then the process ends
+    {op: cut, req, cut}             -> {req, loss: DiskLoss}, and then the process ends
 
 A container that starts connects to the socket in the server's folder, and gets a mount of its source. When the fork
 server has gone, the process serves until the last container has, so that the pages of mappings still arrive.
@@ -45,6 +45,9 @@ from cluster._world.wire import unpack
 
 _THREADS = 3
 _REPORT_EVERY, _WRITE_BACK_EVERY = 0.25, 10.0
+RECOUNT_EVERY, _RECOUNT_SHARE = 2.0, 0.01
+"""The least seconds between two recounts of the claims, and the most of one core that they take. More would show
+sooner what the user has changed in a claim's folder."""
 _LAST_WORK = 5.0
 """Seconds for which it serves after the fork server has gone."""
 _FLUSH = 1.0
@@ -160,7 +163,17 @@ class Server:
             os.mkdir(self._mount)
             self._requests.device = mount(self._mount)
             self._readers = [_in_thread(self._requests.serve) for _ in range(_THREADS)]
+            _in_thread(self._recount)
         _in_thread(lambda: self._hand_out(sock))  # a held request may lock a folder on its way
+
+    def _recount(self) -> NoReturn:
+        cost = 0.0
+        while True:
+            time.sleep(max(RECOUNT_EVERY, cost / _RECOUNT_SHARE))
+            began = time.thread_time()
+            for space in list(self._files.spaces.values()):
+                space.recount(self._requests.lock)
+            cost = time.thread_time() - began
 
     def _hand_out(self, sock: socket.socket) -> None:
         with sock, suppress(OSError):  # the container then fails to start, and says so
@@ -213,6 +226,7 @@ class Server:
             for volume in (each for mounts in self._faults.mounts.values() for each in mounts if each.is_met_by(rule)):
                 if rule.way == "wipe":  # or a power cut would bring back what was removed before
                     self._files.durability.names.commit_below(volume.on_disk(volume.source))
+                self._files.space_of(volume.on_disk(volume.source)).forget()
                 for found, effect, is_hit in damage(rule, volume, done):
                     self._faults.count(rule, volume, effect, is_hit)
                     if is_hit:
@@ -251,8 +265,8 @@ class Server:
             _in_thread(self._flush_mappings).join(_FLUSH)
         self._report(at_once=True)
         self._requests.lock.acquire()
-        losses = self._files.durability.cut(PowerCut(**order["cut"]))
-        self._send({"req": order["req"], "losses": list(map(asdict, losses))})
+        loss = self._files.durability.cut(PowerCut(**order["cut"]))
+        self._send({"req": order["req"], "loss": asdict(loss)})
         self._end()
 
     def _finish(self) -> NoReturn:

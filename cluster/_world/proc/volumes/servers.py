@@ -18,7 +18,7 @@ from pathlib import Path
 
 from cluster._world.container_rules import DAMAGES, SYNC_WAYS, CrashPoint, VolumeFault, out_of_reach_effect
 from cluster._world.faults import POD, Rule, to_data
-from cluster._world.power import CrashProgress, FileLoss, PowerCut, Spared, VolumeLoss
+from cluster._world.power import CrashProgress, DiskLoss, PowerCut, Spared, VolumeLoss
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.sandbox.served import listen_in
 from cluster._world.proc.sandbox.spec import SHARED_MEMORY_BYTES, Served, Tmpfs
@@ -28,6 +28,7 @@ from cluster._world.proc.syscalls import close_all_but
 from cluster._world.proc.trial import try_in_child
 from cluster._world.proc.volumes.memory import empty, files_of
 from cluster._world.proc.volumes.mounted import MountedVolume, as_text
+from cluster._world.proc.volumes.put_back import settle_put_back
 
 Counter = Callable[[str, str, str, int, int], None]
 _Serve = Callable[[str, socket.socket, socket.socket], None]
@@ -61,6 +62,7 @@ class _Process:
     link: SelectorConnection
     asked: int = 0
     answered: int = 0
+    is_cutting: bool = False
     counts: dict[tuple[str, str, str], tuple[int, int]] = field(default_factory=dict)
     waiting: dict[int, Callable[[Message | None], None]] = field(default_factory=dict)
 
@@ -250,8 +252,8 @@ class VolumeServers:
         losses: list[VolumeLoss] = []
         for disk in self._disks.values():
             if own := [each for each in disk.volumes() if each.in_memory and each.machine == machine]:
-                files = empty(files_of(disk.path))
-                losses += (_loss_in(each, files) for each in own)
+                of_disk = empty(files_of(disk.path))
+                losses += (_loss_in(each, of_disk) for each in own)
         return losses
 
     def cut_power(self, machine: str, cut: PowerCut, done: Callable[[list[VolumeLoss]], None]) -> None:
@@ -268,6 +270,9 @@ class VolumeServers:
             losses = [loss for each in outlooks for loss in each.losses(next(left) if each.is_served else None)]
             done(list({(each.pod, each.mount): each for each in (*losses, *of_memory)}.values()))
 
+        for disk in struck:
+            assert disk.process is not None
+            disk.process.is_cutting = True
         self._ask(struck, {"op": "cut", "cut": asdict(cut)}, answered)
         for disk in struck:
             disk.process = None
@@ -324,6 +329,8 @@ class VolumeServers:
 
     def _fork(self, scratch: str, serve: _Serve, on_end: Callable[[_Process], None]) -> _Process:
         if scratch not in self._cleared:  # of a cluster that was killed
+            for left in Path(scratch).glob("*"):
+                settle_put_back(os.fsencode(left))
             remove_tree(Path(scratch))
             self._cleared.add(scratch)
         os.makedirs(folder := f"{scratch}/{next(self._numbers)}")
@@ -353,11 +360,13 @@ class VolumeServers:
         return None
 
     def _on_end(self, disk: _Disk, process: _Process) -> None:
+        if process.is_cutting or disk.process is process:  # one that was retired is still at work in its folder
+            settle_put_back(os.fsencode(process.folder))
+            remove_tree(Path(process.folder))
         while process.waiting:
             process.waiting.popitem()[1](None)
         if disk.process is process:  # its mounts are dead, so their containers have to start anew
             disk.process, disk.has_forgotten = None, True
-            remove_tree(Path(process.folder))
             self._on_loss(list(disk.users) if disk.obstacle is None else [])
 
 
@@ -372,9 +381,11 @@ class _Outlook:
     is_served: bool = False
 
     def losses(self, answer: Message | None) -> list[VolumeLoss]:
-        files = [FileLoss(**each) for each in answer["losses"]] if answer else []
-        spared = "forgotten" if self.is_served and answer is None else self.spared
-        return [replace(_loss_in(each, files), spared=spared, obstacle=self.obstacle) for each in self.volumes]
+        if self.is_served and answer is None:
+            return [VolumeLoss(each.pod, each.target, spared="interrupted") for each in self.volumes]
+        of_disk = DiskLoss.from_data(answer["loss"]) if answer else DiskLoss()
+        losses = [_loss_in(each, of_disk) for each in self.volumes]
+        return [each if each.spared else replace(each, spared=self.spared, obstacle=self.obstacle) for each in losses]
 
 
 def _switch_off(disk: _Disk, machine: str) -> _Outlook:
@@ -397,12 +408,25 @@ def _of_volumes(rules: Iterable[Rule]) -> list[VolumeFault]:
     return [rule for rule in rules if isinstance(rule, VolumeFault)]
 
 
-def _loss_in(volume: MountedVolume, files: Iterable[FileLoss]) -> VolumeLoss:
+def _loss_in(volume: MountedVolume, of_disk: DiskLoss) -> VolumeLoss:
+    """Returns a volume's part of what its disk has lost, with the paths that its container sees."""
     source = as_text(volume.on_disk(volume.source))
-    own = (each for each in files if f"{each.path}/".startswith(f"{source}/"))
-    named = [replace(each, path=volume.target + each.path.removeprefix(source)) for each in own]
+
+    def is_own(path: str) -> bool:
+        return f"{path}/".startswith(f"{source}/")
+
+    def as_seen(path: str) -> str:
+        return volume.target + path.removeprefix(source)
+
+    named = [replace(each, path=as_seen(each.path)) for each in of_disk.files if is_own(each.path)]
     worst = sorted(named, key=lambda each: (-each.bytes, -each.names))[:_MOST_FILES]
-    return VolumeLoss(volume.pod, volume.target, sum(f.bytes for f in named), sum(f.names for f in named), tuple(worst))
+    loss = VolumeLoss(volume.pod, volume.target, sum(f.bytes for f in named), sum(f.names for f in named), tuple(worst))
+    left = sorted(filter(is_own, of_disk.unfinished))[:_MOST_FILES]
+    if not left:
+        return loss
+    return replace(
+        loss, spared="incomplete", obstacle=of_disk.unfinished[left[0]], unfinished=tuple(map(as_seen, left))
+    )
 
 
 def _serve_disk(disk: str, folder: str, link: socket.socket, listener: socket.socket) -> None:

@@ -1,16 +1,21 @@
-"""Knows how full one volume is."""
+"""Knows how full one volume is.
+
+A volume with a capacity is walked once, when it is first used. From then on each call notes the blocks of the files
+that it has changed, so that no call takes longer in a volume with many files. What changes behind the mount is found by
+a recount, which runs beside the calls.
+"""
 
 from __future__ import annotations
 
 import errno
-import math
 import os
-import time
+import threading
 from collections.abc import Callable
 from contextlib import suppress
 
-_FRESH = 1.0
-"""Seconds for which a measurement stands, if nothing was written or freed through the mount."""
+
+class VolumeFull(OSError):
+    """The volume has no room, whatever the real disk has."""
 
 
 class Space:
@@ -21,40 +26,74 @@ class Space:
         self.path = path
         self.capacity = 0
         self.on_refusal: Callable[[str], None] | None = None
-        self._used = 0
-        """At least what its files take. It is measured only when it seems to leave no room."""
-        self._measured_at = -math.inf
-        self._is_exact = False
+        self.is_counted = False
+        """While this is set, it knows its files, and each call has to note their changes."""
+        self._blocks: dict[int, int] = {}
+        """By the number of each real file, so that hard links count once."""
+        self._total = 0
+        self._meanwhile: dict[int, int] | None = None
+        """What was noted since a recount began, or None if none is under way that can be trusted."""
 
-    def take(self, count: int, call: str = "write") -> None:
-        """Raises ENOSPC if so many more bytes do not fit."""
+    def check(self, count: int, call: str = "write") -> None:
+        """Raises VolumeFull if so many more bytes do not fit."""
         if self.on_refusal is not None:
             self.on_refusal(call)
-            raise OSError(errno.ENOSPC, "a fault has filled it")
-        if not self.capacity:
-            return
-        if (self._used + count > self.capacity or self._measured_at < 0) and self._measure() + count > self.capacity:
-            raise OSError(errno.ENOSPC, "it is full")
-        self._used += count
-        self._is_exact = False
+            raise VolumeFull(errno.ENOSPC, "a fault has filled it")
+        if self.capacity and count and self._used() + count > self.capacity:
+            raise VolumeFull(errno.ENOSPC, "it is full")
 
-    def freed(self) -> None:
-        self._is_exact = False
-
-    def usage(self, real: os.statvfs_result) -> tuple[int, int]:
-        """Returns its size and its free bytes."""
-        total, free = real.f_blocks * real.f_frsize, real.f_bavail * real.f_frsize
+    def usage(self, real: os.statvfs_result, reclaimable: int) -> tuple[int, int]:
+        """Returns its size and its free bytes. The real disk gets the `reclaimable` bytes back when it needs them."""
+        total = real.f_blocks * real.f_frsize
+        free = min(total, real.f_bavail * real.f_frsize + reclaimable)
         if self.capacity:
-            total, free = self.capacity, max(0, min(free, self.capacity - self._measure()))
+            total, free = self.capacity, max(0, min(free, self.capacity - self._used()))
         return total, 0 if self.on_refusal else free
 
-    def _measure(self) -> int:
-        if not self._is_exact or time.monotonic() > self._measured_at + _FRESH:
-            blocks = {}
-            for folder, folders, files in os.walk(self.path):
-                for name in (*folders, *files):
-                    with suppress(OSError):
-                        found = os.lstat(os.path.join(folder, name))
-                        blocks[found.st_ino] = found.st_blocks
-            self._used, self._measured_at, self._is_exact = 512 * sum(blocks.values()), time.monotonic(), True
-        return self._used
+    def note(self, ino: int, blocks: int) -> None:
+        """Notes how many blocks of 512 bytes a file takes now. One that has lost its last name takes none."""
+        self._total += blocks - self._blocks.pop(ino, 0)
+        if blocks:
+            self._blocks[ino] = blocks
+        if self._meanwhile is not None:
+            self._meanwhile[ino] = blocks
+
+    def note_moved_folder(self) -> None:
+        self._meanwhile = None  # the recount may have passed its new place, and not have reached the old one
+
+    def forget(self) -> None:
+        """Lets the next use count anew, after changes that were not noted."""
+        self.is_counted, self._meanwhile = False, None
+
+    def recount(self, lock: threading.Lock) -> None:
+        """Walks the volume, and holds the `lock` of the calls only before and after that."""
+        with lock:
+            if not self.is_counted:
+                return
+            self._meanwhile = {}
+        blocks = _walk(self.path)
+        with lock:
+            if self._meanwhile is not None:
+                self._adopt(blocks | self._meanwhile)
+
+    def _used(self) -> int:
+        if not self.is_counted:
+            self._adopt(_walk(self.path))
+        return 512 * self._total
+
+    def _adopt(self, blocks: dict[int, int]) -> None:
+        self._blocks, self._total = blocks, sum(blocks.values())
+        self.is_counted, self._meanwhile = True, None
+
+
+def _walk(top: bytes) -> dict[int, int]:
+    blocks, folders = {}, [top]
+    while folders:
+        with suppress(OSError), os.scandir(folders.pop()) as entries:  # it may have been removed meanwhile
+            for entry in entries:
+                with suppress(OSError):
+                    found = entry.stat(follow_symlinks=False)
+                    blocks[found.st_ino] = found.st_blocks
+                    if entry.is_dir(follow_symlinks=False):
+                        folders.append(entry.path)
+    return blocks

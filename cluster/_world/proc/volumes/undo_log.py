@@ -37,6 +37,25 @@ class Record(NamedTuple):
     shrinks: bool
 
 
+class Target:
+    """Changes are undone in this file. Without an `fd` the file has gone, and its loss is only counted."""
+
+    def __init__(self, fd: int | None, size: int) -> None:
+        self._fd, self.size = fd, size
+
+    def restore(self, record: Record, old: bytes, start: int, end: int) -> None:
+        if self._fd is None:
+            return
+        data = old[start - record.offset : end - record.offset].ljust(end - start, b"\0")
+        while start < end:  # a disk that fills up takes a part, and reports its error only for the rest
+            start += os.pwrite(self._fd, data[start - end :], start)
+
+    def resize(self, size: int) -> None:
+        if self._fd is not None:
+            os.ftruncate(self._fd, size)
+        self.size = size
+
+
 class UndoLog:
     """Undoes the changes of one file. `spill` is the file into which it moves its records when memory is short. `since`
     is the time of its first."""
@@ -99,10 +118,9 @@ class UndoLog:
     def steps(self) -> list[int]:
         return sorted({record.step for record, _ in self._backwards()})
 
-    def undo_after(self, fd: int, kept: int, rng: Random | None = None) -> list[Range]:
+    def undo_after(self, file: Target, kept: int, rng: Random | None = None) -> list[Range]:
         """Undoes the changes after step `kept`, and with `rng` tears that one. Returns the ranges that were lost."""
         lost: list[Range] = []
-        size = os.fstat(fd).st_size
         for record, old in self._backwards():
             start, final = record.offset, record.size
             if record.step <= kept:
@@ -110,21 +128,21 @@ class UndoLog:
                 if rng is None or not is_write or not (start := _tear(record, rng)):
                     break
                 final = max(final, start)
-            _restore(fd, record, old, start, min(record.offset + record.length, final))
-            lost.append((start, record.offset + record.length))
-            if final != size:
-                os.ftruncate(fd, final)
-                lost.append((min(final, size), max(final, size)))
-                size = final
+            lost += [(start, record.offset + record.length), (min(final, file.size), max(final, file.size))]
+            if final < file.size:  # first, or an undo that ends here would leave a sector half old and half new
+                file.resize(final)
+            file.restore(record, old, start, min(record.offset + record.length, final))
+            if final > file.size:
+                file.resize(final)
         return lost
 
-    def lose_pages(self, fd: int, kept: int, rng: Random, *, in_order: bool) -> list[Range]:
+    def lose_pages(self, file: Target, kept: int, rng: Random, *, in_order: bool) -> list[Range]:
         """Gives a seeded half of the pages that were changed after step `kept` their old bytes, and tears the last
         write. The file may keep its new size, with zeros in the gaps unless its data is written `in_order`."""
         if self._coarse is not None and (self._coarse.step <= kept or rng.random() < 0.5):
             return []
-        lost = [] if self._coarse is None else self.undo_after(fd, self._coarse.step - 1)
-        size = old_size = os.fstat(fd).st_size
+        lost = [] if self._coarse is None else self.undo_after(file, self._coarse.step - 1)
+        size = old_size = file.size
         is_lost: dict[int, bool] = {}
         torn = None
         for record, old in (each for each in self._backwards() if not self._is_coarse(each[0])):
@@ -135,19 +153,19 @@ class UndoLog:
             for page in range(record.offset // PAGE, -(-end // PAGE)):
                 start = page * PAGE if is_lost.setdefault(page, rng.random() < 0.5) else max(page * PAGE, torn)
                 if (start := max(start, record.offset)) < (stop := min(end, (page + 1) * PAGE)):
-                    _restore(fd, record, old, start, stop)
+                    file.restore(record, old, start, stop)
                     lost.append((start, stop))
         gaps = (max(start, old_size) for start, stop in lost if stop > old_size and in_order)
         final = min([rng.choice((size, size, old_size)), *gaps])
         if final != size:
-            os.ftruncate(fd, final)
+            file.resize(final)
         return [*lost, (final, size)]
 
     def drop_pages(self, fd: int) -> list[Range]:
         """Undoes the writes, and leaves the file its size, as when the disk has refused them."""
         size = os.fstat(fd).st_size
         kept = next((record.step for record, _ in self._backwards() if record.shrinks), -1)
-        lost = self.undo_after(fd, kept)
+        lost = self.undo_after(Target(fd, size), kept)
         os.ftruncate(fd, size)
         return lost
 
@@ -166,11 +184,6 @@ def _read_backwards(read: Callable[[int, int], bytes], end: int) -> Iterator[tup
         record = Record(*_HEADER.unpack(read(end - _HEADER.size, _HEADER.size)))
         end -= _HEADER.size + record.saved
         yield record, read(end, record.saved)
-
-
-def _restore(fd: int, record: Record, old: bytes, start: int, end: int) -> None:
-    if start < end:
-        os.pwrite(fd, old[start - record.offset : end - record.offset].ljust(end - start, b"\0"), start)
 
 
 def _tear(record: Record, rng: Random) -> int:
