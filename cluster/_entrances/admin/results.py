@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from cluster._base.name_ranges import summary
 
 if TYPE_CHECKING:
-    from cluster._experiments.checkers.checker import CheckResult
+    from cluster._experiments.checkers.checker import CheckResult, Risk
     from cluster._experiments.history.run import Run
     from cluster._world.interface import HostStatus
 
@@ -76,6 +76,8 @@ class Result:
     """What the verdict is about: the store, the cluster, or an application by its name."""
     untested: tuple[str, ...] = ()
     """What the run seems to test and did not, such as "no pod was touched"."""
+    risk: Risk | None = None
+    """What the faults could have harmed, as counts. It is None unless the verdict holds and a fault struck."""
 
     def __bool__(self) -> bool:
         return self.outcome == "holds"
@@ -83,6 +85,8 @@ class Result:
     def _repr_html_(self) -> str:
         from cluster._experiments.checkers.registry import verdict_of
         from cluster._experiments.report import still_strip, templates
+        from cluster._experiments.report.verdict import at_risk
 
         caveats, report = verdict_of(self.run, self.checks).caveats, self.folder and self.folder / "report.html"
-        return templates.for_notebook("result", self, caveats, still_strip.strip_of(self.run), report)
+        strip = still_strip.strip_of(self.run)
+        return templates.for_notebook("result", self, at_risk(self.risk), caveats, strip, report)

@@ -387,4 +387,5 @@ def _prepare(
 
 def _result(run: Run, scenario: Scenario, place: Path | None) -> Result:
     verdict = judge(run, scenario, place)
-    return Result(verdict.outcome, verdict.reason, place, verdict.results, run, verdict.subject, verdict.untested)
+    limits = verdict.subject, verdict.untested, verdict.risk
+    return Result(verdict.outcome, verdict.reason, place, verdict.results, run, *limits)

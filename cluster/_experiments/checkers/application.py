@@ -209,6 +209,21 @@ def touch_of(run: Run, application: Application, fault: InjectedFault) -> Touch:
     return "nodes" if under or not application.sites.isdisjoint(machines_of(run, fault)) else ""
 
 
+def pods_struck(run: Run, application: Application, fault: InjectedFault) -> frozenset[str]:
+    """Returns the names of the application's pods whose containers, connections, volumes or objects a fault met."""
+    if touch_of(run, application, fault) != "pods":
+        return frozenset()
+    if fault.objects:
+        owning = (pod for pod in application.members if _owns_any(_with_pods(application, [pod]), fault.objects))
+        struck = {pod.name for pod in owning}
+    else:
+        struck = _pods_named(fault)
+    for pod in pods_under(run, application.members, fault):
+        if _ends_any(fault, [pod]) or _hits_containers(fault, [pod]):
+            struck.add(pod.name)
+    return application.pods.intersection(struck) or application.pods  # any may be meant if they are `unseen`
+
+
 def _ends_any(fault: InjectedFault, under: Sequence[SeenPod]) -> bool:
     """Returns whether it ended one of the pods on its machines. A drain spares DaemonSets and what budgets keep."""
     if fault.evictions:
@@ -241,12 +256,17 @@ def pods_under(run: Run, pods: Iterable[SeenPod], fault: InjectedFault) -> list[
 def _meets_pods(application: Application, fault: InjectedFault) -> bool:
     if fault.objects:
         return _owns_any(application, fault.objects)
+    named = _pods_named(fault)
+    if application.unseen and (fault.did("deleted") or named):
+        return True
+    return not application.pods.isdisjoint(named)
+
+
+def _pods_named(fault: InjectedFault) -> set[str]:
     # A rule on the network may name many pods, and its counts say whose connections it has really hit.
     ends = [end for link in fault.links if link.hit for end in (link.src, link.dst.partition(":")[2])]
     named = () if any(is_traffic(link.dst) for link in fault.links) else fault.targets
-    if application.unseen and (fault.did("deleted") or any(name.startswith(POD) for name in (*ends, *named))):
-        return True
-    return any(name.startswith(POD) and name.removeprefix(POD) in application.pods for name in (*ends, *named))
+    return {name.removeprefix(POD) for name in (*ends, *named) if name.startswith(POD)}
 
 
 def _owns_any(application: Application, objects: Iterable[ObjectName]) -> bool:

@@ -7,14 +7,18 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple
 
 from cluster._experiments.checkers.options import Option, Options
+from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run, TimelineEvent
 from cluster._world.power import VolumeLoss
 
 CheckOutcome = Literal["ok", "violated", "unknown"]
 About = Literal["store", "cluster", "application"]
 """The kind of subject that a check judges: Capstan's store, the rest of the cluster, or an application in its pods."""
-Ground = Literal["start", "end", "fault", "history", "real", "client", "data", "reach", "touch", "strength", ""]
+Ground = Literal["start", "end", "fault", "history", "real", "client", "data", "reach", "touch", "strength", "risk", ""]
 """What a check rests on besides the run's data. `grounds.py` explains each."""
+Stake = Literal["writes", "operations"]
+"""What a fault must have put at risk for a check of data: acknowledged writes that are to be kept, or the order of
+the operations during and after it."""
 STORE, CLUSTER = "Capstan's store", "the cluster"
 COULD_NOT_START = "could not start"
 
@@ -62,6 +66,8 @@ class Finding:
     explained: Sequence[tuple[str, str]] = field(default=(), compare=False)
     variant: str = field(default="", compare=False)
     """The name of an own check, by which a hunt tells its violations from those of another."""
+    judged: Sequence[Operation] | None = field(default=None, compare=False, repr=False)
+    """The writes whose fate it knows, if these are not all that it has read. Only they count as at risk."""
 
     @property
     def sentence(self) -> str:
@@ -140,6 +146,24 @@ class CheckResult:
 
 
 @dataclass(frozen=True, slots=True)
+class Risk:
+    """What the faults of a run could have harmed. A count is None if the run cannot tell it, or has no such thing."""
+
+    writes: int | None
+    """The writes that had been acknowledged when the last fault ended."""
+    operations: int
+    """The operations that ended after the first fault had begun."""
+    pods_read: int | None = None
+    """The distinct pods that the clients reached."""
+    struck_serving_clients: int | None = None
+    struck_serving_peers: int | None = None
+    struck_idle: int | None = None
+    """The pods that faults struck, by whether they served clients, only other pods that did, or neither."""
+    unsynced_bytes: int | None = None
+    """The bytes that power cuts took from volumes."""
+
+
+@dataclass(frozen=True, slots=True)
 class Verdict:
     """`outcome`: "holds" if every check had the expected outcome, "violated" if one had the opposite, else "unknown"
     (also if nothing was checked, the run did not finish, or the outcome of an `await` is not known). The exit statuses
@@ -165,6 +189,8 @@ class Verdict:
     """The event of the timeline that has made it violated, if no check has. A run's folder does not keep it."""
     losses: tuple[tuple[str, VolumeLoss], ...] = ()
     """Each volume that a power cut has robbed of data or had to spare, after the name of that fault."""
+    risk: Risk | None = None
+    """What was at risk, if it holds and a fault has struck what its clients asked."""
 
     @property
     def could_not_start(self) -> bool:
@@ -215,6 +241,10 @@ class Needs:
     """It expects the faults to do something, so a violation needs their hits too."""
     any_workload: bool = False
     """It reads the data of workloads of every type. If pods answer them, it judges an application."""
+    stake: Stake = "operations"
+    """If it reads data, a fault must have put this at risk."""
+    pods_read: int = 0
+    """It compares replicas, so the final reads must have reached this many pods."""
 
     @property
     def of_all_types(self) -> bool:

@@ -29,13 +29,15 @@ from cluster._experiments.checkers.fault_windows import Window, fault_end, machi
 from cluster._experiments.checkers.inventory import SeenPod
 from cluster._experiments.checkers.subjects import Subjects
 from cluster._experiments.checkers.volume_losses import why_spared
-from cluster._experiments.history.effects import ON_CONTROL_PLANE, ON_DISKS
+from cluster._experiments.history.effects import ON_CONTROL_PLANE, ON_DISKS, EffectKind
 from cluster._experiments.history.record import CLIENT_OFF
 from cluster._experiments.history.run import AT_ONCE, InjectedFault, Run
 from cluster._kubernetes.api.meta import key_of
 from cluster._world.faults import POD
 
 NO_FAULT, NO_HIT, NO_POD = "there was no fault", "no fault hit anything", "no pod was touched"
+BEYOND_HEALING: tuple[EffectKind, ...] = ("wiped", "damaged")
+"""What a fault has done to files stays when it ends."""
 _WRITABLE = ("persistentVolumeClaim", "ephemeral", "hostPath", "emptyDir")
 _MOST_NAMED = 3
 
@@ -60,7 +62,7 @@ def unfair_to(run: Run, application: Application, *, judges_data: bool, wants_an
     if not application.reached and (wants_answers or not application.pods):
         clients = ", ".join(application.workloads)
         return Missing("reach", f"no client of {clients} reached a pod; check the address to which they connect")
-    faults = _hitting(run)
+    faults = hitting(run)
     aimed = (touch_of(run, application, fault) or names_control_plane(run, fault) for fault in faults)
     if faults and not any(aimed) and not changes_touching(run, application):
         text = f"no fault touched {application.title}: {_listed(faults)} hit something else"
@@ -74,8 +76,8 @@ def unfair_to(run: Run, application: Application, *, judges_data: bool, wants_an
 def unfair_to_store(run: Run, subjects: Subjects) -> Missing | None:
     """Returns a missing ground if the cluster has pods of the user, and the faults have touched neither the store nor
     its clients. It does not matter whether such a pod happened to be on a worker that they struck."""
-    faults = _hitting(run)
-    if not faults or _touch_store(run, faults) or all(pod.is_addon for pod in subjects.inventory.pods):
+    faults = hitting(run)
+    if not faults or touching_store(run, faults) or all(pod.is_addon for pod in subjects.inventory.pods):
         return None
     text = f"the faults touched only workers, pods or objects, and the checks judge only {STORE}"
     remedy = "give the workload a `client`, or add a workload of the type http with the check availability"
@@ -94,11 +96,11 @@ def names_control_plane(run: Run, fault: InjectedFault) -> bool:
 
 
 def weaknesses(run: Run, application: Application) -> Iterator[Weakness]:
-    for fault in _hitting(run):
+    for fault in hitting(run):
         under = pods_under(run, application.members, fault)
         if fault.on_containers:
             yield from _spared_volumes(fault, under)
-        elif fault.did("powered off") and any(map(_has_volume, under)):
+        elif fault.did("powered off") and any(map(has_volume, under)):
             yield Weakness(fault, "lost nothing in volumes, where a power cut loses what was not synced", of_data=True)
         elif under and fault.did("clock moved"):
             yield Weakness(fault, "did not change the clocks of containers", "name them with pod: or pods:")
@@ -111,7 +113,7 @@ def weaknesses(run: Run, application: Application) -> Iterator[Weakness]:
 
 
 def _spared_volumes(fault: InjectedFault, under: Sequence[SeenPod]) -> Iterator[Weakness]:
-    pods = {in_world(pod.cluster, key_of(pod.object)) for pod in under if _has_volume(pod)}
+    pods = {in_world(pod.cluster, key_of(pod.object)) for pod in under if has_volume(pod)}
     spared = [each for each in fault.losses or () if each.spared and each.pod in pods]
     if spared and fault.did("unsynced lost"):
         why, remedy = why_spared(spared[0])
@@ -128,7 +130,7 @@ def _takes_whole_machine(run: Run, fault: InjectedFault) -> bool:
     return len(fault.targets) > len(machines_of(run, fault))
 
 
-def _has_volume(pod: SeenPod) -> bool:
+def has_volume(pod: SeenPod) -> bool:
     return any(kind in volume for volume in pod.object["spec"].get("volumes") or () for kind in _WRITABLE)
 
 
@@ -140,13 +142,13 @@ def untested(run: Run, subjects: Subjects, applications: Sequence[Application], 
     judged, and `store` says that the other checks judge the store only."""
     if not subjects.has_cluster or "timeline" not in (run.meta.phases or ("timeline",)):
         return ()
-    faults, found = _hitting(run), list[str]()
+    faults, found = hitting(run), list[str]()
     is_calm = not faults and not any(each.role == "change" for each in run.moments)
     if is_calm:
         found.append(NO_HIT if run.strikes else NO_FAULT)
     elif applications:
         found += [*_untouched(run, applications), *_only_addons(run, applications), *_unasked(run, applications)]
-    if store and not is_calm and not _touch_store(run, faults):
+    if store and not is_calm and not touching_store(run, faults):
         found.append(f"no fault touched {STORE}")
     found += _unjudged(run, subjects, applications)
     found += _weaker(run, applications)
@@ -158,13 +160,14 @@ def untested(run: Run, subjects: Subjects, applications: Sequence[Application], 
 def _weaker(run: Run, applications: Sequence[Application]) -> Iterator[str]:
     weak = [each for application in applications for each in weaknesses(run, application)]
     yield from (each.sentence for each in weak)
-    if brief := [f for f in _hitting(run) if f.healed_at_once and all(each.fault is not f for each in weak)]:
+    healed = (fault for fault in hitting(run) if fault.healed_at_once and not fault.did(*BEYOND_HEALING))
+    if brief := [fault for fault in healed if all(each.fault is not fault for each in weak)]:
         yield f"{_listed(brief)} was healed at once"
 
 
 def _unrevealed_lies(run: Run) -> Iterator[str]:
     """A volume that lies about its syncs behaves like any other until its machine loses power."""
-    faults = _hitting(run)
+    faults = hitting(run)
     cuts = [each for each in faults if each.losses and each.did("unsynced lost")]
     for lie in (each for each in faults if each.did("disk lying") and not each.did("unsynced lost")):
         pods = {name.removeprefix(POD) for name in lie.targets if name.startswith(POD)}
@@ -178,7 +181,7 @@ def _unrevealed_lies(run: Run) -> Iterator[str]:
 
 
 def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[str]:
-    faults = _hitting(run)
+    faults = hitting(run)
     touches = [[touch_of(run, application, fault) for fault in faults] for application in applications]
     spared = [a for a, own in zip(applications, touches, strict=True) if "pods" not in own]
     spared = [each for each in spared if not changes_reaching_pods(run, each)]
@@ -192,7 +195,7 @@ def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[str]:
 
 
 def _on_pods(run: Run, application: Application) -> list[InjectedFault]:
-    return [fault for fault in _hitting(run) if touch_of(run, application, fault) == "pods"]
+    return [fault for fault in hitting(run) if touch_of(run, application, fault) == "pods"]
 
 
 def _only_addons(run: Run, applications: Sequence[Application]) -> Iterator[str]:
@@ -229,7 +232,7 @@ def _unjudged(run: Run, subjects: Subjects, applications: Sequence[Application])
     judged = {name for application in applications for name in application.workloads}
     if idle := [name for name in subjects.asking_pods if name not in judged]:
         yield f"no check judges the answers to {', '.join(idle)}"
-    unasked = (fault for fault in _hitting(run) if not _asked_through_api(run, fault))
+    unasked = (fault for fault in hitting(run) if not _asked_through_api(run, fault))
     if not run.meta.asks_pods and any(_meets_any_pod(run, subjects, fault) for fault in unasked):
         yield "no client asked the pods"
 
@@ -253,13 +256,18 @@ def _meets_any_pod(run: Run, subjects: Subjects, fault: InjectedFault) -> bool:
     return any(not pod.is_addon for pod in pods_under(run, subjects.inventory.pods, fault))
 
 
-def _touch_store(run: Run, faults: Sequence[InjectedFault]) -> bool:
-    """Returns whether a fault may have met the control plane, or a client of the store on a worker."""
-    if run.meta.acts_for_pods and any(kind == "Pod" for fault in faults for kind, _ in fault.objects):
-        return True
-    sites = {machine_of(run, o.site) for o in run.operations if not o.asks_service and not _is_own(run, o.workload)}
-    machines = [machines_of(run, fault) if fault.targets else {""} for fault in faults if not fault.objects]
-    return any(not _is_worker(machine) or machine in sites for each in machines for machine in each)
+def touching_store(run: Run, faults: Sequence[InjectedFault]) -> list[InjectedFault]:
+    """Returns the faults that may have met the control plane, or a client of the store on a worker."""
+    places = {o.site for o in run.operations if not o.asks_service and not _is_own(run, o.workload)}
+    sites = {machine_of(run, place) for place in places}
+
+    def touches(fault: InjectedFault) -> bool:
+        if fault.objects:
+            return run.meta.acts_for_pods and any(kind == "Pod" for kind, _ in fault.objects)
+        machines = machines_of(run, fault) if fault.targets else {""}
+        return any(not _is_worker(machine) or machine in sites for machine in machines)
+
+    return [fault for fault in faults if touches(fault)]
 
 
 def _is_own(run: Run, workload: str) -> bool:
@@ -270,7 +278,7 @@ def _is_worker(machine: str) -> bool:
     return split(machine)[1].startswith("worker-")
 
 
-def _hitting(run: Run) -> list[InjectedFault]:
+def hitting(run: Run) -> list[InjectedFault]:
     return [fault for fault in run.strikes if not fault.error and fault.proof != "nothing to hit"]
 
 

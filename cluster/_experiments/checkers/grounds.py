@@ -10,11 +10,12 @@
     reach      The clients of an application reached one of its pods.
     touch      A fault touched the subject.
     strength   No fault was weaker than its name.
+    risk       A fault could have harmed the data that a check reads.
 
-A check declares its own in `Check.needs`, and `fairness.py` decides the last three. `Grounds.judge` is the only caller
-of a check's function, and gives it only the kinds of objects that it declares. So a check cannot rest on more than it
-says. In a federation, each cluster has its own observer and so its own history. The other grounds are those of the
-whole run.
+A check declares its own in `Check.needs`. `risk.py` decides the last, and `fairness.py` the three before it.
+`Grounds.judge` is the only caller of a check's function, and gives it only the kinds of objects that it declares. So a
+check cannot rest on more than it says. In a federation, each cluster has its own observer and so its own history. The
+other grounds are those of the whole run.
 """
 
 from __future__ import annotations
@@ -27,13 +28,16 @@ from functools import cached_property
 from cluster._base.cluster_names import HUB, in_world
 from cluster._experiments.checkers import clusters as member_clusters
 from cluster._experiments.checkers import fairness, own_clients, run_validity
+from cluster._experiments.checkers.application import Application
 from cluster._experiments.checkers.checker import COULD_NOT_START, Check, Finding, Missing, PodChoice
 from cluster._experiments.checkers.clients.availability import of_these_clients
+from cluster._experiments.checkers.clients.one_workload import operations_read
 from cluster._experiments.checkers.clients.requests import requests_of, workload_of
 from cluster._experiments.checkers.crash_points import with_crash_point
 from cluster._experiments.checkers.fault_windows import add_causes, fault_end
 from cluster._experiments.checkers.observation import Observation, observation_of
 from cluster._experiments.checkers.options import Options
+from cluster._experiments.checkers.risk import Exposure
 from cluster._experiments.checkers.stand_ins import StandIn, among, stand_ins, unenforced
 from cluster._experiments.checkers.subjects import Scope, Subject, Subjects, own_clients_read, scope_of
 from cluster._experiments.history.members import of_cluster
@@ -66,6 +70,14 @@ class _Case:
     def is_of_pods(self) -> bool:
         return self.subject.application is not None or self.check.needs.pods is not None
 
+    @property
+    def is_of_data(self) -> bool:
+        """Whether it judges the data of own clients, or that of the clients of Capstan's store."""
+        needs = self.check.needs
+        if needs.requests:
+            return False
+        return bool(self.own) or (bool(needs.clients) and self.subject.about == "store")
+
 
 class Grounds:
     """The grounds of one run.
@@ -77,6 +89,9 @@ class Grounds:
         self.subjects = Subjects(run)
         self.judged: list[Subject] = []
         """The subject of each check that `judge` has been called for."""
+        self.unrisked: dict[str, None] = {}
+        """A clause for each thing that the ok of a check of data seems to cover, although it was not at risk."""
+        self._exposures: dict[Application | None, Exposure] = {}
         self._recorded = run
         self._availability = availability
         self._missed = None if misses_expected else run_validity.first_missed(run)
@@ -105,6 +120,12 @@ class Grounds:
         self.judged.append(subject)
         case = _Case(check, options, subject, own_clients_read(self._recorded, check, options))
         return replace(self._in_clusters(name, case), subject=subject.name, about=subject.about)
+
+    def exposure(self, application: Application | None) -> Exposure:
+        """Returns what the faults could do to an application, or without one to the store."""
+        if application not in self._exposures:
+            self._exposures[application] = Exposure(self._recorded, application)
+        return self._exposures[application]
 
     def _in_clusters(self, name: str, case: _Case) -> Finding:
         members, kinds = tuple(self._recorded.members), case.kinds
@@ -196,14 +217,30 @@ class Grounds:
         if not finding.looked_at:
             return Missing("data", "there was nothing to look at")
         needs, application = case.check.needs, case.subject.application
-        if (missing := self._missing(case, ok=True)) or application is None:
+        if missing := self._missing(case, ok=True):
             return missing
+        if application is None:
+            return self._without_risk(case, finding)
         judges_data = not needs.requests
         return (
             self._idle_client(case.own, each_kind=judges_data)
             or fairness.unfair_to(self._recorded, application, judges_data=judges_data, wants_answers=needs.answers)
             or self._without_data(case.own if judges_data else ())
+            or self._without_risk(case, finding)
         )
+
+    def _without_risk(self, case: _Case, finding: Finding) -> Missing | None:
+        if not case.is_of_data:
+            return None
+        exposure, needs = self.exposure(case.subject.application), case.check.needs
+        operations = finding.judged
+        if operations is None:
+            operations = operations_read(self._recorded, case.check, case.options)
+        if missing := exposure.missing_pods(needs.pods_read) or exposure.missing(operations, needs.stake):
+            return missing
+        clauses = exposure.untested(operations, needs.stake, compares_pods=bool(needs.pods_read))
+        self.unrisked.update(dict.fromkeys(clauses))
+        return None
 
     def _unreal(self, case: _Case) -> Missing | None:
         needs, application = case.check.needs, case.subject.application

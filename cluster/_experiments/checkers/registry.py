@@ -25,6 +25,7 @@ from cluster._experiments.checkers.checker import (
     CheckResult,
     Finding,
     Missing,
+    Risk,
     Verdict,
     nothing_to_check,
 )
@@ -212,13 +213,22 @@ def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
         verdict = replace(verdict, subject=subject.name, about=subject.about)
     untested = () if verdict.could_not_start else _untested(grounds, results)
     losses = tuple((f.name, v) for f in run.strikes for v in f.losses or () if v.bytes or v.names or v.spared)
-    return replace(verdict, runtime=runtime, caveats=grounds.caveats, untested=untested, losses=losses)
+    risk = _risk(grounds, results) if verdict.outcome == "holds" else None
+    return replace(verdict, runtime=runtime, caveats=grounds.caveats, untested=untested, losses=losses, risk=risk)
+
+
+def _risk(grounds: Grounds, results: Sequence[CheckResult]) -> Risk | None:
+    """Returns what was at risk for the application, or for the store if no check has judged an application."""
+    judged = _subjects_of(results)
+    if "application" in judged:
+        return grounds.exposure(_subject_of_all(grounds, results).application).risk()
+    return grounds.exposure(None).risk() if "store" in judged else None
 
 
 def _untested(grounds: Grounds, results: Sequence[CheckResult]) -> tuple[str, ...]:
     applications = list(dict.fromkeys(each.application for each in grounds.judged if each.application))
     store = _subjects_of(results) - {"application"} == {"store"}
-    found = fairness.untested(grounds.run, grounds.subjects, applications, store=store)
+    found = (*fairness.untested(grounds.run, grounds.subjects, applications, store=store), *grounds.unrisked)
     failing = grounds.with_uncounted_failures([name for each in applications for name in each.workloads])
     return (*found, f"no check counts the failed requests of {', '.join(failing)}") if failing else found
 

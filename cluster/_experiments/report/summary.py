@@ -23,7 +23,15 @@ from cluster._experiments.report.explanation import explanation_lines
 from cluster._experiments.report.fault_bands import fault_bands
 from cluster._experiments.report.page import downgrade_incomplete
 from cluster._experiments.report.printable import printable
-from cluster._experiments.report.verdict import could_not_start, limits, outcome_word, reason, runtime_text, tag
+from cluster._experiments.report.verdict import (
+    at_risk,
+    could_not_start,
+    limits,
+    outcome_word,
+    reason,
+    runtime_text,
+    tag,
+)
 from cluster._world.journal import JOURNAL_SPOOLING
 
 _COLOURS = {"holds": "32", "ok": "32", "violated": "31", "unknown": "33"}
@@ -48,6 +56,8 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     engine = "" if verdict.about == "application" else f"engine {meta.engine}, "  # it is that of Capstan's store
     network = "" if meta.pod_network == LOOPBACK else f"pod network {meta.pod_network}, "
     head = [f"{meta.world}, seed {meta.seed}, {engine}{network}{meta.seconds:.1f} s, {len(run.records):,} records"]
+    if verdict.risk and verdict.outcome == "holds":
+        head.insert(0, f"at risk: {at_risk(verdict.risk)}")
     if meta.programs:
         lease = max(
             (record[5]["lease"] for record in JOURNAL_SPOOLING.select(run.records, ("program-starts",))), default=0

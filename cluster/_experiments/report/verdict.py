@@ -5,13 +5,15 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
+from dataclasses import fields as fields_of
 from pathlib import Path
 from typing import Any, get_args
 
 from cluster._base.errors import UsageError
 from cluster._base.formats import remedy_for
 from cluster._base.program import command_line
-from cluster._experiments.checkers.checker import COULD_NOT_START, About, CheckResult, Finding, Ground, Verdict
+from cluster._experiments.checkers.checker import COULD_NOT_START, About, CheckResult, Finding, Ground, Risk, Verdict
+from cluster._experiments.checkers.numbers import counted
 from cluster._world.power import VolumeLoss
 
 FORMAT = 1
@@ -32,6 +34,7 @@ _VERDICT = (
     "caveats",
     "untested",
     "losses",
+    "risk",
     *_SUBJECT,
 )
 _WITHOUT_CONTAINERS = (
@@ -42,13 +45,14 @@ _WITHOUT_CONTAINERS = (
 def to_data(verdict: Verdict) -> dict[str, Any]:
     """Returns {"format": 1, "outcome", "status" (0, 1, 2), "reason", "checks": [one object for each check]}, and
     "runtime" if real pods ran, and "caveats" if something stood in for the real thing. The verdict and each check have
-    their "subject", "about", "missing" and "stand_in", and the verdict has "untested" and "losses", unless these
-    are empty.
+    their "subject", "about", "missing" and "stand_in", and the verdict has "untested", "losses" and "risk", unless
+    these are empty.
 
     Tuples become lists, infinite numbers and NaN become null, and values without a JSON type become text."""
     optional: dict[str, Any]
     optional = {"runtime": verdict.runtime, "caveats": list(verdict.caveats), "untested": list(verdict.untested)}
     optional["losses"] = [plain({"fault": fault, **asdict(loss)}) for fault, loss in verdict.losses]
+    optional["risk"] = verdict.risk and asdict(verdict.risk)
     return {
         "format": FORMAT,
         "outcome": verdict.outcome,
@@ -90,6 +94,30 @@ def tag(subject: str) -> str:
 def limits(verdict: Verdict) -> str:
     """Returns the end of a verdict's first line: its subject, and what the run has not tested."""
     return tag(verdict.subject) + (f"; not tested: {'; '.join(verdict.untested)}" if verdict.untested else "")
+
+
+def at_risk(risk: Risk | None) -> str:
+    """Returns what was at risk as one line, or "" for None."""
+    if risk is None:
+        return ""
+    stakes = f"{counted(risk.operations, 'operation')} during or after the faults"
+    if risk.writes is not None:
+        stakes = f"{counted(risk.writes, 'acknowledged write')}, and {stakes}"
+    parts = [stakes]
+    if risk.pods_read is not None:
+        parts.append(f"the clients reached {counted(risk.pods_read, 'pod')}")
+    served = {
+        "clients": risk.struck_serving_clients,
+        "peers": risk.struck_serving_peers,
+        "no client or peer": risk.struck_idle,
+    }
+    if struck := [f"{counted(count, 'pod')} that served {users}" for users, count in served.items() if count]:
+        parts.append(f"the faults struck {' and '.join(struck)}")
+    if risk.unsynced_bytes is not None:
+        parts.append(f"power cuts took {counted(risk.unsynced_bytes, 'unsynced byte')}")
+    elif risk.writes is not None and risk.pods_read is not None:
+        parts.append("no fault could take unsynced bytes")
+    return "; ".join(parts)
 
 
 def headline(verdict: Verdict) -> str:
@@ -160,7 +188,17 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
     if not subject and outcome == "unknown" and reason.startswith(f"{COULD_NOT_START}: "):
         subject["missing"] = "start"  # earlier releases said it only in words
     more = {"untested": untested, "losses": _read_losses(fields.get("losses") or (), place), **subject}
+    more["risk"] = _read_risk(fields["risk"], f"{place}: risk") if "risk" in fields else None
     return Verdict(outcome, reason, judged, runtime, caveats, **more)  # type: ignore[arg-type]
+
+
+def _read_risk(data: Any, place: str) -> Risk:
+    counts = _object(data, place, [each.name for each in fields_of(Risk)])
+    counts = {"writes": None, "operations": None, **counts}
+    for name, count in counts.items():
+        if type(count) is not int and (count is not None or name == "operations"):
+            raise UsageError(f"{name} {count!r} is not a whole number", place=place)
+    return Risk(**counts)
 
 
 def _read_losses(rows: Any, place: str) -> tuple[tuple[str, VolumeLoss], ...]:

@@ -13,7 +13,6 @@ from cluster._experiments.checkers.checker import Check, CheckOutcome, Finding, 
 from cluster._experiments.checkers.clients.final_readers import FinalRead, FinalReaders, some_names
 from cluster._experiments.checkers.clients.left_out import LeftOut, with_left_out
 from cluster._experiments.checkers.clients.sessions import written_value
-from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.record import FINAL_MODE, NEVER, Operation, freeze
@@ -127,30 +126,9 @@ def _finding_of_losses(run: Run, losses: _Losses, most: int) -> Finding:
     if not run.meta.own_clients and not most:
         return replace(finding, figures=figures)
     summary = _describe_losses(losses, figures, most)
-    if lost <= most and (why := _not_exposed(run, losses.judged)):
-        return Finding("lost-writes", "unknown", why, losses.looked_at, (summary,))
     outcome: CheckOutcome = "violated" if lost > most else "ok"
-    return replace(finding, outcome=outcome, summary=summary, figures=figures)
-
-
-def _not_exposed(run: Run, judged: Sequence[int]) -> str:
-    """Returns a sentence if a fault was over before an own client made the first of its judged writes.
-
-    That fault may have destroyed everything without a trace, whatever later faults did."""
-    ends = [(fault_end(fault, run) - fault.healing, fault.name) for fault in run.strikes if not fault.error]
-    if not ends:
-        return ""
-    end, fault = min(ends)
-    writes = [run.operations[n] for n in judged]
-    late = {o.workload for o in writes} - {o.workload for o in writes if o.end < end}
-    for workload, type in run.meta.own_clients.items():
-        if workload in late:
-            return (
-                f"no write of the workload {workload} that can be judged was acknowledged before `{fault}` ended at "
-                f"{end:.1f} s; put `await: operations of {workload} ok >= 100` before that fault"
-                + (", or use the workload append, which shows the fate of every write" if type == "register" else "")
-            )
-    return ""
+    judged = [run.operations[n] for n in losses.judged] if run.meta.own_clients else None
+    return replace(finding, outcome=outcome, summary=summary, figures=figures, judged=judged)
 
 
 def _describe_losses(losses: _Losses, figures: Mapping[str, float], most: int) -> str:
@@ -479,7 +457,7 @@ CHECKS: Mapping[str, Check] = {
         ("operations", "finals"),
         {"atMost": Option("integer", "the number of acknowledged writes that may be lost", 0, above=-1)},
         about="store",
-        needs=Needs(clients=("register", "append")),
+        needs=Needs(clients=("register", "append"), stake="writes"),
     ),
     "phantom-writes": Check(
         "No read returns a value that was never written, or whose write was refused.",

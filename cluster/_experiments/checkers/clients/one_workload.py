@@ -34,6 +34,13 @@ def for_one_workload(check: Check) -> Check:
     return replace(check, judge=judge, options={**check.options, "workload": OPTION})
 
 
+def operations_read(run: Run, check: Check, options: Options) -> Sequence[Operation]:
+    """Returns the operations that a check of data sees with these options."""
+    types = check.needs.clients or tuple(run.meta.own_clients.values())
+    left_out = _left_out(run, options.values.get("workload") or "", types)
+    return [o for number, o in enumerate(run.operations) if number not in left_out] if left_out else run.operations
+
+
 def _left_out(run: Run, name: str, types: Sequence[str]) -> dict[int, LeftOut]:
     """Returns the reason for each operation, by its number, that a check of these `types` of workload does not see."""
     history, own = run.operations, run.meta.own_clients

@@ -9,7 +9,7 @@ from typing import Any
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check, summarize
 from cluster._experiments.checkers.clients.final_readers import READ_BY_ALL, FinalRead, FinalReaders, some_names
 from cluster._experiments.checkers.numbers import counted
-from cluster._experiments.checkers.options import Options
+from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
 
 NAME = "replicas-agree"
@@ -74,12 +74,18 @@ def _describe(found: _Disagreement) -> str:
     return f"{start}: " + ("; ".join(lacks) or f"{sides[1][0]} found the same elements as {sides[0][0]}, but {how}")
 
 
+def _with_pods(check: Check, options: Options) -> Check:
+    return replace(check, needs=replace(check.needs, pods_read=options["pods"]))
+
+
 CHECKS: Mapping[str, Check] = {
     NAME: Check(
         "After healing, the final reads of all clients of a workload return the same data.",
         _check,
         ("operations",),
+        {"pods": Option("integer", "the fewest pods that the final reads must reach; fewer is unknown", 1, above=0)},
         about="store",
-        needs=Needs(clients=READ_BY_ALL),
+        needs=Needs(clients=READ_BY_ALL, stake="writes"),
+        vary=_with_pods,
     )
 }

@@ -19,6 +19,9 @@ from cluster._experiments.history.datatypes import KINDS_OF, first_misfit, opera
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run
 
+_KEEPING = ("set", "counter", "queue", "log")
+"""The data types whose checks say that no acknowledged write is lost."""
+
 
 def _operations(run: Run, datatype: str) -> Sequence[Operation]:
     if types := run.meta.own_clients:
@@ -38,7 +41,8 @@ def _check(name: str, datatype: str, decide: Callable[..., Tally], doc: str, **d
         tally.left_out["operations on other data"] += len(run.operations) - len(operations)
         return full_finding(name, tally, run.operations)
 
-    return {name: Check(doc, judge, ("operations",), declared, about="store", needs=Needs(clients=(datatype,)))}
+    needs = Needs(clients=(datatype,), stake="writes" if datatype in _KEEPING else "operations")
+    return {name: Check(doc, judge, ("operations",), declared, about="store", needs=needs)}
 
 
 _LINEARIZABLE = Option("flag", "every read must have the adds that were acknowledged before it", False)

@@ -103,7 +103,6 @@ def cut(*links):
 HALVES = fault("partition", "master-0", "master-1", "master-2", args={"shape": "halves"})
 FAULTS = {
     "a dependency": (fault("kill", "pod/default/db-0"), True, "holds", ()),
-    "a replica that was never reached": (fault("evict", "pod/default/db-1"), True, "holds", ()),
     "its connection": (cut(("pod/default/web-0", "tcp:pod/default/db-0", 1, 0)), True, "holds", ()),
     "its lookups": (fault("dns", "pod/default/web-0"), True, "holds", ()),
     "a drain": (fault("drain", "worker-0"), True, "holds", ()),

@@ -180,20 +180,23 @@ def test_a_swap_from_an_older_value_proves_a_loss(history, left, lost, judged):
     ],
 )
 @pytest.mark.parametrize(
-    ("faults", "outcome"),
+    ("faults", "outcome", "is_idle"),
     [
-        ([], "ok"),
-        ([(3, 3)], "unknown"),
-        ([(3, 3), (7, 8)], "unknown"),
-        ([(3, 6)], "ok"),
-        ([(3, None)], "ok"),
-        ([(7, 7)], "ok"),
+        ([], "ok", False),
+        ([(3, 3)], "unknown", False),
+        ([(3, 3), (7, 8)], "ok", True),
+        ([(3, 6)], "ok", False),
+        ([(3, None)], "ok", False),
+        ([(7, 7)], "ok", False),
     ],
 )
-def test_no_loss_is_ok_only_for_writes_that_were_exposed_to_each_fault(type, history, faults, outcome):
-    finding = run_check("lost-writes", own(type, *history, strikes=[strike("kill", *each, DB) for each in faults]))
+def test_no_loss_is_ok_only_for_writes_that_were_exposed_to_a_fault(type, history, faults, outcome, is_idle):
+    case = own(type, *history, strikes=[strike("kill", *each, DB) for each in faults])
+    verdict = evaluate(case, [ManualCheckRequest("lost-writes")])
+    finding = verdict.results[0].finding
+    assert ("`kill it` came before the first write that can be judged" in verdict.untested) == is_idle
     assert finding.outcome == outcome
-    remedy = "before `kill it` ended at 3.0 s; put `await: operations of db ok >= 100` before that fault"
+    remedy = "before `kill it` ended at 3.0 s; put `await: operations of db ok >= 100` before it"
     assert (remedy in finding.summary) == (outcome == "unknown")
 
 
@@ -206,10 +209,11 @@ def test_a_transaction_that_reads_only_its_own_append_shows_no_data():
 
 def test_the_writes_of_one_workload_do_not_vouch_for_another():
     late = (put(2, 5, key="y", workload="other"), read(2, 9, 10, key="y", workload="other", mode="final"))
-    case = own("register", put(1, 1), read(1, 9, 10, **FINAL), *late, strikes=[strike("kill", 3, 3)])
+    case = own("register", put(1, 1), read(1, 9, 10, **FINAL), *late, strikes=[strike("kill", 3, 3, DB)])
     both = replace(case.meta, own_clients={"db": "register", "other": "register"})
     finding = run_check("lost-writes", replace(case, meta=both))
-    assert (finding.outcome, finding.summary[:30]) == ("unknown", "no write of the workload other")
+    assert finding.outcome == "unknown"
+    assert finding.summary.startswith("nothing was at risk: no write of the workload other")
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,314 @@
+"""Finds what the faults of a run have put at risk, and refuses an ok of a check of data for which that is nothing.
+
+A *hazard* is a fault or a change of the timeline that struck the subject. It puts data at risk if both of these hold:
+
+1. One of its pods served the clients, or was connected through its peers to a pod that did.
+2. A write had been acknowledged by the time that it ended. A check of the order of operations is also at risk through
+   the answers that follow its start, unless it ended all serving pods: they then only start afresh.
+
+One such hazard is enough for an ok, and the verdict on an application names the idle ones as not tested. Without any
+hazard this module objects to nothing, because `fairness.py` says that the subject was spared.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Literal
+
+from cluster._base.cluster_names import in_world
+from cluster._experiments.checkers import fairness
+from cluster._experiments.checkers.application import (
+    Application,
+    changes_reaching_pods,
+    pods_struck,
+    touch_of,
+    without_addons,
+)
+from cluster._experiments.checkers.checker import Missing, Risk, Stake
+from cluster._experiments.checkers.clients.final_readers import some_names
+from cluster._experiments.checkers.clients.requests import workload_of
+from cluster._experiments.checkers.fault_windows import fault_end
+from cluster._experiments.history.effects import EffectKind
+from cluster._experiments.history.record import FINAL_MODE, Operation
+from cluster._experiments.history.run import InjectedFault, Run, TimelineEvent
+from cluster._kubernetes.api.meta import key_of
+
+_ENDING: tuple[EffectKind, ...] = ("ended", "containers ended", "powered off", "removed", "evicted", "deleted")
+_WRITES = frozenset("write append cas delete add init transfer enqueue send acquire grant generate".split())
+"""The kinds of operation that the system has to remember. A lock that was granted and an ID count too."""
+_TRANSACTIONS = ("txn", "rw-txn", "log-txn")
+_READING_STEPS = ("r", "poll")
+
+Idleness = Literal["unused", "too early", "too late"]
+"""Why a hazard has put nothing at risk."""
+_CLAUSES: Mapping[Idleness, str] = {
+    "unused": "struck only pods that served no client or peer",
+    "too early": "came before the first write that can be judged",
+    "too late": "came after the last answer",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Hazard:
+    """A fault or a change that struck these `pods`, and `ends` their processes or not. The store has no pods."""
+
+    name: str
+    since: float
+    until: float
+    pods: frozenset[str] = frozenset()
+    ends: bool = False
+    may_miss: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class _Span:
+    """The time of the first acknowledged write of some operations, and that of their last answer."""
+
+    first_write: float
+    last_answer: float
+
+
+def is_acknowledged_write(o: Operation) -> bool:
+    if o.outcome != "ok" or o.result is False or o.mode == FINAL_MODE:
+        return False
+    if o.kind in _TRANSACTIONS:
+        return any(step[0] not in _READING_STEPS for step in o.value)
+    return o.kind in _WRITES
+
+
+class Exposure:
+    """What the hazards of one run could do to an application, or without one to Capstan's store."""
+
+    def __init__(self, run: Run, application: Application | None) -> None:
+        self._run = run
+        self._application = without_addons(application) if application else None
+
+    # ── the rule ─────────────────────────────────────────────────────────────────────────────────────────────
+
+    def missing(self, operations: Iterable[Operation], stake: Stake) -> Missing | None:
+        """Returns a ground if no hazard has put the operations of one of the workloads at risk."""
+        for workload, span in self._spans(operations).items():
+            reasons = [self._idleness(hazard, span, stake) for hazard in self.hazards]
+            if reasons and all(reasons):
+                # The hazard that came closest has the remedy that is the least work.
+                closest = [at for at, why in enumerate(reasons) if why != "unused"] or [0]
+                return Missing("risk", self._explain(self.hazards[closest[-1]], reasons[closest[-1]], workload))
+        return None
+
+    def missing_pods(self, least: int) -> Missing | None:
+        """Returns a ground if the final reads have reached fewer pods than a check wants to compare."""
+        read = self._read_at_last
+        if not read or len(read) >= least:
+            return None
+        text = f"the final reads reached only {_pods(read)}, and the check needs {least} pods to compare"
+        return Missing("risk", f"{text}; let CAPSTAN_CLIENT choose the replica that a client asks")
+
+    def _idleness(self, hazard: Hazard, span: _Span, stake: Stake) -> Idleness | None:
+        if self._struck_only_unused(hazard):
+            return "unused"
+        starts_afresh = hazard.ends and self._knows_pods and hazard.pods >= self._serving
+        needs_writes = stake == "writes" or (starts_afresh and span.first_write < math.inf)
+        if needs_writes and span.first_write >= hazard.until:
+            return "too early"
+        # A check of writes reads the final state, and says by itself if it has none.
+        if stake == "operations" and span.last_answer <= hazard.since:
+            return "too late"
+        return None
+
+    def _struck_only_unused(self, hazard: Hazard) -> bool:
+        return self._knows_pods and hazard.pods.isdisjoint(self._serving)
+
+    def _spans(self, operations: Iterable[Operation]) -> dict[str, _Span]:
+        """Returns the span of each workload of the application, or under "" that of all clients of the store."""
+        writes: dict[str, float] = {}
+        answers: dict[str, float] = {}
+        for o in operations if self.hazards else ():
+            if o.outcome != "ok" or (o.workload in self._run.meta.own_clients) != bool(self._application):
+                continue
+            workload = o.workload if self._application else ""
+            answers[workload] = max(answers.get(workload, o.end), o.end)
+            if o.end < writes.get(workload, math.inf) and is_acknowledged_write(o):
+                writes[workload] = o.end
+        # A workload that only reads has the keys of another, whose writes are then at stake.
+        shared = min(writes.values(), default=math.inf)
+        return {workload: _Span(writes.get(workload, shared), last) for workload, last in answers.items()}
+
+    def _explain(self, hazard: Hazard, why: Idleness | None, workload: str) -> str:
+        whose, of = (f" of the workload {workload}", f" of {workload}") if workload else ("", "")
+        if why == "unused":
+            text = f"`{hazard.name}` struck only {_pods(hazard.pods)}, which served neither the clients nor their pods"
+            remedy = f"aim at {_pods(self._asked)}, or let the clients ask every replica"
+        elif why == "too late":
+            text = f"no operation{whose} was answered after `{hazard.name}` began at {hazard.since:.1f} s"
+            remedy = f"put `await: operations{of} answering >= 10` after it"
+        else:
+            text = f"no write{whose} that can be judged was acknowledged before `{hazard.name}` ended"
+            text += f" at {hazard.until:.1f} s"
+            remedy = f"put `await: operations{of} ok >= 100` before it"
+            if self._run.meta.own_clients.get(workload) == "register":
+                remedy += ", or use the workload append, which shows the fate of every write"
+        return f"nothing was at risk: {text}; {remedy}"
+
+    # ── what a verdict says ──────────────────────────────────────────────────────────────────────────────────
+
+    def untested(self, operations: Iterable[Operation], stake: Stake, *, compares_pods: bool) -> Iterator[str]:
+        """Yields a clause for each thing that the ok of a check of these operations seems to cover, and does not."""
+        if self._application is None:
+            return
+        for span in self._spans(operations).values():
+            for hazard in self.hazards:
+                why = None if hazard.may_miss else self._idleness(hazard, span, stake)
+                if why:
+                    yield f"`{hazard.name}` {_CLAUSES[why]}"
+        if compares_pods and len(self._read_at_last) == 1:
+            yield f"the final reads reached only {_pods(self._read_at_last)}"
+        if reboots := self._reboots_with_volumes():
+            yield f"`{reboots[0].name}` kept what was not synced, which a plain `poweroff` would lose"
+        last_end = max((hazard.until for hazard in self.hazards if hazard.ends), default=-math.inf)
+        for fault in self._struck:
+            if fault.did(*fairness.BEYOND_HEALING) and not fault.may_miss and fault.since > last_end:
+                yield f"no restart followed `{fault.name}`, so the answers may have come from memory"
+
+    def _reboots_with_volumes(self) -> list[InjectedFault]:
+        """Returns the faults that look like a loss of power and are none, unless another one was."""
+        if self._application is None or any(fault.did("unsynced lost") for fault in self._struck):
+            return []
+        with_volumes = {pod.name for pod in self._application.members if fairness.has_volume(pod)}
+        reboots = (fault for fault in self._struck if fault.did("containers ended") and not fault.did("wiped"))
+        return [fault for fault in reboots if not with_volumes.isdisjoint(self._pods_of(fault))]
+
+    def risk(self) -> Risk | None:
+        """Returns what was at risk, or None if nothing struck the subject or it had no clients."""
+        operations = self._operations() if self.hazards else []
+        if not operations:
+            return None
+        hazards = [hazard for hazard in self.hazards if not self._struck_only_unused(hazard)]
+        since = min((hazard.since for hazard in hazards), default=math.inf)
+        until = max((hazard.until for hazard in hazards), default=-math.inf)
+        writes = [o for o in operations if is_acknowledged_write(o)]
+        taken = sum(o.end < until for o in writes) if writes else None
+        later = sum((o.failure.time if o.failure else o.end) > since for o in operations)
+        if not self._knows_pods:
+            return Risk(taken, later, unsynced_bytes=self._unsynced_bytes())
+        struck = {name for hazard in self.hazards for name in hazard.pods}
+        return Risk(
+            taken,
+            later,
+            pods_read=len(self._reached(-math.inf)),
+            struck_serving_clients=len(struck & self._asked),
+            struck_serving_peers=len(struck & self._serving - self._asked),
+            struck_idle=len(struck - self._serving),
+            unsynced_bytes=self._unsynced_bytes(),
+        )
+
+    def _operations(self) -> list[Operation]:
+        run = self._run
+        if self._application is None:
+            return [o for o in run.operations if not o.asks_service and o.workload not in run.meta.own_clients]
+        return [o for o in run.operations if workload_of(o) in self._application.workloads]
+
+    def _unsynced_bytes(self) -> int | None:
+        """Returns what power cuts took from the application's volumes, or None if none of them could take any."""
+        members = self._application.members if self._application else ()
+        pods = {in_world(pod.cluster, key_of(pod.object)) for pod in members}
+        cuts = [fault for fault in self._struck if fault.did("unsynced lost")]
+        losses = [loss for fault in cuts for loss in fault.losses or () if loss.pod in pods]
+        taken = [loss.bytes for loss in losses if loss.bytes or not loss.spared]
+        return sum(taken) if taken else None
+
+    # ── hazards ──────────────────────────────────────────────────────────────────────────────────────────────
+
+    @cached_property
+    def hazards(self) -> list[Hazard]:
+        found = [self._of_fault(fault) for fault in self._struck]
+        if self._application is not None:
+            changes = changes_reaching_pods(self._run, self._application)
+            found += [self._of_change(change, self._application) for change in changes]
+        return sorted(found, key=lambda hazard: hazard.since)
+
+    @cached_property
+    def _struck(self) -> list[InjectedFault]:
+        """The faults that struck the subject. One that only brings something back harms nothing."""
+        hitting = [fault for fault in fairness.hitting(self._run) if not fault.did("started")]
+        if self._application is None:
+            return fairness.touching_store(self._run, hitting)
+        return [fault for fault in hitting if touch_of(self._run, self._application, fault) == "pods"]
+
+    def _pods_of(self, fault: InjectedFault) -> frozenset[str]:
+        return pods_struck(self._run, self._application, fault) if self._application else frozenset()
+
+    def _of_fault(self, fault: InjectedFault) -> Hazard:
+        until = fault_end(fault, self._run) - fault.healing
+        return Hazard(fault.name, fault.since, until, self._pods_of(fault), fault.did(*_ENDING), fault.may_miss)
+
+    def _of_change(self, change: TimelineEvent, application: Application) -> Hazard:
+        """A change lasts until the last pod has gone. One that ends no pod, such as a NetworkPolicy, goes on."""
+        gone = [pod for pod in application.members if change.time <= pod.until < math.inf]
+        if not gone:
+            return Hazard(change.text, change.time, self._run.meta.seconds, application.pods)
+        names = frozenset(pod.name for pod in gone)
+        return Hazard(change.text, change.time, max(pod.until for pod in gone), names, ends=True)
+
+    # ── pods ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+    @cached_property
+    def _knows_pods(self) -> bool:
+        return self._application is not None and not self._application.unseen and bool(self._asked)
+
+    def _reached(self, since: float) -> frozenset[str]:
+        """Returns the pods to which the clients have connected since then.
+
+        The connections of the Ingress controller stand for those of its clients. So do those of a pod in which a
+        client runs, unless it dials only its own replicas and so is the server itself."""
+        if self._application is None or self._application.unseen:
+            return frozenset()
+        groups = {pod.name: pod.group for pod in self._application.members}
+        recent = [each for each in self._run.contacts if each.until >= since and each.pod]
+        found: set[str] = set()
+        for contact in recent:
+            if contact.workload not in self._application.workloads:
+                continue
+            behind: set[str] = set()
+            if contact.pod not in groups or not contact.address:
+                dialled = {each.pod for each in recent if each.source == contact.pod and each.pod in groups}
+                behind = {name for name in dialled if groups[name] != groups.get(contact.pod)}
+            found |= behind or {contact.pod}
+        return frozenset(found & groups.keys())
+
+    @cached_property
+    def _read_at_last(self) -> frozenset[str]:
+        """The pods that the final reads have reached. Those are made by new processes, and so on new connections."""
+        healing, _ = self._run.meta.phases.get("healing", (-math.inf, 0.0))
+        return self._reached(healing)
+
+    @cached_property
+    def _asked(self) -> frozenset[str]:
+        """The pods that served clients, or in which they ran."""
+        if self._application is None:
+            return frozenset()
+        direct = {each.pod for each in self._run.contacts if each.workload in self._application.workloads}
+        return self._reached(-math.inf) | (direct & self._application.pods)
+
+    @cached_property
+    def _serving(self) -> frozenset[str]:
+        """The pods that served clients, and all that connections in either direction link to them."""
+        members = self._application.pods if self._application else frozenset()
+        peers: dict[str, set[str]] = {}
+        for each in self._run.contacts:
+            if each.source in members and each.pod in members:
+                peers.setdefault(each.source, set()).add(each.pod)
+                peers.setdefault(each.pod, set()).add(each.source)
+        found, waiting = set(self._asked), list(self._asked)
+        while waiting:
+            new = peers.get(waiting.pop(), set()) - found
+            found |= new
+            waiting += new
+        return frozenset(found)
+
+
+def _pods(names: Collection[str]) -> str:
+    short = sorted(name.removeprefix("default/") for name in names)
+    return f"{'pod' if len(short) == 1 else 'the pods'} {some_names(short)}"

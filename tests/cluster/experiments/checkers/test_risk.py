@@ -1,0 +1,220 @@
+"""An ok of a check of data needs a fault that put something at risk, and a verdict that holds says what that was."""
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from cluster._base.errors import UsageError
+from cluster._experiments.checkers.checker import Risk
+from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
+from cluster._experiments.history.run import Contact, LinkCount, TimelineEvent
+from cluster._experiments.report.junit import junit
+from cluster._experiments.report.page import render_report
+from cluster._experiments.report.summary import summary
+from cluster._experiments.report.verdict import from_data, to_data
+from cluster._world.power import VolumeLoss
+from tests.cluster.experiments.checkers.runs import op, read, run, seen, strike, write
+from tests.cluster.experiments.checkers.test_subjects import CLAIM, pod
+
+OWN = {"workload": "db"}
+FINAL = {**OWN, "mode": "final"}
+PODS = [*(pod(f"db-{n}", f"worker-{n}", "db", **CLAIM) for n in range(3)), pod("tools-0", "worker-2")]
+HISTORIES = {
+    "set": (op("add", 1, 5, 6, **OWN), *(read((1,), 16, 17, client=name, **FINAL) for name in "ab")),
+    "counter": (op("add", 1, 5, 6, **OWN), read(1, 16, 17, **FINAL)),
+    "register": (write(1, 5, 6, **OWN), read(1, 16, 17, **FINAL)),
+    "queue": (op("enqueue", 1, 5, 6, **OWN), op("dequeue", None, 15, 16, 1, **FINAL)),
+}
+"""Each has one write, which is acknowledged at 6 s."""
+OF_WRITES = {"set": "set", "counter": "counter", "queue": "queue", "lost-writes": "register", "replicas-agree": "set"}
+TYPES = {**OF_WRITES, "linearizable": "register", "phantom-writes": "register", "read-your-writes": "register"}
+
+
+def asks(name, until=18):
+    return Contact("", "db", "", f"default/{name}", "127.0.0.9:80", 1, until)
+
+
+def dials(source, name):
+    return Contact(f"default/{source}", "", "", f"default/{name}", "127.0.0.9:80", 1, 18)
+
+
+BOTH = (asks("db-0"), asks("db-1"))
+
+
+def database(type, *strikes, contacts=BOTH[:1], **parts):
+    parts.setdefault("events", [seen(0, "ADDED", each) for each in PODS])
+    written, *finals = HISTORIES[type]
+    refused = replace(written, value=2, start=7, end=12, outcome="fail", error="refused")
+    case = run(operations=(written, refused, *finals), strikes=strikes, contacts=contacts, **parts)
+    phases = {"timeline": (0.0, 14.0), "healing": (14.0, 15.0)}
+    return replace(case, meta=replace(case.meta, asks_pods=True, own_clients={"db": type}, traced=True, phases=phases))
+
+
+def on(action, since, *names, **more):
+    return strike(action, since, since + 1, *(f"pod/default/{name}" for name in names), **more)
+
+
+def judge(check, *strikes, options=None, **parts):
+    return evaluate(database(TYPES[check], *strikes, **parts), [ManualCheckRequest(check, options or {})])
+
+
+def power_cut(since=8, unsynced="lost", **loss):
+    losses = (VolumeLoss("default/db-0", "/data", **loss), VolumeLoss("default/other", "/data", bytes=999))
+    return strike(
+        "poweroff", since, since + 1, "worker-0", args={"unsynced": unsynced}, losses=losses, on_containers=True
+    )
+
+
+@pytest.mark.parametrize("check", TYPES)
+def test_no_check_is_ok_if_all_pods_ended_before_the_first_write(check):
+    early = judge(check, on("kill", 2, "db-0", "db-1"), contacts=BOTH)
+    assert (early.outcome, early.missing, early.risk) == ("unknown", "risk", None)
+    assert "put `await: operations of db ok >= 100` before it" in early.reason
+    late = judge(check, on("kill", 8, "db-0", "db-1"), contacts=BOTH)
+    assert (late.outcome, late.untested, late.risk.writes) == ("holds", (), 1)
+
+
+@pytest.mark.parametrize("check", TYPES)
+@pytest.mark.parametrize("fault", [on("pause", 2, "db-0", "db-1"), on("kill", 2, "db-0")], ids=["paused", "one ended"])
+def test_the_order_of_operations_is_at_risk_after_a_fault_that_a_pod_outlived(check, fault):
+    assert judge(check, fault, contacts=BOTH).outcome == ("unknown" if check in OF_WRITES else "holds")
+
+
+def test_a_fault_after_the_last_answer_risks_no_order():
+    verdict = judge("linearizable", on("pause", 18, "db-0"))
+    assert (verdict.outcome, verdict.missing) == ("unknown", "risk")
+    assert "was answered after `pause it` began at 18.0 s" in verdict.reason
+
+
+def test_bringing_a_pod_back_risks_nothing():
+    assert judge("set", on("pause", 2, "db-0"), on("resume", 8, "db-0")).missing == "risk"
+
+
+@pytest.mark.parametrize("check", ["set", "linearizable"])
+@pytest.mark.parametrize(
+    ("peers", "serves"),
+    [
+        ([], False),
+        ([dials("db-1", "db-2")], False),
+        ([dials("tools-0", "db-0"), dials("tools-0", "db-2")], False),
+        ([dials("db-0", "db-2")], True),
+        ([dials("db-2", "db-0")], True),
+        ([dials("db-1", "db-0"), dials("db-2", "db-1")], True),
+    ],
+)
+def test_a_struck_replica_must_be_linked_to_a_pod_that_served_clients(check, peers, serves):
+    verdict = judge(check, on("kill", 8, "db-2"), contacts=[asks("db-0"), *peers])
+    if serves:
+        assert (verdict.risk.struck_serving_clients, verdict.risk.struck_serving_peers) == (0, 1)
+    else:
+        assert verdict.missing == "risk"
+        assert (
+            "struck only pod db-2, which served neither the clients nor their pods; aim at pod db-0" in verdict.reason
+        )
+
+
+def test_a_partition_strikes_the_pods_whose_connections_it_has_hit():
+    link = LinkCount("pod/default/db-1", "tcp:pod/default/db-2", 1, 0)
+    cut = on("partition", 8, "db-0", "db-1", "db-2", links=(link,))
+    assert judge("set", cut, contacts=[asks("db-0"), dials("db-1", "db-2")]).missing == "risk"
+
+
+def test_an_idle_fault_is_named_beside_one_that_risked_something():
+    idle, real = on("pause", 8, "db-2"), on("kill", 8, "db-0")
+    verdict = judge("set", idle, real)
+    assert (verdict.outcome, verdict.untested) == (
+        "holds",
+        ("`pause it` struck only pods that served no client or peer",),
+    )
+    assert "the faults struck 1 pod that served clients and 1 pod that served no client or peer" in summary(
+        database("set"), verdict
+    )
+    assert judge("set", replace(idle, may_miss=True), real).untested == ()
+
+
+def test_availability_holds_after_a_fault_on_an_idle_replica_and_says_so():
+    verdict = evaluate(database("set", on("kill", 5, "db-2")), [ManualCheckRequest("availability", {"atLeast": "9%"})])
+    assert (verdict.outcome, verdict.risk) == ("holds", Risk(0, 0, 1, 0, 0, 1))
+
+
+@pytest.mark.parametrize(("gone", "outcome"), [(4, "unknown"), (9, "holds")])
+def test_a_rollout_risks_the_writes_before_the_last_pod_went(gone, outcome):
+    change = TimelineEvent(2, "set the image", "f:1", role="change", objects=(("StatefulSet", "default/db"),))
+    events = [*(seen(0, "ADDED", each) for each in PODS), seen(gone, "DELETED", PODS[0])]
+    assert judge("set", moments=[change], events=events).outcome == outcome
+
+
+@pytest.mark.parametrize("struck", [(), (strike("kill", 2, 3, "kubelet-0"),)])
+def test_a_run_that_spared_the_pods_holds_and_says_so_in_its_first_line(struck):
+    verdict = judge("set", *struck)
+    assert (verdict.outcome, len(verdict.untested), verdict.risk) == ("holds", 1, None)
+
+
+IN_POD = Contact("", "db", "", "default/tools-0", "", 1, 18)
+
+
+@pytest.mark.parametrize(
+    ("contacts", "are_two"),
+    [
+        (BOTH, True),
+        ([asks("db-0"), dials("db-0", "db-1")], False),
+        ([asks("db-0"), asks("db-1", until=10)], False),
+        ([IN_POD, dials("tools-0", "db-0")], False),
+        ([IN_POD, dials("tools-0", "db-0"), dials("tools-0", "db-1")], True),
+        ([replace(IN_POD, pod="default/db-0"), dials("db-0", "db-1"), dials("db-0", "db-2")], False),
+        ([replace(IN_POD, pod="default/db-0"), replace(IN_POD, pod="default/db-1")], True),
+    ],
+)
+def test_replicas_agree_only_if_the_final_reads_reached_two_pods(contacts, are_two):
+    verdict = judge("replicas-agree", on("kill", 8, "db-0"), contacts=contacts, options={"pods": 2})
+    assert (verdict.outcome, verdict.missing) == (("holds", "") if are_two else ("unknown", "risk"))
+    verdict = judge("replicas-agree", on("kill", 8, "db-0"), contacts=contacts, options={"pods": 1})
+    assert verdict.outcome == "holds"
+    assert verdict.untested == (() if are_two else ("the final reads reached only pod db-0",))
+
+
+def test_a_machine_that_kept_what_was_not_synced_has_not_tested_syncs():
+    reboot = strike("restart", 8, 9, "worker-0", losses=(), on_containers=True)
+    for kept in (reboot, power_cut(unsynced="kept", spared="untracked")):
+        verdict = judge("set", kept)
+        assert (verdict.outcome, verdict.risk.unsynced_bytes) == ("holds", None)
+        assert verdict.untested == (f"`{kept.name}` kept what was not synced, which a plain `poweroff` would lose",)
+        assert judge("set", kept, power_cut(10)).untested == ()
+
+
+@pytest.mark.parametrize("way", ["wipe", "flip"])
+def test_harm_to_files_is_tested_only_by_a_restart(way):
+    harm = on("disk", 8, "db-0", args={"way": way}, healed_at_once=True)
+    assert judge("set", harm).untested == ("no restart followed `disk it`, so the answers may have come from memory",)
+    assert judge("set", harm, on("restart", 10, "db-0")).untested == ()
+    assert judge("set", on("restart", 8, "db-0", args={"disk": "wipe"})).untested == ()
+
+
+def test_every_form_of_a_verdict_says_what_was_at_risk():
+    case = database("set", power_cut(bytes=40))
+    verdict = evaluate(case, [ManualCheckRequest("set")])
+    line = (
+        "1 acknowledged write, and 3 operations during or after the faults; the clients reached 1 pod; "
+        "the faults struck 1 pod that served clients; power cuts took 40 unsynced bytes"
+    )
+    assert summary(case, verdict).splitlines()[1] == f"at risk: {line}"
+    assert line in junit(case, verdict)
+    assert f"At risk: {line}" in render_report(case, verdict)
+    assert from_data(json.loads(json.dumps(to_data(verdict)))).risk == verdict.risk == Risk(1, 3, 1, 1, 0, 0, 40)
+
+
+def test_a_stored_verdict_needs_no_risk_but_a_right_one():
+    data = to_data(judge("set", on("kill", 8, "db-0")))
+    assert from_data({name: data[name] for name in data if name != "risk"}).risk is None
+    for wrong in ({}, {"operations": "many"}, {"operations": 1, "bytes": 1}, []):
+        with pytest.raises(UsageError, match="risk"):
+            from_data(data | {"risk": wrong})
+
+
+@pytest.mark.parametrize(("since", "outcomes"), [(2, ["unknown", "ok"]), (8, ["ok", "ok"]), (18, ["ok", "unknown"])])
+def test_the_rule_is_the_same_for_the_store(since, outcomes):
+    case = run(operations=(write(1, 5, 6), read(1, 16, 17)), strikes=[strike("kill", since, since + 1, "store-0")])
+    verdict = evaluate(case, [ManualCheckRequest("lost-writes"), ManualCheckRequest("linearizable")])
+    assert [result.finding.outcome for result in verdict.results] == outcomes
+    assert verdict.risk == (Risk(1, 1) if since == 8 else None)
