@@ -948,7 +948,6 @@ KNOW_ACTIONS = (
 WRITE_ENTRIES = (
     "cluster._course.maelstrom.nemesis",
     "cluster._entrances.admin.runs",
-    "cluster._entrances.cli.strike",
     "cluster._entrances.cli.faults",
     "cluster._entrances.ui",
     "cluster._entrances.admin.faults",

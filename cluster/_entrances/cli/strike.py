@@ -83,7 +83,7 @@ async def strike_command(text: str, lasting: str, seed: int | None, cluster: str
 
 def _chooses(step: Step) -> bool:
     """Returns whether the seed decides what an entry strikes."""
-    args, way = step.args, step.args.get("way") if step.action == "disk" else ""
+    args, way = step.args, step.args.get("way") if ACTIONS[step.action].group == "disk" else ""
     values = (each for value in args.values() for each in (value if isinstance(value, tuple) else (value,)))
     if step.chance < 1 or args.get("shape") or any(isinstance(v, Target) and v.amount != "all" for v in values):
         return True

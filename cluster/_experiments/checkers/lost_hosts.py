@@ -8,6 +8,7 @@ from dataclasses import dataclass, fields
 from cluster._base.config import Timing
 from cluster._experiments.checkers.fault_windows import Window, machine_of
 from cluster._experiments.checkers.reach import Reach, hosts_of
+from cluster._experiments.history.effects import NOT_RUNNING
 from cluster._experiments.history.run import InjectedFault, Run
 
 
@@ -59,11 +60,14 @@ def _can_lead(run: Run, reach: Reach, host: str, role: str, time: float) -> bool
 
 def lost_nodes(run: Run, fault: InjectedFault) -> Iterator[Loss]:
     """Yields the times in which a node could not renew its Lease. Only its kubelet matters for that."""
+    if not fault.did("cut", *NOT_RUNNING):
+        return
     reach = Reach(run, fault)
     kubelets = hosts_of(run, "kubelet")
-    for kubelet in kubelets:
-        for window in reach.absences(kubelet):
-            yield Loss(machine_of(run, kubelet), *window, bool(_serving(run, reach, _middle(window))))
+    absent = [(kubelet, window) for kubelet in kubelets for window in reach.absences(kubelet)]
+    if absent:
+        is_replaceable = bool(_serving(run, reach, _middle(absent[0][1])))
+        yield from (Loss(machine_of(run, kubelet), *window, is_replaceable) for kubelet, window in absent)
     for window in reach.cut_windows():
         serving = _serving(run, reach, _middle(window))
         for kubelet in kubelets if serving else ():

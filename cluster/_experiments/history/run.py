@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import cached_property
 from operator import attrgetter, eq, ge, gt, le, lt, ne
 from typing import Any, Literal
 
@@ -92,7 +93,7 @@ class Meta:
     """Whether the scenario or the cluster has Secrets. The run's texts are then masked, and its raw files private."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class InjectedFault(FaultRecord):
     """One fault of the timeline, with the effects that follow from its record."""
 
@@ -100,7 +101,7 @@ class InjectedFault(FaultRecord):
     def nature(self) -> Nature:
         return NATURES.get(self.action, UNKNOWN)
 
-    @property
+    @cached_property
     def effects(self) -> tuple[Effect, ...]:
         """What it did, to which targets, and from when to when. One that could not be injected has none."""
         return () if self.error else tuple(self.nature.effects(self))
