@@ -43,6 +43,10 @@ def pytest_configure(config: pytest.Config) -> None:
     # A test sees only the clusters of its own folder, and notes none in the home folder.
     os.environ[state_search.ROOT_VARIABLE] = os.devnull
     os.environ["CAPSTAN_OVERLOAD"] = "ignore"  # the tests keep the machine busy for each other
+    if hasattr(config, "workerinput") and "jemalloc" in os.environ.get("LD_PRELOAD", ""):
+        # The Makefile's allocator is for the workers only. The programs that tests start run as they do for a user.
+        for name in ("LD_PRELOAD", "PYTHONMALLOC", "MALLOC_CONF"):
+            os.environ.pop(name, None)
     # A shell has what it starts in the background ignore Ctrl-C, and so would the commands that are tried here.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
