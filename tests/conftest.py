@@ -19,7 +19,7 @@ from cluster._base import state_search
 from cluster._entrances.cli.command_server import client as command_client
 from tests import examples, lanes, soak
 
-pytest_plugins = ["tests.accounts", "tests.pod_networks", "tests.skips"]
+pytest_plugins = ["tests.accounts", "tests.pod_networks", "tests.skips", "tests.watchdog"]
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -121,6 +121,19 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         costly = metafunc.definition.get_closest_marker("costly")
         usual = costly.kwargs.get("seeds", 1) if costly else metafunc.config.getoption("--seeds")
         metafunc.parametrize("seed", range(lanes.asked_seeds(metafunc.config) or usual))
+
+
+@pytest.fixture(scope="module")
+def forked_clusters(ordinary_account: None) -> Generator[None]:
+    """Has the tests' command server fork the clusters that a file starts from Python, which saves a second for each.
+
+    Tests of that start itself, or of what a cluster inherits, go without it."""
+    from cluster._world.proc.supervisor import prefork
+    from tests.proc.command_server import forking_clusters, server
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(prefork, "subprocess", forking_clusters(server().fileno()))
+        yield
 
 
 @pytest.fixture

@@ -3,8 +3,9 @@
 A new interpreter spends 0.4 s of CPU on the imports of a command, and 0.8 s on those of a cluster. A fork is still a
 process of its own, with signals, streams and an exit status. Tests of the start itself use `subprocess`.
 
-A request is JSON (module, words, folder, environment) with five descriptors: the three standard streams, a socket for
-the new process, and a pipe that gets its pid and later its exit status, a line each.
+A request is JSON (module, words, folder, environment, umask) with five descriptors: the three standard streams, a
+socket for the new process, and a pipe that gets its pid and later its exit status, a line each. A request for another
+server has the descriptors of its user and network namespaces in place of the streams.
 """
 
 import atexit
@@ -25,18 +26,37 @@ from types import SimpleNamespace
 
 LAUNCH = str(Path(__file__).resolve().parents[2] / "launch.py")
 CLUSTER = "cluster._world.proc"
-network = "machine"
-"""The network in which this process now starts its programs (tests/proc/own_network.py)."""
+SERVER = "server"
+namespaces = ()
+"""The descriptors of the user and network namespaces in which this process now starts its programs, unless those are
+its own (tests/proc/own_network.py)."""
 
 
 def server():
     """Returns the socket for requests to the server of this process, its present account and its network."""
-    return _server(os.geteuid(), network)
+    return _server_inside(os.geteuid(), namespaces) if namespaces else server_outside(os.geteuid())
+
+
+def request_for(module, words, folder, environment):
+    # `os.umask` cannot read it without changing it, which other threads would notice.
+    umask = Path("/proc/self/status").read_text().partition("Umask:")[2].split()[0]
+    return [module, words, str(folder), dict(environment), int(umask, 8)]
 
 
 @functools.cache
-def _server(uid, network):
-    """Starts a server, which ends with its socket."""
+def _server_inside(uid, namespaces):
+    """Has the account's server fork one that enters these namespaces, and so needs no imports of its own."""
+    ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
+    with theirs:
+        fork = Fork(server_outside(uid), [SERVER], [*namespaces, theirs.fileno()])
+    for step in (fork.kill, ours.close):
+        atexit.register(step)
+    return ours
+
+
+@functools.cache
+def server_outside(uid):
+    """Starts a server in this process's own namespaces. It ends with its socket."""
     ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
     with theirs:
         process = subprocess.Popen(
@@ -82,6 +102,7 @@ class Fork:
 
 
 def _import_all():
+    gc.disable()  # imports leave little garbage
     from cluster._base import compiled
 
     compiled.select(compiled.COMPILED)
@@ -95,6 +116,7 @@ def _import_all():
         importlib.import_module(module)
     gc.collect()
     gc.freeze()
+    gc.enable()
 
 
 def _serve(sock):
@@ -142,16 +164,22 @@ def _be_cluster(words, fd):
     sys.modules[f"{CLUSTER}.__main__"].main()
 
 
-def _be_command(words, fd):
-    from cluster._world.proc.supervisor import prefork
+def forking_clusters(fd):
+    """Returns a stand-in for `subprocess` in the module `prefork`, which asks the server on this socket."""
 
     def fork_cluster(argv, *, pass_fds, env, **_):
-        request = [CLUSTER, argv[argv.index(CLUSTER) + 2 :], os.getcwd(), env]
+        request = request_for(CLUSTER, argv[argv.index(CLUSTER) + 2 :], os.getcwd(), env)
         with open(os.devnull, "r+b") as nothing, socket.socket(fileno=os.dup(fd)) as sock:
             return Fork(sock, request, [nothing.fileno(), nothing.fileno(), 2, *pass_fds])
 
+    return SimpleNamespace(Popen=fork_cluster, DEVNULL=subprocess.DEVNULL)
+
+
+def _be_command(words, fd):
+    from cluster._world.proc.supervisor import prefork
+
     os.set_inheritable(fd, False)
-    prefork.subprocess = SimpleNamespace(Popen=fork_cluster, DEVNULL=subprocess.DEVNULL)
+    prefork.subprocess = forking_clusters(fd)
     sys.argv, sys.orig_argv = [LAUNCH, *words], [sys.executable, LAUNCH, *words]
     try:
         runpy.run_path(LAUNCH, run_name="__main__")
@@ -167,10 +195,25 @@ def _leave(status):
     os._exit(status)
 
 
+def _next_program(fd):
+    """Serves on a socket. Returns only in a fork that is no server, with its request and descriptors."""
+    from cluster._world.proc.sandbox import kernel
+
+    while True:
+        with socket.socket(fileno=fd) as sock:
+            request, fds = _serve(sock)
+        if request != [SERVER]:
+            return request, fds
+        *entered, fd = fds
+        for namespace in entered:
+            kernel.setns(namespace)
+            os.close(namespace)
+
+
 def main():
     _import_all()
-    with socket.socket(fileno=int(sys.argv[-1])) as sock:
-        (module, words, folder, environment), (*streams, given) = _serve(sock)
+    (module, words, folder, environment, umask), (*streams, given) = _next_program(int(sys.argv[-1]))
+    os.umask(umask)
     for number, fd in enumerate(streams):
         os.dup2(fd, number)
         os.close(fd)

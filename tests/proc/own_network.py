@@ -65,6 +65,7 @@ class OwnNetwork:
                 [sys.executable, "-c", _HOLDER], stdin=theirs, cwd=Path(command_server.LAUNCH).parent
             )
         self._user, self._network, trap = socket.recv_fds(self._holder, 1, 3, socket.MSG_CMSG_CLOEXEC)[1]
+        self.namespaces = self._user, self._network
         self._trap, self._lock = socket.socket(fileno=trap), threading.Lock()
         for step in (process.wait, self._holder.close, self._trap.close):
             atexit.register(step)
@@ -123,9 +124,10 @@ def inside():
     def process_inside(self, *args, preexec_fn=None, **options):
         make_process(self, *args, preexec_fn=functools.partial(network.enter, preexec_fn), **options)
 
+    command_server.server_outside(os.geteuid())  # within the block, it would start inside too
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(socket.socket, "__init__", socket_inside)
         patch.setattr(subprocess.Popen, "__init__", process_inside)
-        patch.setattr(command_server, "network", "own")
+        patch.setattr(command_server, "namespaces", network.namespaces)
         yield network
     assert network.leaks() == [], "packets with private addresses were sent on the machine's own network"

@@ -21,7 +21,7 @@ from cluster.testing.cluster import Cluster
 from tests.proc.harness import PATIENCE, Shell, until
 from tests.subnets import SUBNET
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.usefixtures("forked_clusters")]
 
 FAULTS = {
     # action: its fields, and the command that says the same. All can be in force at once, and none stops the store.

@@ -13,7 +13,7 @@ from tests.kubectl.kubectl import Kubectl
 from tests.proc.harness import PATIENCE, Shell, shows
 from tests.subnets import SUBNET
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.usefixtures("forked_clusters")]
 
 UP = ("federation", "up", "--members", "east,west", "--pull", "west", "--workers", "1", "--label", "east:tier=a")
 WEB = """

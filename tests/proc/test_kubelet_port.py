@@ -17,7 +17,7 @@ from cluster._kubernetes.pki.certificate_store import CertificateStore
 from tests.proc.traffic import NEVER
 from tests.subnets import SUBNET
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.usefixtures("forked_clusters")]
 
 
 @pytest.fixture(scope="module")

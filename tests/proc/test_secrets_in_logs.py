@@ -10,7 +10,7 @@ import capstan
 from cluster._entrances.ui.runs import Runs
 from tests.secret_search import files_with_values
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.usefixtures("forked_clusters")]
 
 TEMPLATE = """
 {apiVersion: v1, kind: Secret, metadata: {name: login}, stringData: {word: "{{ .Values.greeting }}"}}

@@ -2,19 +2,17 @@
 
 import json
 import os
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 import capstan
 from cluster._entrances.admin.real_hunt.folder import HuntFolder, Progress
+from tests.proc.harness import Shell
 from tests.secret_search import encoded, files_with_values, has_value
 
 pytestmark = pytest.mark.proc
 
-LAUNCH = Path(__file__).resolve().parents[2] / "launch.py"
 EARLIER = json.dumps({"kind": "Secret", "stringData": {"password": "canary-earlier"}})
 SECRET = f"""
 apiVersion: v1
@@ -60,12 +58,11 @@ def folder(tmp_path, monkeypatch):
 
 
 def command(*words, status, warnings=0):
-    done = subprocess.run([sys.executable, LAUNCH, *words], capture_output=True, text=True)
-    said = done.stdout + done.stderr
-    assert done.returncode == status, said
-    assert not has_value(said), said
-    assert done.stderr.count("may hold the values of Secrets") == warnings, said
-    return done.stdout
+    done = Shell(Path.cwd()).attempt(*words)
+    assert done.status == status, done.text
+    assert not has_value(done.text), done.text
+    assert done.error.count("may hold the values of Secrets") == warnings, done.text
+    return done.out
 
 
 def test_a_run_masks_its_reports_and_still_replays():

@@ -24,7 +24,7 @@ from tests.clients.place import config_map, definition, deployment, needed, pond
 from tests.proc.harness import Shell
 from tests.subnets import free_subnet
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.usefixtures("forked_clusters")]
 ROOT = Path(__file__).resolve().parents[3]
 EXAMPLES = ROOT / "labs" / "operators"
 QUICK = Options(lag=0.1, quiet=0.1, within=120)

@@ -14,7 +14,7 @@ from cluster.testing.cluster import Cluster
 from tests.proc.harness import Shell
 from tests.subnets import free_subnet
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.usefixtures("forked_clusters")]
 PUBLISHED = Path(__file__).resolve().parents[3] / "labs" / "operators" / "published"
 BUGS = {
     "zookeeper_312": ("stale", "it deleted PersistentVolumeClaim default/data-db-0 2 times"),
