@@ -14,7 +14,7 @@ PIP := $(BIN)/python -m pip install --disable-pip-version-check --quiet
 PYTEST := $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 10
 # Each lane leaves what its tests cost in build/durations. `make soak` has other options here.
 MORE = -p tests.record_durations
-# Simulations make and free small objects all the time. With jemalloc on huge pages they take a ninth less CPU.
+# Simulations make and free small objects all the time. With jemalloc on huge pages they take a tenth less CPU.
 JEMALLOC ?= $(wildcard /usr/lib/$(shell uname -m)-linux-gnu/libjemalloc.so.2)
 ALLOCATOR = $(if $(JEMALLOC),LD_PRELOAD=$(JEMALLOC) PYTHONMALLOC=malloc MALLOC_CONF=$(JEMALLOC_OPTIONS))
 JEMALLOC_OPTIONS := thp:always,metadata_thp:always,dirty_decay_ms:-1,narenas:1

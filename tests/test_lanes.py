@@ -119,13 +119,14 @@ def test_another():
 """
 
 
-def test_the_durations_of_every_lane_are_recorded_with_the_cpu_of_daemons(project):
+def test_the_durations_of_every_lane_are_recorded_with_the_cpu_of_daemons(project, monkeypatch):
     (project / "tests/test_architecture.py").write_text(PASSES)
     (project / "tests/store/test_core.py").write_text(PASSES)
     (project / "tests/test_real.py").write_text("import pytest\npytestmark = pytest.mark.{}\n".format("proc") + DAEMON)
+    monkeypatch.setattr(record_durations, "RECORDS", project / "build/durations")
     for lane in lanes.LANES:
-        status, text = python(project, "tests.record_durations")
-        assert (status, f"run `make {lane}` first" in text) == (1, True), text
+        with pytest.raises(SystemExit, match=f"run `make {lane}` first"):
+            record_durations.main()
         workers = "1" if lane == "proc" else "0"
         status, text = python(project, "pytest", "-p", "tests.record_durations", "-n", workers, "--lane", lane)
         assert status == 0, text
@@ -141,6 +142,27 @@ def test_the_durations_of_every_lane_are_recorded_with_the_cpu_of_daemons(projec
         assert "The CPU of clusters is left out" in text
     else:
         assert float(rows[-1][0]) >= 0.4
+
+
+SWALLOWS = """
+import time, pytest, tests.watchdog
+tests.watchdog.SLACK = 0.05
+def test_before():
+    pass
+@pytest.mark.timeout(0.05)
+def test_that_hangs():
+    while True:
+        try:
+            time.sleep(1)
+        except BaseException:
+            pass
+"""
+
+
+def test_a_test_that_swallows_its_timeout_is_ended(project):
+    (project / "tests/test_hanging.py").write_text(SWALLOWS)
+    status, text = python(project, "pytest")
+    assert (status, "Timeout (0:00:00.15" in text, "in test_that_hangs" in text) == (1, True, True), text
 
 
 def test_quick_fails_when_a_test_fails(project):
