@@ -61,7 +61,8 @@ def run_workflow(manifest, tmp_path, base=""):
     """Runs the workflow's commands for a change from the manifest `base`. Returns the results of its steps."""
     commit(base, tmp_path)
     commit(manifest, tmp_path)
-    one_fault = f'exec {CAPSTAN} "$@" --faults power --jobs 1'
+    # A single pod that is killed and starts slowly is down too, and takes far less to simulate than a lost node.
+    one_fault = f'exec {CAPSTAN} "$@" --faults kill --start-time 12s --jobs 1'
     environment = stand_ins(tmp_path, sudo=RECORD, pipx=RECORD, capstan=one_fault) | {
         "RUNNER_TEMP": str(tmp_path / "runner temp"),
         "GITHUB_STEP_SUMMARY": str(tmp_path / "page.md"),
@@ -70,13 +71,7 @@ def run_workflow(manifest, tmp_path, base=""):
     return [shell(step["run"], tmp_path, environment) for step in STEPS if "run" in step]
 
 
-@pytest.mark.parametrize(
-    ("base", "status", "verdict"),
-    [(TWO_PODS, 1, "FAILS"), (ONE_POD, 0, "PASSES"), ("", 1, "DOWN")],
-    ids=["new", "known", "no answer for the base"],
-)
-def test_the_workflow_fails_unless_the_base_had_the_outage_and_always_shows_it(base, status, verdict, tmp_path):
-    done = run_workflow(ONE_POD, tmp_path, base)
+def assert_outage_is_shown(done, status, verdict, tmp_path):
     assert [each.returncode for each in done] == [0, 0, status, 0], [each.stderr for each in done]
     assert (tmp_path / "calls").read_text().splitlines() == ["pipx install git+URL@COMMIT"]
     summary = (tmp_path / "page.md").read_text()
@@ -87,12 +82,20 @@ def test_the_workflow_fails_unless_the_base_had_the_outage_and_always_shows_it(b
     assert '"uri": "k8s/web.yaml"' in sarif.read_text()
 
 
+@pytest.mark.parametrize(
+    ("base", "status", "verdict"), [(TWO_PODS, 1, "FAILS"), (ONE_POD, 0, "PASSES")], ids=["new", "known"]
+)
+def test_the_workflow_fails_unless_the_base_had_the_outage_and_always_shows_it(base, status, verdict, tmp_path):
+    assert_outage_is_shown(run_workflow(ONE_POD, tmp_path, base), status, verdict, tmp_path)
+
+
 def test_the_workflow_needs_nothing_that_a_fork_lacks():
     assert not re.search(r"\b(vars|secrets)\.", WORKFLOW)
 
 
-def test_the_workflow_runs_no_command_of_a_manifest_whose_images_are_built_in(tmp_path):
+def test_without_a_base_the_workflow_fails_and_runs_no_command_of_a_manifest_whose_images_are_built_in(tmp_path):
     deployment, *others = yaml.safe_load_all((ROOT / "scenarios/manifests/deployment-nginx.yaml").read_text())
+    deployment["spec"]["replicas"] = 1
     with socket.create_server(("127.0.0.1", 0)) as server:
         call = f"curl -sm1 http://host.capstan.internal:{server.getsockname()[1]}/; true"
         first = {"name": "prepare", "image": "busybox", "command": ["sh", "-c", call]}
@@ -101,8 +104,8 @@ def test_the_workflow_runs_no_command_of_a_manifest_whose_images_are_built_in(tm
         server.setblocking(False)
         with pytest.raises(BlockingIOError):  # nothing has connected
             server.accept()[0].close()
+    assert_outage_is_shown(done, 1, "DOWN", tmp_path)
     answer = tmp_path / "runner temp/answer/survive.json"
-    assert answer.exists(), [each.stderr for each in done]
     assert json.loads(answer.read_text())["world"] == "sim"
 
 
