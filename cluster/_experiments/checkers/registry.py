@@ -282,7 +282,7 @@ def _reason_of_event(grounds: Grounds, event: TimelineEvent) -> str:
     text = f"did not hold: {event.text}" if event.role == "steady again" else event.text
     reason = f"{event.place or 'timeline'}: {text}"
     with_crash = _after_crash(grounds, pods, reason)
-    return reason + last_crash_point(grounds.run, event.time, pods) if with_crash == reason else with_crash
+    return reason + last_crash_point(grounds.run, event.time, pods or None) if with_crash == reason else with_crash
 
 
 def _pods_behind(grounds: Grounds, event: TimelineEvent) -> Scope:

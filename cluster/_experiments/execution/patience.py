@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from cluster._experiments.checkers.crashes import crashes_in
+from cluster._experiments.checkers.crashes import Crash, crashes_in
 from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.scenario.model import Condition
 
@@ -28,7 +28,7 @@ class Patience:
         """Returns the seconds to wait for a condition whose entry allows `within`."""
         self._forget_if_changed()
         spent = self._in_vain.get(self._key(condition), 0.0)
-        if not spent or not self._has_dead_program():
+        if not spent or not dead_programs(self._log):
             return within
         return max(within - spent, min(within, _GLANCE))
 
@@ -52,5 +52,6 @@ class Patience:
             self._last_change = latest
             self._in_vain.clear()
 
-    def _has_dead_program(self) -> bool:
-        return any(len(crash.times) >= _CRASHES for crash in crashes_in(self._log.events))
+
+def dead_programs(log: RunLog) -> list[Crash]:
+    return [crash for crash in crashes_in(log.events) if len(crash.times) >= _CRASHES]

@@ -19,6 +19,7 @@ from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.evidence import describe_changes, directions_of, link_of, proof_of
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.execution.observer import Observer
+from cluster._experiments.execution.patience import dead_programs
 from cluster._experiments.execution.targets import Drawn, TargetResolver
 from cluster._experiments.history.run import AT_ONCE, InjectedFault
 from cluster._experiments.scenario.actions import ACTIONS, NON_FAULT_GROUPS
@@ -176,14 +177,16 @@ class Timeline:
                 await (self._sweep if step.args.get("upTo") else self._run_action)(step, act, path)
 
     async def _sweep(self, step: Step, first: ActionContext, path: str) -> None:
-        """Carries out one crash point after the other, each as a fault of its own, until one is not reached."""
+        """Carries out one crash point after the other, each as a fault of its own, until one is not reached or
+        has left a program on its machine dead."""
         for n in range(step.args["n"], step.args["upTo"] + 1):
             point = replace(step, args={**step.args, "n": n, "upTo": 0})
             act = replace(first, step=point)
             act.drawn.update(first.drawn)
             await self._run_action(point, act, path)
             first.drawn.update(act.drawn)
-            if next(reversed(self.results.values())).losses is None:
+            result = next(reversed(self.results.values()))
+            if result.losses is None or any(crash.node in result.targets for crash in dead_programs(self._log)):
                 return
 
     async def _run_parallel(self, steps: Sequence[Step], path: str) -> None:
