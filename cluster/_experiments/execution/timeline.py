@@ -186,7 +186,12 @@ class Timeline:
             await self._run_action(point, act, path)
             first.drawn.update(act.drawn)
             result = next(reversed(self.results.values()))
-            if result.losses is None or any(crash.node in result.targets for crash in dead_programs(self._log)):
+            if result.losses is None:
+                return
+            dead = [crash.pod for crash in dead_programs(self._log) if crash.node in result.targets]
+            if dead and n < step.args["upTo"]:
+                text = f"the crash points after {n} were left out, because pod {dead[0]} no longer starts"
+                self._log.add_timeline_event(text, step.place, self._outcome_of_miss(step))
                 return
 
     async def _run_parallel(self, steps: Sequence[Step], path: str) -> None:

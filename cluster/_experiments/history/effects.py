@@ -42,7 +42,7 @@ EffectKind = Literal[
     "made leader",
     "ambushed",
 ]
-"""docs/reference/runs.md explains each."""
+"""docs/reference/runs.md lists them."""
 
 NOT_RUNNING: tuple[EffectKind, ...] = ("ended", "stopped", "removed")
 ON_LINKS: tuple[EffectKind, ...] = ("cut", "slowed", "lossy", "disturbed")
