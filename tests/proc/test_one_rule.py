@@ -1,6 +1,8 @@
 """Every fault has an ID, takes `--for`, is listed and counted, and ends with `heal ID`, whichever entrance began it."""
 
+import asyncio
 import signal
+from contextlib import contextmanager
 
 import pytest
 
@@ -150,58 +152,143 @@ def test_a_strike_tells_a_pipe_at_once_and_ends_when_it_is_healed(shell):
         assert "s before its end" in strike.end()
 
 
-def test_the_cordon_of_a_strike_that_was_killed_can_be_healed(shell, api):
-    with shell.start("strike", "cordon: worker-0", "--for", "2h") as strike:
+def set_cordon(api, is_on):
+    api.apply({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "worker-0"}, "spec": {"unschedulable": is_on}})
+
+
+def listed(shell):
+    status = shell.control("status")
+    return [(each["id"], each["type"]) for each in (*status["rules"], *status["held"])]
+
+
+@contextmanager
+def killed_strike(shell, entry):
+    """Kills the program of a strike at the end of the block, which begins when the fault is in force."""
+    with shell.start("strike", entry, "--for", "2h") as strike:
         strike.stdout.readline()
+        yield
         strike.send_signal(signal.SIGKILL)
-    [fault] = until(lambda: [each for each in shell.control("status")["held"] if not each["attended"]])
+
+
+def test_the_cordon_of_a_killed_strike_ends_and_that_of_another_program_stays(shell, api):
+    first = api.fault("cordon", "worker-0")
+    with killed_strike(shell, "cordon: worker-0"):
+        assert len(listed(shell)) == 2
+    until(lambda: listed(shell) == [(*first.ids, "cordon")])
     assert is_cordoned(api)
-    shell.run("heal", fault["id"])
+    first.heal()
     assert not is_cordoned(api)
 
 
-def kill_a_cordon(shell):
-    """Returns the ID of a cordon whose program has been killed."""
-    with shell.start("strike", "cordon: worker-0", "--for", "2h") as strike:
-        strike.stdout.readline()
-        strike.send_signal(signal.SIGKILL)
-    [fault] = until(lambda: [each for each in shell.control("status")["held"] if not each["attended"]])
-    return fault["id"]
+def test_a_cordon_that_cannot_be_undone_is_shown_until_all_is_healed(shell, api):
+    with killed_strike(shell, "cordon: worker-0"):
+        shell.run("kill", "apiserver-0")
+    until(lambda: not shell.control("status")["held"][0]["attended"])
+    assert [fault["type"] for fault in shell.data("faults")] == ["cordon", "kill"]
+    assert "(cordon) is left on worker-0 by a program that has ended" in shell.run("doctor")
+    shell.run("heal", "--all")
+    assert not is_cordoned(api)
 
 
-def test_a_node_stays_cordoned_until_the_last_of_two_programs_has_ended_its_cordon(shell, api):
-    first = api.fault("cordon", "worker-0")
-    second = kill_a_cordon(shell)
-    first.heal()
-    assert (is_cordoned(api), [each["id"] for each in shell.data("faults")]) == (True, [second])
-    shell.run("heal", second)
-    assert (is_cordoned(api), shell.data("faults")) == (False, [])
+def test_leftovers_that_were_undone_by_hand_are_no_longer_listed(shell, api):
+    for action, target in (("cordon", "worker-0"), ("alarm", "store")):
+        details = {"targets": [target], "parts": [], "wipes": False, "lasting": 0, "holder": "gone", "stored": True}
+        assert shell.control("keep", fault={"key": action, "type": action}, **details)
+    until(lambda: not any(each["attended"] for each in shell.control("status")["held"]))
+    assert api.faults() == []
 
 
-def test_healing_a_killed_strike_leaves_the_users_cordon(shell, api):
-    node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "worker-0"}}
-    api.apply(node | {"spec": {"unschedulable": True}})
+EVERYTHING = """
+capstan: 1
+timeline:
+  - {pause: proxy-0, for: 10ms, mayMiss: true}
+  - {kill: proxy-0, for: 10ms}
+  - {kill: scheduler-0, for: 10ms, mayMiss: true}
+  - {restart: scheduler-0}
+  - {delay: 1ms}
+  - {clockJump: worker-0, by: 5s}
+  - {cordon: worker-0, mayMiss: true}
+  - {alarm: {}, mayMiss: true}
+  - {wait: 50ms}
+duration: 100ms
+settle: 0s
+checks: [faults-hit]
+"""
+
+
+def state_of(shell):
+    return listed(shell), stopped(shell), offset(shell, "worker-0")
+
+
+def begin_faults(api):
+    api.pause("proxy-0")
+    api.kill("scheduler-0")
+    api.isolate("worker-0", kinds="never.sent")
+    api.fault("clockJump", "worker-0", by="1s")
+
+
+def test_a_run_leaves_the_faults_and_the_cordon_from_before(shell, api):
+    set_cordon(api, True)
     try:
-        shell.run("heal", kill_a_cordon(shell))
-        assert (is_cordoned(api), shell.data("faults")) == (True, [])
+        begin_faults(api)
+        before = state_of(shell)
+        result = api.run(EVERYTHING)
+        assert (result.run.meta.complete, state_of(shell), is_cordoned(api)) == (True, before, True)
+        assert "(partition) was in force" in result.run.moments[0].text
     finally:
-        api.apply(node | {"spec": {"unschedulable": False}})
+        set_cordon(api, False)
 
 
-@pytest.mark.parametrize("entry", ["cordon: worker-0", "alarm: {}"])
-def test_the_fault_of_a_killed_strike_is_listed_until_it_is_undone_by_hand(shell, api, entry):
-    with shell.start("strike", entry, "--for", "2h") as strike:
-        strike.stdout.readline()
-        strike.send_signal(signal.SIGKILL)
-    until(lambda: [each for each in shell.control("status")["held"] if not each["attended"]])
-    assert len(api.faults()) == 1
-    if entry.startswith("alarm"):
-        shell.run("store", "alarm", "clear")
-    else:
-        api.apply(
-            {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "worker-0"}, "spec": {"unschedulable": False}}
-        )
-    assert shell.data("faults") == []
+def test_the_supervisor_puts_the_cluster_back_after_a_killed_run(shell, api, tmp_path):
+    begin_faults(api)
+    before, file = state_of(shell), tmp_path / "killed.yaml"
+    file.write_text(EVERYTHING.replace("duration: 100ms", "duration: 2h"))
+    with shell.start("run", str(file), "--cluster", "dev") as run:
+        until(lambda: "alarm" in dict(listed(shell)).values())
+        assert (is_cordoned(api), offset(shell, "worker-0"), stopped(shell)) == (True, 5, {"proxy-0": "stopped"})
+        run.send_signal(signal.SIGKILL)
+    until(lambda: state_of(shell) == before)
+    assert (is_cordoned(api), shell.run("store", "alarm")) == (False, "no alarms\n")
+
+
+def test_the_pause_of_a_worker_and_its_containers_comes_back_after_a_power_cut(shell, api):
+    api.pause("worker-0")
+    before = listed(shell), shell.control("rules")
+    api.strike("poweroff: worker-0", "10ms")
+    assert (listed(shell), shell.control("rules")) == before
+    assert stopped(shell) == dict.fromkeys(WORKER, "stopped")
+
+
+def test_a_pause_that_is_healed_during_a_kill_does_not_come_back(shell, api):
+    shell.run("pause", "worker-0")
+    [pause] = api.faults()
+    with api.poweroff("worker-0"):
+        api.heal(pause.id)
+    assert (listed(shell), stopped(shell)) == ([], {})
+
+
+def test_the_faults_of_a_program_end_with_its_connection(shell, api):
+    shell.run("delay", "1ms", "--kind", "never.sent")
+    before = listed(shell)
+
+    async def leave_faults():
+        cluster = await capstan.AsyncCluster.connect(directory=shell.folder)
+        await cluster.kill("proxy-0")
+        await cluster.loss("1%", kinds="never.sent")
+        await cluster._running.session.world.close()
+
+    asyncio.run(leave_faults())
+    until(lambda: (listed(shell), stopped(shell)) == (before, {}))
+    shell.run("heal")
+
+
+def test_a_cordon_from_before_down_ends_after_up(shell):
+    with killed_strike(shell, "cordon: worker-0"):
+        shell.run("down")
+    shell.run("up")
+    until(lambda: not listed(shell))
+    with capstan.Cluster.connect(directory=shell.folder) as api:
+        assert not is_cordoned(api)
 
 
 def test_a_round_of_the_gym_gives_no_fault_away(shell, api):

@@ -388,7 +388,7 @@ def test_a_round_of_the_gym_is_played_on_the_page_which_shows_only_symptoms(tab,
     try:
         ui.control("pause", name="store-1")
         tab.sees("#gym", "You are on call")
-        assert "would heal the gym's incident" in ui.ask("survive")["error"]
+        assert "the gym's incident would spoil" in ui.ask("survive")["error"]
         tab.sees(".headline.tone-unknown", "store-1 does not answer")
         tab.sees("#sides .side.tone-unknown", "Majority: 2 of 3")
         tab.sees("#store", "silentnot known")

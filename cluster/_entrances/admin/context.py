@@ -7,6 +7,7 @@ import os
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from types import MappingProxyType
+from typing import TYPE_CHECKING
 
 from cluster._base.addresses import split_machine
 from cluster._base.config import ClusterSpec
@@ -15,6 +16,7 @@ from cluster._entrances.admin.certificates import make_identities
 from cluster._entrances.admin.session import Session, load_spec, save_spec, unique
 from cluster._entrances.admin.startup import wait_started
 from cluster._experiments.execution.context import OBSERVER, RunContext, RunEnvironment
+from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.execution.standing import StandingContext
 from cluster._experiments.scenario.model import ClusterShape
 from cluster._kubernetes.client.client import Client
@@ -23,12 +25,30 @@ from cluster._world.host import Address
 from cluster._world.member_world import MemberWorld
 from cluster._world.rpc import Rpc
 
+if TYPE_CHECKING:
+    from cluster._entrances.admin.simulated_custody import SimulatedCustody
+
 
 class SimulatedContext(StandingContext):
     """Leaves the plain names of hosts to a scenario that is run in the same world."""
 
     standing_members: Mapping[str, RunContext] = MappingProxyType({})
     """The contexts through which the members of this hub are used, and their workers changed."""
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        self.injected: list[ActionResult] = []
+        """The faults that its user has injected."""
+
+    async def custody_of_run(self, *, borrows: bool) -> SimulatedCustody:
+        """Returns the custody for a run or a strike that begins now."""
+        from cluster._entrances.admin.simulated_custody import SimulatedCustody  # commands do without the simulator
+
+        contexts = (self, *self.standing_members.values())
+        others = {each.cluster: each.injected for each in contexts if isinstance(each, SimulatedContext)}
+        custody = SimulatedCustody(self, others, borrows=borrows)
+        await custody.note_state()
+        return custody
 
     async def connect(self, name: Address, machine: str) -> Rpc:
         # The hub's context joins in a member too, for conditions and actions there.

@@ -442,7 +442,7 @@ class AsyncCluster:
     async def run(
         self, scenario: Scenario | PathLike, *, seed: int | None = None, out: PathLike | None = None
     ) -> Result:
-        """Runs a scenario in this cluster, as `capstan run --cluster` does; its end heals every fault rule in force.
+        """Runs a scenario in this cluster, as `capstan run --cluster` does. Faults from before it stay in force.
 
         `scenario` is a file, the name of a shipped one, or YAML text. `out` is a folder for its record and report."""
         from cluster._entrances.admin import runs

@@ -18,18 +18,19 @@ from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin import boot
 from cluster._entrances.admin.context import LiveContext, SimulatedContext
-from cluster._entrances.admin.faults import ListingInjector
+from cluster._entrances.admin.custody import SupervisorCustody
 from cluster._entrances.admin.keeper import Keeper
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.session import Session, folder, nearest
 from cluster._entrances.admin.subfolders import refuse_from_below
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._experiments.execution.context import RunContext
-from cluster._experiments.execution.injector import Entry, describe_missed, out_of_reach
+from cluster._experiments.execution.injector import Entry, Injector, describe_missed, out_of_reach
 from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import placements, workers
 from cluster._world.proc.platform import require_linux
+from cluster._world.proc.world import ProcWorld
 
 if TYPE_CHECKING:
     from cluster._entrances.admin.strike import OnFault
@@ -54,8 +55,11 @@ class RunningCluster:
     """A cluster of processes or a simulated one, with the faults that its user holds and the way in which it ends."""
 
     def __init__(self, context: RunContext, *, attends: bool = True) -> None:
+        """Without `attends`, its faults outlast this process."""
         self.context = context
-        self.injector = ListingInjector(context, attends=attends)
+        if isinstance(context.world, ProcWorld):
+            context.custody = SupervisorCustody(context.world, attends=attends, is_tied=attends)
+        self.injector = Injector(context)
         self.faults: list[HeldFault] = []
         self._started_here = self._closed = False
         self._keeper: Keeper | None = None
@@ -195,6 +199,8 @@ class RunningCluster:
         """Carries out an entry, and leaves its fault in force even when this object is closed."""
         self.live  # noqa: B018  (UsageError if it is closed)
         result = await self.injector.inject(entry, place)
+        if isinstance(self.context, SimulatedContext):
+            self.context.injected.append(result)
         warn_of(result, out_of_reach(result.hits))
         return result
 

@@ -20,12 +20,13 @@ from cluster._base.cluster_names import HUB
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._base.state_search import find_images
+from cluster._entrances.admin.fault_list import beside_hosts, label
 from cluster._entrances.admin.notices import notice, warn_of_secrets
 from cluster._entrances.admin.pod_network_choice import best_pod_network
 from cluster._entrances.admin.requirements import check_requirements, with_own_images
 from cluster._entrances.admin.results import Result
 from cluster._entrances.admin.runtime_choice import default_runtime
-from cluster._entrances.admin.session import load_spec
+from cluster._entrances.admin.session import hides_faults, load_spec
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.registry import CHECKS, evaluate
 from cluster._experiments.execution import known_secrets, run_directory
@@ -35,6 +36,7 @@ from cluster._experiments.execution.run_log import ProgressCallback, ignore_prog
 from cluster._experiments.execution.runner import Runner, simulate
 from cluster._experiments.history.run import Meta, Run
 from cluster._experiments.scenario import files
+from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.components import (
     component_options,
     pod_network_options,
@@ -145,7 +147,7 @@ def spec_to_run_on(where: Path) -> ClusterSpec:
 
 
 def _not_in_member(member: str, hub: str) -> UsageError:
-    text = f"the end of a run heals every fault, also in the other clusters of the federation that {member!r} is in"
+    text = f"a run observes the whole federation that {member!r} is in"
     return UsageError(text, remedy=f"run it {hub}, with `cluster: {member}` in its entries and checks")
 
 
@@ -166,11 +168,12 @@ async def on_cluster(
     on_progress: ProgressCallback,
     drive: Drive = Runner.run,
 ) -> Run:
-    """Runs a scenario in the cluster that is up in `where`. Its faults are healed even if this process is killed."""
+    """Runs a scenario in the cluster that is up in `where`. The supervisor puts it back, even after SIGKILL."""
     from cluster._entrances.admin.boot import (  # a slow import that simulated runs do without
         folders,
         member_environments,
     )
+    from cluster._entrances.admin.custody import SupervisorCustody, knows_owners
 
     spec = spec_to_run_on(where)
     world = await ProcWorld.connect(where)
@@ -179,6 +182,11 @@ async def on_cluster(
         there = _with_members(there, member_environments(where, world))
         runner = Runner(world, scenario, seed, there, on_progress)  # first: a run that is refused heals nothing
         await world.call("leash", end="heal")
+        if await knows_owners(world):
+            await world.call("own", borrows=True)
+            runner.context.custody = SupervisorCustody(world)
+            if not hides_faults(where):
+                runner.context.earlier_faults = list(map(label, beside_hosts(await world.status())))
         run = await carry_out(runner, drive)
         await world.call("leash", end="")
         return run
@@ -208,7 +216,7 @@ async def on_own_processes(
     if (spec.workers and not spec.pack) or spec.federation or spec.addresses.private:
         environment = with_names(replace(environment, runtime=default_runtime()), scenario, images)
         spec = cluster_spec(scenario, environment)
-    drifting = any(step.action == "clockDrift" for step in walk_steps(scenario.timeline))
+    drifting = any(ACTIONS[step.action].drifts for step in walk_steps(scenario.timeline))
     config = replace(
         boot.proc_config(spec), seed=str(seed), journal=scenario.shape.journal, journal_bytes=LARGE, drifting=drifting
     )
@@ -332,7 +340,7 @@ async def in_cluster(
     context: RunContext, scenario: Scenario | str | os.PathLike[str], seed: int | None, place: Path | None
 ) -> Result:
     """Runs a scenario in the cluster of a context, in either world."""
-    from cluster._entrances.admin.context import LiveContext
+    from cluster._entrances.admin.context import LiveContext, SimulatedContext
 
     if context.cluster != HUB:
         raise _not_in_member(context.cluster, "in the hub")
@@ -347,7 +355,11 @@ async def in_cluster(
         done = await on_cluster(where, loaded, seed, environment, ignore_progress)
     else:
         there = replace(environment, spec=standing.spec, members=standing.members)
-        done = await carry_out(Runner(context.world, loaded, seed, there))
+        runner = Runner(context.world, loaded, seed, there)
+        if isinstance(context, SimulatedContext):
+            runner.context.custody = await context.custody_of_run(borrows=True)
+            runner.context.earlier_faults = [fault.name for fault in context.injected if fault.undo and fault.rules]
+        done = await carry_out(runner)
     return _result(done, loaded, place)
 
 

@@ -2,18 +2,25 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any
 
 from cluster._entrances.admin.faults import joint_id, not_in_force
 from cluster._entrances.admin.results import FaultInForce
 from cluster._experiments.execution.injector import undo
 from cluster._experiments.execution.nemesis.action import ActionResult
+from cluster._experiments.scenario.actions import ACTIONS
 from cluster._world.faults import to_data
 from cluster._world.interface import World
 from cluster._world.proc.world import by_fault
 
-_STATES = {"kill": "down", "poweroff": "down", "pause": "paused"}
-"""These faults are over once none of their hosts is in this state, whatever has brought them back."""
+_HOST_STATES = {"down": "down", "off": "down", "paused": "paused"}
+"""By `ActionSpec.holds`, the state of the hosts. A fault is over once none is in it, whatever brought them back."""
+
+
+def _is_overruled(fault: FaultInForce, states: Mapping[str, str]) -> bool:
+    state = _HOST_STATES.get(ACTIONS[fault.type].holds)
+    return state is not None and all(states.get(name) != state for name in fault.targets)
 
 
 class SimulatedFaults:
@@ -39,10 +46,7 @@ class SimulatedFaults:
     async def in_force(self) -> list[FaultInForce]:
         states = {name: status.state for name, status in (await self._world.host_statuses()).items()}
         return [FaultInForce.of_parts(id, rows) for id, rows in (await self._rules()).items()] + [
-            fault
-            for fault, result in self._held
-            if result.undo is not None
-            if fault.type not in _STATES or any(states.get(name) == _STATES[fault.type] for name in fault.targets)
+            fault for fault, result in self._held if result.undo is not None and not _is_overruled(fault, states)
         ]
 
     async def heal(self, id: str) -> None:

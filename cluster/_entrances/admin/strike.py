@@ -7,12 +7,13 @@ from collections.abc import Callable
 from contextlib import suppress
 from copy import copy
 from dataclasses import replace
-from functools import partial
 
 from cluster._base.errors import UsageError
 from cluster._base.units import parse_duration
-from cluster._entrances.admin.faults import carry_out
+from cluster._entrances.admin.context import SimulatedContext
+from cluster._entrances.admin.custody import as_own_run
 from cluster._experiments.execution.context import RunContext
+from cluster._experiments.execution.custody import Custody
 from cluster._experiments.execution.evidence import confirm_faults, rule_links
 from cluster._experiments.execution.injector import out_of_reach, undo
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
@@ -24,6 +25,7 @@ from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Condition, Scenario
 from cluster._experiments.scenario.target_kinds import damages_once
 from cluster._world.container_rules import SYNC_WAYS
+from cluster._world.proc.world import ProcWorld
 
 MARGIN = 120.0
 """Seconds over what the entry may take, after which its rules end by themselves even if this process is gone."""
@@ -41,7 +43,7 @@ class _SharedTimeline(Timeline):
         self._on_fault = on_fault
 
     async def _act(self, act: ActionContext) -> ActionResult:
-        result = await carry_out(self.context.world, act.step, partial(super()._act, act))
+        result = await super()._act(act)
         if result.undo is not None and act.step.args.get("way") in SYNC_WAYS and await self._is_out_of_reach(result):
             await undo(result)  # waiting would not change its evidence
         if self._on_fault is not None and result.undo is not None and act.step.lasting:
@@ -87,6 +89,16 @@ def with_duration(scenario: Scenario, lasting: float | str, option: str) -> Scen
 
 async def strike(standing: RunContext, scenario: Scenario, seed: int, on_fault: OnFault | None = None) -> RunLog:
     """Returns the log of what was done, with the evidence. Faults are undone however it ends."""
+    if isinstance(standing.world, ProcWorld):
+        async with as_own_run(standing.world) as custody:
+            return await _strike(standing, custody, scenario, seed, on_fault)
+    simulated = await standing.custody_of_run(borrows=False) if isinstance(standing, SimulatedContext) else None
+    return await _strike(standing, simulated, scenario, seed, on_fault)
+
+
+async def _strike(
+    standing: RunContext, custody: Custody | None, scenario: Scenario, seed: int, on_fault: OnFault | None
+) -> RunLog:
     world, steps = standing.world, list(semantics.walk_steps(scenario.timeline))
     waits = sum(s.within for s in steps if s.action == "await" or s.when is not None)
     waits += sum(map(semantics.crash_point_waits, steps))
@@ -97,7 +109,7 @@ async def strike(standing: RunContext, scenario: Scenario, seed: int, on_fault: 
     context.scenario = replace(scenario, seconds=0.0) if is_shared and not entry.steps and not entry.every else scenario
     context.seed, context.log = seed, RunLog(lambda: world.time() - began)
     context.deadline = began + semantics.minimum_duration(scenario.timeline) + waits + MARGIN
-    context.member_contexts = {}
+    context.member_contexts, context.custody = {}, custody
     observer = Observer(context)
     timeline = _SharedTimeline(context, observer, on_fault) if is_shared else Timeline(context, observer)
     try:

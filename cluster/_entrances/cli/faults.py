@@ -20,7 +20,7 @@ from cluster._base.errors import UsageError
 from cluster._base.name_ranges import FEW, expanded, listed, summary
 from cluster._base.units import format_duration, parse_duration, parse_share
 from cluster._entrances.admin import faults
-from cluster._entrances.admin.fault_list import current_status
+from cluster._entrances.admin.fault_list import Row, current_status, spec_of
 from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.admin.running_cluster import RunningCluster, opened
 from cluster._entrances.admin.session import Session, hides_faults, suggest
@@ -34,7 +34,7 @@ from cluster._experiments.execution.evidence import describe_changes, rule_links
 from cluster._experiments.execution.injector import read, undo
 from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.execution.targets import select_amount
-from cluster._experiments.scenario.actions import ACTIONS, DISTRIBUTIONS, VOLUME_CALLS
+from cluster._experiments.scenario.actions import ACTIONS, DISTRIBUTIONS, VOLUME_CALLS, ActionSpec
 from cluster._experiments.scenario.model import ClusterShape, Target
 from cluster._experiments.scenario.pod_query import split
 from cluster._experiments.scenario.target import names_pods, parse, parse_groups
@@ -102,6 +102,10 @@ class HostCommand:
     states: tuple[str, ...] = ()
     power: bool = False
 
+    @property
+    def _spec(self) -> ActionSpec:
+        return ACTIONS[self.action]
+
     async def run(
         self, cluster: str, words: Sequence[str], containers: Sequence[str] = (), lasting: float = 0.0, **fields: str
     ) -> None:
@@ -122,7 +126,7 @@ class HostCommand:
                     running, of_pods, {**more, **({"containers": containers} if containers else {})}
                 )
             notes = {name: text for names, text in found for name in names}
-            if notes and ACTIONS[self.action].reversible:
+            if notes and self._spec.reversible:
                 await self._begin_fault(running, notes, hosts, more)
             elif notes:
                 await self._bring_back(running, notes, hosts)
@@ -144,7 +148,7 @@ class HostCommand:
             for name, note in notes.items():
                 result = await self._act(running, [name], shape, {})
                 try:
-                    if self.action != "resume":
+                    if self._spec.ends != "paused":
                         await wait_started(running.session, _hosts_of(name, hosts))
                 except UsageError as error:
                     failures.append(str(error))
@@ -183,8 +187,8 @@ class HostCommand:
         if not hit:
             await undo(result)
             raise UsageError(describe_changes(links) or "no container was running", place=self.action, status=1)
-        ends = {"kill": "; it stays down until `restart` or `heal`", "pause": " until `resume` or `heal`"}
-        until = "" if "for" in more else ends.get(self.action, "")
+        ends = {"down": "; it stays down until `restart` or `heal`", "paused": " until `resume` or `heal`"}
+        until = "" if "for" in more else ends.get(self._spec.holds, "")
         for link in hit:
             print(f"{link.src} {link.dst}{until if link.dst == self.done else ''}", flush=True)
         if result.undo is not None:
@@ -218,7 +222,7 @@ class HostCommand:
     async def _usable(self, running: RunningCluster, states: Mapping[str, set[str]]) -> list[str]:
         """Returns the names on which the command has an effect. `states` has those of each name's hosts."""
         usable = [name for name, own in states.items() if not self.states or own & set(self.states)]
-        if self.action == "poweroff" and len(usable) < len(states):
+        if self._spec.holds == "off" and len(usable) < len(states):
             return await _still_on(running, list(states), usable)
         return usable
 
@@ -241,7 +245,7 @@ async def _still_on(running: RunningCluster, machines: Sequence[str], alive: Seq
     status = await running.session.world.call("status")
     if "held" not in status:  # an earlier release has started the cluster
         return list(alive)
-    off = {name for row in status["held"] if row["type"] == "poweroff" for name in row["src"]}
+    off = {name for row in status["held"] if spec_of(row).holds == "off" for name in row["src"]}
     return [name for name in machines if name in alive or name not in off]
 
 
@@ -498,7 +502,7 @@ def _add_counts(rule: dict[str, Any], counts: Sequence[Count]) -> None:
         rule["hit"] = len({count[0] for count in counts if count[2]})  # the evidence also has each refused start
 
 
-def _lines(rules: Sequence[dict[str, Any]]) -> Iterator[tuple[str, faults.Row, Sequence[faults.Row]]]:
+def _lines(rules: Sequence[dict[str, Any]]) -> Iterator[tuple[str, Row, Sequence[Row]]]:
     """Yields each rule with all parts of its fault. Only the first of these comes with the fault's ID."""
     for id, parts in by_fault(rules).items():
         yield from (("" if at else id, rule, parts) for at, rule in enumerate(parts))
@@ -584,7 +588,7 @@ async def heal_command(ids: tuple[str, ...], everything: bool, cluster: str) -> 
             _print_left(session.folder, status.get("held", ()))
 
 
-def _print_left(where: Path, rows: Sequence[faults.Row]) -> None:
+def _print_left(where: Path, rows: Sequence[Row]) -> None:
     if len(rows) > FEW:
         print(f"still in force: {len(rows)} faults; to end them, run {suggest(where, 'heal --all')}")
         return

@@ -26,6 +26,7 @@ from cluster._entrances.ui.placement import Placement
 from cluster._entrances.ui.strikes import OWN
 from cluster._entrances.ui.world_picture import WorldPicture
 from cluster._experiments.execution.injector import describe_missed, out_of_reach
+from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import ClusterShape, Step
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import name_of
@@ -115,11 +116,12 @@ class Live:
         """Carry it out, and add it to the draft. `file`: as for `command_of`."""
         connection, picture = self.connection, self.picture
         step = clicks.read_click(entry, await connection.context.shape())
-        if step.action == "heal":
+        spec = ACTIONS[step.action]
+        if spec.group == "control":  # of these, the page offers only `heal`
             return await self.heal()
         before = None if self.draft.clicks else (self._shape_with_objects(), self._unwell(), connection.watched())
         command = clicks.command_of(entry, step, self.name, file)
-        if step.action == "apply":
+        if any(field.type == "object" for field in spec.fields.values()):  # manifests are kept as they are
             click = Click(connection.world.time(), dict(entry), "", command)
         else:
             pod, placement = self._pod_hit_by(step), self._placement(step.cluster)
@@ -128,7 +130,7 @@ class Live:
         click.text = result.name
         connection.rpc.host.note("click", {"command": command})
         # Starting a process again ends the fault that stopped it, which the scenario has as that entry's `for`.
-        mends = step.action in ("resume", "poweron", "restart") and (bool(result.hits) or not result.rules)
+        mends = bool(spec.ends) and (bool(result.hits) or not result.rules)
         if not mends and (not result.hits or any(row[2] for row in result.hits)):
             if before and not self.draft.clicks:
                 self.draft.begin(*before[:2])
@@ -189,7 +191,7 @@ class Live:
 
     def _pod_hit_by(self, step: Step) -> objects.Object | None:
         cache, args = self.connection.in_cluster(step.cluster).watches.cache, step.args
-        if step.action == "delete" and args["kind"].lower() == "pod":
+        if ACTIONS[step.action].deletes and args["kind"].lower() == "pod":
             return cache.get("Pod", args.get("namespace", "default"), args.get("name", ""))
         if (targets := args.get("targets")) and (term := targets[0].included[0]).role == "pod":
             namespace, _, name = term.arg.rpartition("/")

@@ -229,7 +229,7 @@ class Operations:
         text = shipped[body.id].read_text("utf-8") if body.id else self._draft(body)
         live = self.live(body.cluster)
         if body.on and live.connection.in_gym:
-            raise UsageError("a run would heal the gym's incident", remedy="run it in the simulator")
+            raise UsageError("the gym's incident would spoil a run", remedy="run it in the simulator")
         job = await self.runs.start(text, body.world, body.seed, live.name if body.on else "")
         if body.on and live.connection.clients.wanted is None:
             live.connection.clients.switch(True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import nullcontext, suppress
+from contextlib import AbstractAsyncContextManager, nullcontext, suppress
 from dataclasses import dataclass, replace
 from itertools import count
 from random import Random
@@ -13,21 +13,21 @@ from typing import Any
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin import faults as listing
 from cluster._entrances.admin.context import LiveContext
-from cluster._entrances.admin.fault_list import UNDONE_LIKE
+from cluster._entrances.admin.custody import SupervisorCustody
+from cluster._entrances.admin.fault_list import spec_of
 from cluster._entrances.ui.draft import Click
 from cluster._entrances.ui.network import EFFECTS, Fault
-from cluster._experiments.execution.injector import describe_missed, out_of_reach, undo
+from cluster._experiments.execution.injector import Injector, describe_missed, out_of_reach, undo
 from cluster._experiments.execution.nemesis.action import ActionResult, abridged
+from cluster._experiments.scenario.actions import ACTIONS, ActionSpec
 from cluster._experiments.scenario.model import Step
 from cluster._world.container_rules import CONTAINER_RULES, any_rule_from_data
 from cluster._world.faults import Rule
 from cluster._world.proc.world import STATES, ProcWorld, faults_in
 
 OWN = "this page"
-THROUGH_THE_CLUSTER = ("drain", "moveLeader", "scale", "delete", "apply")
-"""They may wait for seconds, and change neither rules nor processes."""
-MENDED_BY = {"kill": "restart", "pause": "resume", "poweroff": "poweron"}
-_LEFT = {"kill": "down", "pause": "paused", "poweroff": "off"}
+_COMMAND_THAT_ENDS = {spec.ends: name for name, spec in ACTIONS.items() if spec.ends}
+"""By the state of a host or a machine."""
 
 Status = Mapping[str, Any]
 """`ProcWorld.status`."""
@@ -41,6 +41,10 @@ class Strike:
     click: Click
     until: float
 
+    @property
+    def spec(self) -> ActionSpec:
+        return ACTIONS[self.action]
+
 
 class Strikes:
     """The faults that clicks have injected, each with the time at which it ends.
@@ -53,7 +57,8 @@ class Strikes:
         self._world = world
         self._on_end = on_end
         self._context = context
-        self._injector = listing.ListingInjector(context)
+        context.custody = SupervisorCustody(world)
+        self._injector = Injector(context)
         self._numbers = count(1)
         self._began: dict[str, float] = {}
         self._through_the_api: set[str] = set()
@@ -69,8 +74,12 @@ class Strikes:
             elif event["event"] in ("skew", "drift"):
                 self._began[f"clock:{data['machine']}"] = event["time"]
 
+    def _lock_for(self, spec: ActionSpec) -> AbstractAsyncContextManager[None]:
+        """What goes through the cluster may wait for seconds, and changes neither rules nor processes."""
+        return nullcontext() if spec.is_stored or spec.group in ("objects", "membership") else self.lock
+
     async def strike(self, step: Step, click: Click) -> ActionResult:
-        async with nullcontext() if step.action in THROUGH_THE_CLUSTER else self.lock:
+        async with self._lock_for(ACTIONS[step.action]):
             result = await self._injector.act(step, Random())
             if result.undo is not None:
                 self.active[f"click-{next(self._numbers)}"] = Strike(
@@ -81,7 +90,7 @@ class Strikes:
     async def heal(self, id: str) -> list[Command]:
         """One of `in_force`. Returns the commands that do the same."""
         if strike := self.active.get(id):
-            async with nullcontext() if strike.action in THROUGH_THE_CLUSTER else self.lock:
+            async with self._lock_for(strike.spec):
                 await undo(strike.result)
                 self._end(id)
             return _commands_that_end(strike)
@@ -103,7 +112,7 @@ class Strikes:
         return [("restart" if what == "down" else "resume", name)]
 
     async def heal_each(self, ids: Sequence[str]) -> list[Command]:
-        """Drains last: they need the API. One that fails does not keep the others in force; its error is raised."""
+        """Those that need the API come last. One that fails does not keep the others in force; its error is raised."""
         commands, errors = [], []
         for id in sorted(ids, key=self._needs_api):
             try:
@@ -115,7 +124,7 @@ class Strikes:
         return commands
 
     def _needs_api(self, id: str) -> bool:
-        return self.active[id].action == "drain" if id in self.active else id in self._through_the_api
+        return self.active[id].spec.is_stored if id in self.active else id in self._through_the_api
 
     async def expire(self) -> None:
         with suppress(StatusError, UsageError, TimeoutError):  # it stays in the list, and is tried again
@@ -135,38 +144,38 @@ class Strikes:
                 faults.append(fault)
             else:
                 self._end(id)
-        self._through_the_api = {f"held:{id}" for id, row in rows.items() if row["type"] in UNDONE_LIKE}
+        self._through_the_api = {f"held:{id}" for id, row in rows.items() if spec_of(row).is_stored}
         faults += [_held(row) if "parts" in row else _of_rule(row) for row in rows.values()]
         faults += _unheld(status, [name for strike in self.active.values() for name in _stopped_by(strike)])
         return [replace(fault, since=self._began.get(fault.id, fault.since)) for fault in faults]
 
 
 def _stopped_by(strike: Strike) -> tuple[str, ...]:
-    return strike.result.targets if strike.action in (*_LEFT, "clockJump") else ()
+    return strike.result.targets if strike.spec.holds and not strike.spec.is_stored else ()
 
 
 def _commands_that_end(strike: Strike) -> list[Command]:
-    result = strike.result
-    if strike.action == "drain":
+    result, state = strike.result, strike.spec.holds
+    if state == "cordoned":
         patch = "patch: {object: node/%s, patch: {spec: {unschedulable: false}}}"
         return [("strike", patch % node) for node in result.targets]
-    if strike.action not in MENDED_BY or result.rules:
+    if state not in _COMMAND_THAT_ENDS or result.rules:
         return [("heal", id) for id in listing.ids_of(result)]
-    if strike.action == "poweroff":
+    if state == "off":
         hosts = {row[0] for row in result.hits}
-        return [("poweron", name) for name in result.targets if name not in hosts]
-    return [(MENDED_BY[strike.action], *result.targets)]
+        return [(_COMMAND_THAT_ENDS[state], name) for name in result.targets if name not in hosts]
+    return [(_COMMAND_THAT_ENDS[state], *result.targets)]
 
 
 def _still_held(strike: Strike, status: Status) -> str:
     """Says what a fault that is more than rules still does, or returns "" if it does nothing."""
     targets, hosts = strike.result.targets, status["hosts"]
-    if strike.action == "drain":
+    if strike.spec.holds == "cordoned":
         return f"pods evicted: {sum(row[2] for row in strike.result.hits)}"
-    if strike.action == "clockJump":
+    if strike.spec.holds == "skewed":
         offsets = {machine: offset for machine, (offset, _, _) in status["skews"].items() if offset}
         return ", ".join(f"{name} is off by {offsets[name]:g} s" for name in targets if name in offsets)
-    state = "paused" if strike.action == "pause" else "down"
+    state = "paused" if strike.spec.holds == "paused" else "down"
     names = [name for name in targets if name in hosts and STATES.get(hosts[name]["state"], "down") == state]
     return f"{state}: {', '.join(abridged(names))}" if names else ""
 
@@ -196,7 +205,7 @@ def _of_rule(data: Mapping[str, Any]) -> Fault:
 
 def _held(row: Mapping[str, Any]) -> Fault:
     names = ", ".join(abridged(row["src"]))
-    if state := _LEFT.get(row["type"]):
+    if (state := spec_of(row).holds) in _COMMAND_THAT_ENDS:
         text = f"{names} {'is' if len(row['src']) == 1 else 'are'} {state}"
     else:
         text = f"{listing.describe(row)} of {names}"

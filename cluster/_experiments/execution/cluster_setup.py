@@ -200,10 +200,11 @@ async def delete_workload_data(context: RunContext) -> None:
 
 
 def stopped_before(context: RunContext) -> str:
-    """Returns a sentence about the hosts that did not run when the run joined its cluster, or ""."""
-    names = [name for name, state in context.initial_states.items() if state != "running"]
-    listed = ", ".join(f"{name} was {context.initial_states[name]}" for name in names[:5]) + ", ..." * (len(names) > 5)
-    return f"{listed} before the run, which leaves that as it is (`heal --all` ends it)" if names else ""
+    """Returns a sentence about the hosts that did not run and the faults in force when the run began, or ""."""
+    found = [f"{name} was {state}" for name, state in context.initial_states.items() if state != "running"]
+    found += [f"{fault} was in force" for fault in context.earlier_faults]
+    listed = ", ".join(found[:5]) + (", ..." if len(found) > 5 else "")
+    return f"{listed} before the run, which leaves that as it is (`heal --all` ends it)" if found else ""
 
 
 async def wait_ready(context: RunContext, observer: Observer) -> None:
@@ -306,8 +307,13 @@ async def apply_objects(context: RunContext) -> None:
 
 
 async def restore_cluster(context: RunContext) -> None:
-    """Remove all fault rules, set all clocks right, resume paused hosts and start those that are down. Hosts that were
-    paused or down before the run stay so. If one host fails, the others are still restored."""
+    """Ends what is left of the run's faults. If one host fails, the others are still restored.
+
+    Without a custody, it removes all fault rules, sets all clocks right, and brings back the hosts that ran before."""
+    if context.custody is not None:
+        for problem in await context.custody.put_back():
+            context.log.fail(f"the cluster could not be restored: {problem}", "the cluster could not be restored")
+        return
     world = context.world
     await world.heal()
     for cluster in context.clusters():

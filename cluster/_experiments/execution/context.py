@@ -18,6 +18,7 @@ from cluster._base.cluster_names import HUB, in_world, seen_from
 from cluster._base.config import PROFILES, WORKER_CAPACITY, ClusterSpec, Etcd, default_pack
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.cordons import OwnCordons, SharedCordons
+from cluster._experiments.execution.custody import Custody
 from cluster._experiments.execution.holds import Holds
 from cluster._experiments.execution.run_log import MemberLog, RunLog
 from cluster._experiments.scenario.model import ClusterShape, MemberShape, Scenario
@@ -164,6 +165,10 @@ class RunContext:
     inspector: Inspector | None = None
     """It observes the store's members from inside, if the scenario needs that."""
     _own_cordons: OwnCordons = field(default_factory=OwnCordons)
+    earlier_faults: Sequence[str] = ()
+    """The faults from before the run that `initial_states` does not show, in words."""
+    custody: Custody | None = None
+    """In a cluster that was up already, it keeps the faults of this context apart from those of others."""
 
     @property
     def is_shared(self) -> bool:

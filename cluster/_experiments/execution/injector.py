@@ -66,6 +66,11 @@ def read(entry: Entry, shape: ClusterShape, place: str = "entry") -> Scenario:
 
 async def act(action: ActionContext) -> ActionResult:
     """Carries out an action. One that fails half way is undone; if that fails too, `half_done` keeps its undo."""
+    custody = action.context.hub.custody
+    return await (custody.carry_out(action, partial(_act_in_cluster, action)) if custody else _act_in_cluster(action))
+
+
+async def _act_in_cluster(action: ActionContext) -> ActionResult:
     if not (cluster := action.step.cluster):
         return await _act(action)
     action.observer = action.observer.in_cluster(cluster)

@@ -54,6 +54,9 @@ object: an API object, the path of a manifest, or a list of them: a tuple of obj
 ("1Mbit", "64KB"); cores: a number, or thousandths ("200m"); command: a tuple of a program and its arguments;
 variables: texts by name. The last seven are parts of a scenario, never of an action."""
 
+Held = Literal["", "down", "paused", "off", "skewed", "cordoned", "alarmed"]
+"""A state in which a fault keeps hosts, machines, nodes or the store."""
+
 LONGEST = 30 * 24 * 3600.0
 """Seconds of a duration, and of a timeline: room for a weekly schedule. More is taken for a typing error."""
 
@@ -96,6 +99,17 @@ class ActionSpec:
     """It changes which members or workers the cluster has."""
     deletes: bool = False
     """It counts as a fault, unlike the other writes of objects."""
+    holds: Held = ""
+    """The state in which it keeps its targets, unless they are pods."""
+    ends: Held = ""
+    """It takes its targets out of this state, whichever faults hold them."""
+    drifts: bool = False
+    """It needs processes whose monotonic clocks can run at another rate."""
+
+    @property
+    def is_stored(self) -> bool:
+        """Whether its fault is in the cluster's store, so that only a client of the cluster can undo it."""
+        return self.holds in ("cordoned", "alarmed")
 
     @property
     def is_fault(self) -> bool:
@@ -326,17 +340,20 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "containers": CONTAINERS,
         },
         reversible=True,
+        holds="down",
     ),
     "pause": ActionSpec(
         "Stop the processes of hosts or containers with SIGSTOP, until the fault ends.",
         "process",
         {"targets": _targets_field("hosts or pods"), "containers": CONTAINERS},
         reversible=True,
+        holds="paused",
     ),
     "resume": ActionSpec(
         "Let paused hosts or containers go on, with SIGCONT.",
         "process",
         {"targets": _targets_field("hosts or pods"), "containers": CONTAINERS},
+        ends="paused",
     ),
     "restart": ActionSpec(
         "Kill hosts and boot them again, or kill containers and leave the rest to their pod's restartPolicy.",
@@ -346,6 +363,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "disk": FieldSpec("word", "disk at the next boot", "keep", choices=("keep", "wipe")),
             "containers": CONTAINERS,
         },
+        ends="down",
     ),
     "crashLoop": ActionSpec(
         "Kill a host again after each boot, or the containers of pods again and again.",
@@ -395,6 +413,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "machine",
         {"targets": _targets_field("machines, or pods for their nodes"), **_POWER_CUT},
         reversible=True,
+        holds="off",
     ),
     "crashPoint": ActionSpec(
         "Cut the power of a pod's node right after the n-th call on its volumes, power it on again, and wait until the "
@@ -414,9 +433,13 @@ ACTIONS: Mapping[str, ActionSpec] = {
         worlds=("proc",),
         world_reason="simulated pods write no files",
         gives_up=True,
+        holds="off",
     ),
     "poweron": ActionSpec(
-        "Boot the hosts of machines.", "machine", {"targets": _targets_field("machines, or pods for their nodes")}
+        "Boot the hosts of machines.",
+        "machine",
+        {"targets": _targets_field("machines, or pods for their nodes")},
+        ends="off",
     ),
     "join": ActionSpec(
         "Add workers.",
@@ -440,6 +463,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         {"targets": _targets_field("workers")},
         reversible=True,
         needs_workers=True,
+        holds="cordoned",
     ),
     "drain": ActionSpec(
         "Cordon nodes, then evict their pods, node by node. It gives up on a node after `within`, by default 30s.",
@@ -449,6 +473,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         gives_up=True,
         is_slow=True,
         needs_workers=True,
+        holds="cordoned",
     ),
     "evict": ActionSpec(
         "Evict pods all at once, as drains of several nodes do. Evictions that a disruption budget refuses are "
@@ -469,6 +494,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "containers": CONTAINERS,
         },
         reversible=True,
+        holds="skewed",
     ),
     "clockDrift": ActionSpec(
         "Let all clocks of machines run faster or slower. In containers only the wall clock does.",
@@ -479,6 +505,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "rate": FieldSpec("number", "speed; 1.0 is true time", required=True, most=100),
         },
         reversible=True,
+        drifts=True,
     ),
     "clockStrobe": ActionSpec(
         "Let the wall clock jump forth and back.",
@@ -550,7 +577,11 @@ ACTIONS: Mapping[str, ActionSpec] = {
     ),
     # ── the store ──
     "alarm": ActionSpec(
-        "Raise the store's alarm NOSPACE, under which it refuses writes.", "store", reversible=True, is_slow=True
+        "Raise the store's alarm NOSPACE, under which it refuses writes.",
+        "store",
+        reversible=True,
+        is_slow=True,
+        holds="alarmed",
     ),
     "loseDisk": ActionSpec(
         "Let a member lose its disk. At the end of `for` it is removed, and added again with the new one. It is "

@@ -3,6 +3,7 @@
 Below the folder DIR:
 
     VERSION   lock   log/NAME.log   data/NAME/...   boots/NAME   journal/NAME.BOOT   pki/bus/NAME.key
+    faults.json (only while a fault is in the store, such as a cordon)
     run/{control,containers,network,netns}.sock   run/commands-CHECKSUM.sock (of the command servers)
     run/rules.page   run/socket-folder (only if the path of DIR is too long for unix sockets: where they are instead)
 
@@ -62,6 +63,10 @@ class Layout:
     @property
     def lock(self) -> Path:
         return self.root / "lock"
+
+    @property
+    def stored_faults(self) -> Path:
+        return self.root / "faults.json"
 
     @property
     def page(self) -> Path:

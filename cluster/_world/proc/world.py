@@ -7,10 +7,11 @@ import os
 import socket
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from dataclasses import asdict, replace
 from pathlib import Path
+from types import MappingProxyType
 from typing import Any, Literal
 
 from cluster._base.cluster_names import cluster_of
@@ -39,17 +40,26 @@ STATES: Mapping[str, Literal["running", "paused", "down"]] = {
 }
 PING_TIMEOUT = 60.0
 """Seconds, for a supervisor that hangs although it is not stopped."""
-_FAULT: ContextVar[Mapping[str, str] | None] = ContextVar("fault", default=None)
+_SENDER: ContextVar[Mapping[str, Any]] = ContextVar("sender", default=MappingProxyType({}))
+
+
+def as_fault(named: Mapping[str, str]) -> AbstractContextManager[None]:
+    """Makes the requests of this block, and of the tasks that it starts, those of one fault (`held_faults.py`)."""
+    return _sent_with(fault=named)
+
+
+def as_run(key: str) -> AbstractContextManager[None]:
+    """Makes the requests of this block, and of the tasks that it starts, those of one run (`owners.py`)."""
+    return _sent_with(run=key)
 
 
 @contextmanager
-def as_fault(named: Mapping[str, str]) -> Iterator[None]:
-    """Makes the requests of this block, and of the tasks that it starts, those of one fault (`held_faults.py`)."""
-    token = _FAULT.set(named)
+def _sent_with(**fields: Any) -> Iterator[None]:
+    token = _SENDER.set({**_SENDER.get(), **fields})
     try:
         yield
     finally:
-        _FAULT.reset(token)
+        _SENDER.reset(token)
 
 
 def faults_in(status: Mapping[str, Any]) -> list[dict[str, Any]]:
@@ -118,9 +128,7 @@ class ProcWorld:
             self._client = self._client or opened
             if self._client is not opened:  # a call at the same time was first
                 opened.close()
-        if named := _FAULT.get():
-            fields["fault"] = named
-        return await self._client.call(op, **fields)
+        return await self._client.call(op, **(fields | dict(_SENDER.get())))
 
     def is_connected(self) -> bool:
         return self._client is not None and not self.has_lost_supervisor()

@@ -37,3 +37,52 @@ def test_a_ring_is_one_fault_whose_rules_keep_their_ids():
         assert cluster.faults() == []
         with pytest.raises(capstan.UsageError, match="lasting: a fault must last longer than 0s"):
             cluster.kill("proxy-0", lasting="0s")
+
+
+OVERLAPPING = """
+capstan: 1
+timeline:
+  - {pause: proxy-0, for: 1s, mayMiss: true}
+  - {kill: scheduler-0, for: 1s, mayMiss: true}
+  - {clockJump: worker-0, by: 5s, for: 1s}
+  - {delay: 1ms}
+  - {wait: 2s}
+  - {restart: scheduler-0}
+  - {resume: "pod:web"}
+settle: 0s
+checks: [faults-hit]
+"""
+WEB = {
+    "apiVersion": "v1",
+    "kind": "Pod",
+    "metadata": {"name": "web"},
+    "spec": {"containers": [{"name": "web", "image": "nginx"}]},
+}
+
+
+def state_of(cluster):
+    world = cluster._async._running.context.world
+    states = {name: host.state for name, host in cluster.status().hosts.items()}
+    return sorted(fault.id for fault in cluster.faults()), states, world.network.hosts["kubelet-0"].machine.offset
+
+
+def test_a_run_and_a_strike_leave_the_faults_from_before():
+    with capstan.Cluster.simulated(masters=1, workers=1) as cluster:
+        cluster.apply(WEB)
+        cluster.wait("pod web is Ready")
+        healthy = state_of(cluster)
+        for target in ("pod:web", "proxy-0"):
+            cluster.pause(target)
+        cluster.kill("scheduler-0")
+        cluster.delay("2ms")
+        cluster.fault("clockJump", "worker-0", by="1s")
+        before = state_of(cluster)
+        assert cluster.run(OVERLAPPING).run.meta.complete
+        assert state_of(cluster) == before
+        for entry in ("kill: proxy-0", "kill: scheduler-0", "clockJump: {targets: worker-0, by: 3s}"):
+            cluster.strike(entry, "1s")
+            assert state_of(cluster) == before
+        cluster.heal()
+        cluster.pause("proxy-0", lasting="500ms")  # it ends during the run, and must not come back
+        cluster.run(OVERLAPPING)
+        assert state_of(cluster) == healthy

@@ -28,6 +28,7 @@ from cluster._entrances.admin.doctor.membership import check_membership
 from cluster._entrances.admin.doctor.policies import check_interception
 from cluster._entrances.admin.doctor.runtime import check_namespaces, check_runtime
 from cluster._entrances.admin.doctor.shared_folders import check_images, check_state_folder
+from cluster._entrances.admin.fault_list import current_status
 from cluster._entrances.admin.policies import why_not_enforced
 from cluster._entrances.admin.session import SPEC, Session, has_run, load_spec, suggest
 from cluster._world.proc.launch import end_orphans, is_running
@@ -114,7 +115,7 @@ async def _examine_running(where: Path, found: list[Finding], lost: Collection[s
     """Adds to `found`, but not the effects of what is known from the disks. `lost`: members without a good one."""
     known = {finding.area for finding in found if finding.level == "error"}
     async with Session.at(where) as session:
-        status = await session.world.status()
+        status = await current_status(session)
         others = {**status, "hosts": {name: host for name, host in status["hosts"].items() if name not in lost}}
         found += [*running.check_failures(session.folder, others), *running.check_faults(session.folder, status)]
         found += check_ports(session.spec, [name for name, host in status["hosts"].items() if host["pid"]])

@@ -17,13 +17,13 @@ from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError
 from cluster._base.name_ranges import FEW, ranges
 from cluster._entrances.admin.doctor.finding import Finding, some
+from cluster._entrances.admin.fault_list import beside_hosts, label, orphans_in
 from cluster._entrances.admin.session import Session, hides_faults, suggest
 from cluster._kubernetes.topology import apiservers, members
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.network.link import NAME as _DATA_PATH
 from cluster._world.proc.supervisor.os_process import is_stopped
 from cluster._world.proc.supervisor.standstill import stopped_error
-from cluster._world.proc.world import faults_in
 
 PATIENCE = 10.0
 """Seconds that `doctor` waits for a leader, and for an apiserver's answer."""
@@ -81,8 +81,12 @@ def check_faults(where: Path, status: Status) -> Iterator[Finding]:
         yield Finding("warning", "faults", "hidden during a round of the gym", suggest(where, "gym check"))
         return
     yield from stopped_hosts(where, status)
-    others = [fault for fault in faults_in(status) if fault["type"] not in ("kill", "pause", "poweroff")]
-    if names := [f"{fault['id']} ({fault['type']})" for fault in others]:
+    orphans = orphans_in(status)
+    for fault in orphans:
+        text = f"{label(fault)} is left on {some(fault['src'])} by a program that has ended"
+        yield Finding("warning", "faults", text, suggest(where, "heal --all"))
+    others = [fault for fault in beside_hosts(status) if fault not in orphans]
+    if names := list(map(label, others)):
         words = "heal --all" if any("parts" in fault for fault in others) else "heal"
         yield Finding("warning", "faults", f"in force: {some(names)}", suggest(where, words))
 

@@ -6,7 +6,7 @@ import { Asked, Table, Text, empty, html, name, sign } from "./parts.js";
 
 export const SURVIVAL_TONES = { unharmed: "ok", degraded: "unknown", down: "fail", "not tried": "down" };
 
-// The end of each of its runs would heal the gym's incident, and the faults of a federation's other clusters.
+// The gym's incident would spoil its runs, and a run cannot take one cluster of a federation alone.
 export const surviveButton = () => !model.past && !shown().cluster?.gym && !whole().federation && html`
   <button id="survive" class="quiet" disabled=${!mayChange()} onClick=${() => update({ chosen: { survive: true } })}>Will they survive?</button>`;
 

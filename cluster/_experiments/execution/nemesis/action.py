@@ -53,6 +53,12 @@ class ActionResult:
     """The word under which it keeps nodes cordoned, so that another program can end it."""
     names_its_moment: bool = False
     """The name says after which call it struck, so the name of its entry must not replace it."""
+    is_stored: bool = False
+    """It has written to the cluster's store what only a client of the cluster can undo."""
+    is_loop: bool = False
+    """This process keeps it going."""
+    wipes: bool = False
+    """Its hosts come back with empty disks."""
     installed: dict[str, Rule] = field(default_factory=dict, init=False, repr=False, compare=False)
     id: str = field(default="", init=False, compare=False)
     """The ID under which a running cluster lists a fault that is more than its rules."""
@@ -78,6 +84,7 @@ class ActionContext:
 
     out_of_reach: dict[Hit, None] = field(default_factory=dict, init=False)
     """The notes on hosts that the action names and cannot reach, which become part of its result."""
+    on_storing: Callable[[Sequence[str], str], Awaitable[None]] | None = field(default=None, init=False)
 
     @property
     def has_real_containers(self) -> bool:
@@ -89,6 +96,11 @@ class ActionContext:
 
     def if_it_fails(self, undo: Undo) -> None:
         self.half_done = ActionResult(self.step.action, args=self.plain_args(), undo=undo)
+
+    async def before_storing(self, targets: Sequence[str] = (), holder: str = "") -> None:
+        """Announces a fault that is about to be written to the store, so that it is undone if this process ends."""
+        if self.on_storing is not None:
+            await self.on_storing(targets, holder)
 
     def mark_resolved(self, found: Found) -> Found:
         """Set `since` to now. Returns `found`, the resolved targets."""

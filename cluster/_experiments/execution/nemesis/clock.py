@@ -117,5 +117,5 @@ async def strobe(act: ActionContext) -> ActionResult:
         await _reset_clocks(context, machines)
         result.hits = [(m, effect, hit and jumps[m], passed) for m, effect, hit, passed in result.hits]
 
-    result.undo = undo
+    result.undo, result.is_loop = undo, True
     return result

@@ -256,7 +256,7 @@ async def crash_loop(act: ActionContext) -> ActionResult:
         await asyncio.gather(task, return_exceptions=True)
         await act.undo_rules(result.rules[-len(chosen) :])()
 
-    result.undo = undo
+    result.undo, result.is_loop = undo, True
     return result
 
 

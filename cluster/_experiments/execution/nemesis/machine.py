@@ -55,6 +55,7 @@ async def cordon(act: ActionContext) -> ActionResult:
         evidence="done",
         undo=partial(uncordon, act.context, machines, holder),
         holder=holder,
+        is_stored=True,
     )
 
 
@@ -63,6 +64,7 @@ async def _cordon(act: ActionContext, machines: tuple[str, ...]) -> str:
     context, client = act.context, await act.context.client()
     # The time tells apart two programs with one seed, and the number two entries that begin at once.
     holder = f"{context.world.time():.6f}-{act.rng.getrandbits(32):08x}"
+    await act.before_storing(machines, holder)
     for count, machine in enumerate(machines, 1):
         # A write without an answer may have gone through.
         act.if_it_fails(partial(uncordon, context, machines[:count], holder))
@@ -106,6 +108,7 @@ async def drain(act: ActionContext) -> ActionResult:
         undo=partial(uncordon, act.context, machines, holder),
         evictions=tuple(evictions),
         holder=holder,
+        is_stored=True,
     )
 
 

@@ -35,9 +35,8 @@ async def kill(act: ActionContext) -> ActionResult:
         await restart_stopped(act.context, targets, wipe=wipe)
 
     loss = {"keep": "", "synced": " (unsynced writes are lost)", "wipe": " (its disk is lost)"}[act.arg("disk")]
-    return ActionResult(
-        f"kill {act.listed(targets)}{loss}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
-    )
+    name = f"kill {act.listed(targets)}{loss}"
+    return ActionResult(name, targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo, wipes=wipe)
 
 
 async def restart_stopped(context: RunContext, hosts: Sequence[str], *, wipe: bool = False) -> None:
@@ -109,9 +108,8 @@ async def crash_loop(act: ActionContext) -> ActionResult:
         await asyncio.gather(*tasks, return_exceptions=True)
         await restart_stopped(act.context, targets)
 
-    return ActionResult(
-        f"crash loop of {act.listed(targets)}", targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo
-    )
+    name = f"crash loop of {act.listed(targets)}"
+    return ActionResult(name, targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo, is_loop=True)
 
 
 async def kill_after(act: ActionContext) -> ActionResult:

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, cast
 
 from cluster._base.errors import StatusError
+from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, join_names
 from cluster._experiments.execution.nemesis.membership import check_members, membership_admin
 from cluster._experiments.execution.nemesis.process import restart_stopped
@@ -36,23 +39,29 @@ async def ambush(act: ActionContext) -> ActionResult:
 
 async def alarm(act: ActionContext) -> ActionResult:
     await membership_admin(act)  # UsageError for other engines
-    store = cast("StoreClient", await act.context.store())
-
-    async def undo() -> None:
-        while True:
-            try:
-                await store.alarm("clear")
-                return
-            except StatusError as error:
-                if error.reason == "NoSpace":
-                    raise
-            await asyncio.sleep(RETRY_INTERVAL)
-
+    store, undo = cast("StoreClient", await act.context.store()), partial(clear_alarm, act.context)
     raised_before = await store.alarm()
+    hits = [("the alarm", "was raised already", 0, 0) if raised_before else ("the alarm", "was raised", 1, 0)]
+    result = ActionResult("alarm NOSPACE", (), (), act.plain_args(), hits=hits, evidence="done")
+    if raised_before and act.context.hub.is_shared:  # it is another's alarm, which the end of this one must not clear
+        return replace(result, undo=partial(asyncio.sleep, 0))
+    await act.before_storing()
     act.if_it_fails(undo)  # a request without an answer may have raised it
     await store.alarm("raise")
-    hits = [("the alarm", "was raised already", 0, 0) if raised_before else ("the alarm", "was raised", 1, 0)]
-    return ActionResult("alarm NOSPACE", (), (), act.plain_args(), hits=hits, evidence="done", undo=undo)
+    return replace(result, undo=undo, is_stored=True)
+
+
+async def clear_alarm(context: RunContext) -> None:
+    """Tries until the store answers. Raises StatusError if its quota is really used up."""
+    store = cast("StoreClient", await context.store())
+    while True:
+        try:
+            await store.alarm("clear")
+            return
+        except StatusError as error:
+            if error.reason == "NoSpace":
+                raise
+        await asyncio.sleep(RETRY_INTERVAL)
 
 
 async def lose_disk(act: ActionContext) -> ActionResult:

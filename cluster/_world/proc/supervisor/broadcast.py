@@ -12,10 +12,11 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._world.container_rules import CONTAINER_RULES, any_rule_from_data, why_out_of_reach
-from cluster._world.faults import to_data
+from cluster._world.faults import Rule, to_data
 from cluster._world.proc.supervisor.control_protocol import Message
 from cluster._world.proc.supervisor.event_log import EventLog
 from cluster._world.proc.supervisor.os_process import is_stopped
+from cluster._world.proc.supervisor.owners import Borrower, Sender
 from cluster._world.proc.supervisor.registry import ProcessChannel, Registry
 from cluster._world.proc.transport.network_state import VersionPage, WorldTime
 from cluster._world.ruleset import Count, RuleSet
@@ -129,13 +130,17 @@ class FaultRegistry:
         """machine -> rate of its processes' monotonic clocks."""
         self.wholes: dict[str, str] = {}
         """By rule, the ID of its fault, if one action has installed several rules."""
+        self.senders: dict[str, Sender] = {}
+        """By rule, the sender of the request that installed it."""
+        self._aside: dict[str, tuple[Rule, Borrower]] = {}
+        """The rules that another fault or a run has replaced for its own time. They can still be healed, and expire."""
         self._drifting = drifting
         self._broadcaster = broadcaster
         self._event_log = event_log
         self._time = time
         self._number = 0
 
-    async def fault(self, rules: list[Mapping[str, Any]], duration: float) -> Message:
+    async def fault(self, rules: list[Mapping[str, Any]], duration: float, sender: Sender | None = None) -> Message:
         """Install rules. {ids, silent}: on return every process that runs obeys them; those in `silent` have not
         acknowledged it. `duration`: seconds (0: no end), for rules that do not have their own end."""
         built = []
@@ -148,22 +153,52 @@ class FaultRegistry:
                 rule = replace(rule, expires=self._time() + duration)
             built.append(rule)
         for rule in built:
-            self.rules.install(rule)
-            self._event_log.add("fault", {"rule": to_data(rule)})
+            self._install(rule)
+            if sender is not None:
+                self.senders[rule.id] = sender
             if rule.expires:
                 left = max(0.0, rule.expires - self._time())
                 asyncio.get_running_loop().call_later(left, self._expire, rule.expires)
         return {"ids": [rule.id for rule in built], "silent": await self._broadcaster.send(self._message())}
 
+    def _install(self, rule: Rule) -> None:
+        self.rules.install(rule)
+        self._event_log.add("fault", {"rule": to_data(rule)})
+
+    def listed(self) -> list[Rule]:
+        """Returns the rules in force, and those that are set aside."""
+        return [*self.rules.rules, *(rule for rule, _ in self._aside.values())]
+
+    async def set_aside(self, rule_id: str, borrower: Borrower) -> Message:
+        """Takes a rule out of force until `give_back`, and answers as `heal` does."""
+        removed = self.rules.heal(rule_id)
+        for rule in removed:
+            self._aside[rule.id] = rule, borrower
+            self._event_log.add("heal", {"rule": rule.id})
+        return await self._announce([rule.id for rule in removed])
+
+    async def give_back(self, borrower: Borrower) -> None:
+        lent = [rule for rule, to in self._aside.values() if to == borrower]
+        for rule in lent:
+            del self._aside[rule.id]
+            self._install(rule)
+        if lent:
+            await self._broadcaster.send(self._message())
+
     async def unite(self, id: str, parts: Collection[str]) -> None:
         """Makes rules the parts of one fault with this ID. Each keeps its own ID too."""
         wholes = self.wholes | dict.fromkeys(parts, id)
-        self.wholes = {rule.id: wholes[rule.id] for rule in self.rules.rules if rule.id in wholes}
+        self.wholes = {rule.id: wholes[rule.id] for rule in self.listed() if rule.id in wholes}
 
     async def heal(self, rule_id: str | None, *, spared: Collection[str] = ()) -> Message:
         """Removes one rule, those of one fault, or all but those in `spared`. Returns {healed: ids, silent: names}."""
-        meant = [rule.id for rule in self.rules.rules if rule_id in (None, rule.id, self.wholes.get(rule.id))]
-        removed = self._remove(meant, spared)
+        meant = [rule.id for rule in self.listed() if rule_id in (None, rule.id, self.wholes.get(rule.id))]
+        return await self.heal_each([id for id in meant if id not in spared])
+
+    async def heal_each(self, ids: Collection[str]) -> Message:
+        return await self._announce(self._remove(ids))
+
+    async def _announce(self, removed: list[str]) -> Message:
         silent = await self._broadcaster.send(self._message()) if removed else []
         return {"healed": removed, "silent": silent}
 
@@ -171,11 +206,17 @@ class FaultRegistry:
         if self._remove(ids):
             self._broadcaster.send_nowait(self._message())
 
-    def _remove(self, ids: Collection[str], spared: Collection[str] = ()) -> list[str]:
-        removed = [rule.id for id in ids if id not in spared for rule in self.rules.heal(id)]
+    def _remove(self, ids: Collection[str]) -> list[str]:
+        for id in ids:
+            self._drop(id)
+        removed = [rule.id for id in ids for rule in self.rules.heal(id)]
         for id in removed:
             self._event_log.add("heal", {"rule": id})
         return removed
+
+    def _drop(self, rule_id: str) -> None:
+        self._aside.pop(rule_id, None)
+        self.senders.pop(rule_id, None)
 
     async def skew(self, machine: str, offset: float, rate: float) -> None:
         skew = self.skews[machine] = (offset, rate, self._time())
@@ -204,7 +245,11 @@ class FaultRegistry:
 
     def _expire(self, due: float) -> None:
         # A timer can fire up to a millisecond early by the world's clock, and no later one would remove the rule.
-        removed = self.rules.expire(max(due, self._time()))
+        now = max(due, self._time())
+        for rule in self.listed():
+            if 0 < rule.expires <= now:
+                self._drop(rule.id)
+        removed = self.rules.expire(now)
         for rule in removed:
             self._event_log.add("expire", {"rule": rule.id})
         if removed:

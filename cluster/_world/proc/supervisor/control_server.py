@@ -11,11 +11,13 @@ Operations, each {op, req, ...} -> ok:
     drift {machine, rate} -> {}                              evidence {} -> {rule: [[src, dst, hit, passed], ...]}
     fault {rules: [data], for: seconds} -> {ids, silent}     heal {id: str | None} -> {healed, silent}
     rules {} -> [data], those in force                       revive {name} -> {}: boot it, unless a fault holds it
-    keep {fault, targets, parts, wipes, lasting} -> id       end {key} -> {}           (both: see `held_faults.py`)
+    keep {fault, targets, parts, wipes, lasting, loop, stored, holder} -> id    end {key} -> {}    (`held_faults.py`)
+    own {borrows} -> {}: the caller's faults end with its connection          release {} -> [error]: they end now
+    (A request with `run: key` is that run's, and the run is an owner apart from the connection.)
     unite {id, parts} -> {}: these rules are one fault, and `status` gives each of them this id as `partOf`
     attend {key, error} -> {}, once the caller is to undo that fault
     join {name, machine} -> settings (this connection is the new host's control socket from now on)   leave {name} -> {}
-    leash {end} -> {}: do "down" or "heal" when this connection ends; "": nothing
+    leash {end} -> {}: when this connection ends, do "down", or "heal" its faults; "": nothing
     hosts {} -> {name: {machine, ip, port, state, boot, reached, reason}}     address {machine} -> {ip}
     guest {machine, pid} -> {}: the descendants of pid pause and end with the machine; then event: {event: off}
     attach {folder, config} -> {}: its cluster becomes a member       detach {member} -> bool: it ends, its disks stay
@@ -36,11 +38,13 @@ from dataclasses import asdict
 from typing import Any
 
 from cluster._base.errors import UsageError
+from cluster._world.faults import to_data
 from cluster._world.proc.retention import Retention
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message, error_body
 from cluster._world.proc.supervisor.held_faults import HeldFaults
 from cluster._world.proc.supervisor.members import Members
 from cluster._world.proc.supervisor.os_process import resident_bytes, set_process_name
+from cluster._world.proc.supervisor.owners import Owner, Sender
 from cluster._world.proc.supervisor.registry import HostRecord, ProcessChannel
 from cluster._world.proc.supervisor.supervisor import Supervisor, SupervisorContext
 from cluster._world.proc.text_log import logger
@@ -58,7 +62,14 @@ class Connection:
         self.service = service
         self.channel: ProcessChannel | None = None
         self.leash = ""
+        self.owner = Owner(self)
+        self.run_owners: dict[str, Owner] = {}
         self.protocol = FrameProtocol(self._receive, self._ended)
+
+    def sender(self, message: Message) -> Sender:
+        named = message.get("fault") or {}
+        owner = self.run_owners.get(message.get("run", ""), self.owner)
+        return Sender(owner, named.get("key", ""), named.get("type", ""))
 
     def _receive(self, message: Message) -> None:
         if "req" in message:
@@ -81,14 +92,18 @@ class Connection:
 
     def _ended(self) -> None:
         self.service.runs.discard(self)
-        self.service.held.leave(self)
+        if self.leash != "down":
+            # The requests that arrived last have not begun yet, and what they change has to be undone too.
+            asyncio.get_running_loop().call_soon(self._leave_faults)
         self.service.supervisor.guests.remove(self.protocol)
         if self.channel is not None:
             self.service.spawn(self.service.supervisor.leave(self.channel.record.name))
         if self.leash == "down":
             self.service.spawn(self.service.end())
-        elif self.leash == "heal":
-            self.service.spawn(self.service.held.heal_all())
+
+    def _leave_faults(self) -> None:
+        is_tied = self.owner.is_tied or self.leash == "heal"
+        self.service.held.leave(self, [*self.run_owners.values(), *([self.owner] if is_tied else [])])
 
 
 class ControlServer:
@@ -106,29 +121,31 @@ class ControlServer:
             "start": self._start,
             "daemon": lambda c, m: s.daemon(m["name"], m["target"], m["config"]),
             "configure": self._configure,
-            "crash": lambda c, m: held.crash(m),
-            "restart": lambda c, m: held.restart(m),
+            "crash": lambda c, m: held.crash(c.sender(m), m),
+            "restart": lambda c, m: held.restart(c.sender(m), m),
             "revive": lambda c, m: held.revive(m["name"]),
-            "keep": lambda c, m: held.keep(m),
+            "keep": lambda c, m: held.keep(c.sender(m), m),
             "unite": lambda c, m: s.faults.unite(m["id"], m["parts"]),
             "attend": lambda c, m: held.attend(c, m["key"], m["error"]),
-            "end": lambda c, m: held.end(m["key"]),
+            "end": self._end_fault,
+            "own": self._own,
+            "release": self._release,
             "ended": lambda c, m: s.wait_ended(m["name"]),
             "evidence": self._evidence,
-            "drift": lambda c, m: held.drift(m),
+            "drift": lambda c, m: held.drift(c.sender(m), m),
             "leash": self._leash,
             "guest": self._guest,
             "clear": self._clear,
             "remove": lambda c, m: s.remove(m["name"]),
-            "pause": lambda c, m: held.pause(m),
-            "resume": lambda c, m: held.resume(m),
-            "poweroff": lambda c, m: held.poweroff(m),
+            "pause": lambda c, m: held.pause(c.sender(m), m),
+            "resume": lambda c, m: held.resume(c.sender(m), m),
+            "poweroff": lambda c, m: held.poweroff(c.sender(m), m),
             "sync-volumes": lambda c, m: s.fork.call("sync-volumes"),
             "crash-points": lambda c, m: s.crash_points(),
-            "poweron": lambda c, m: held.poweron(m),
-            "skew": lambda c, m: held.skew(m),
-            "fault": lambda c, m: held.install(m),
-            "heal": lambda c, m: held.heal(m.get("id"), is_undone=bool(m.get("undone"))),
+            "poweron": lambda c, m: held.poweron(c.sender(m), m),
+            "skew": lambda c, m: held.skew(c.sender(m), m),
+            "fault": lambda c, m: held.install(c.sender(m), m),
+            "heal": lambda c, m: held.heal(c.sender(m), m.get("id"), is_undone=bool(m.get("undone"))),
             "rules": self._rules,
             "join": self._join,
             "leave": lambda c, m: s.leave(m["name"]),
@@ -169,6 +186,20 @@ class ControlServer:
         connection.leash = message["end"]
         (self.runs.add if connection.leash else self.runs.discard)(connection)
         return {}
+
+    async def _own(self, connection: Connection, message: Message) -> None:
+        if run := message.get("run"):
+            connection.run_owners[run] = Owner(connection)
+        await self.held.own(connection.sender(message).owner, borrows=bool(message.get("borrows")))
+
+    async def _release(self, connection: Connection, message: Message) -> list[str]:
+        run = message.get("run")
+        owner = connection.run_owners.pop(run) if run else connection.owner
+        return await self.held.release(owner)
+
+    async def _end_fault(self, connection: Connection, message: Message) -> None:
+        connection.sender(message).owner.exposed.pop(message["key"], None)  # its own undo has booted them
+        await self.held.end(message["key"])
 
     async def _guest(self, connection: Connection, message: Message) -> Message:
         self.supervisor.guests.add(connection.protocol, message["machine"], int(message["pid"]))
@@ -222,7 +253,8 @@ class ControlServer:
 
     async def _ping(self, connection: Connection, message: Message) -> Message:
         s = self.supervisor
-        return {"pid": os.getpid(), "fork_server": os.getppid(), "time": s.time(), "epoch": s.time.epoch, "holds": True}
+        abilities = {"holds": True, "owners": True}  # the supervisors of earlier releases lack these
+        return {"pid": os.getpid(), "fork_server": os.getppid(), "time": s.time(), "epoch": s.time.epoch, **abilities}
 
     async def _status(self, connection: Connection, message: Message) -> Message:
         s = self.supervisor
@@ -240,7 +272,7 @@ class ControlServer:
             },
             "machines": {r.machine: r.ip for r in s.registry.sorted()},
             "skews": {machine: list(skew) for machine, skew in s.faults.skews.items()},
-            "rules": [self._listed(rule) for rule in s.faults.data()],
+            "rules": [self._listed(to_data(rule)) for rule in s.faults.listed()],
             "held": self.held.data(),
             "silent": silent,
             "journal_error": s.journal_error,
@@ -263,6 +295,7 @@ class ControlServer:
     async def end(self) -> None:
         """End every process of the cluster."""
         s = self.supervisor
+        self.held.stored.stop()
         for record in s.registry.records.values():
             record.killed = True
         await s.fork.call("shutdown")

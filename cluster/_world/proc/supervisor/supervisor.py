@@ -275,19 +275,6 @@ class Supervisor:
         down = [record for record in self.registry.on_machine(machine) if not record.lives]
         await asyncio.gather(*(self.restart(record.name) for record in down))
 
-    async def heal_all(self) -> None:
-        """Remove all faults and clock changes, resume paused hosts and restart dead ones."""
-        await self.faults.heal(None)
-        for machine in list(self.faults.skews):
-            await self.faults.skew(machine, 0.0, 1.0)
-        for machine in list(self.faults.drifts):
-            await self.faults.drift(machine, 1.0)
-        for record in self.registry.sorted():
-            if record.state == "stopped":
-                await self.resume(record.name)
-            elif not record.lives:
-                await self.restart(record.name)
-
     async def _signal(self, record: HostRecord, number: int) -> None:
         await self.fork.call("signal", pid=record.pid, signal=int(number), group=bool(record.program))
 

@@ -150,7 +150,7 @@ def test_a_round_of_the_gym_is_not_healed(capsys):
     write(".capstan/dev/cluster.json", json.dumps(asdict(ClusterSpec(runtime="container"))))
     write(".capstan/dev/gym.json", "{}")
     assert main(["survive", "--on", "dev"]) == 2
-    assert "would heal the gym's incident; end the round first" in capsys.readouterr().err
+    assert "the gym's incident would spoil its runs; end the round first" in capsys.readouterr().err
 
 
 def test_a_chart_is_rendered_with_its_values_and_without_its_tests(capsys):
