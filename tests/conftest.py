@@ -73,7 +73,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if (lane or config.getoption("--until", None)) and not examples.is_soaking:
         long = {item: soak.is_long(item.nodeid) for item in items}
         if lane and config.args_source == pytest.Config.ArgsSource.TESTPATHS:
-            _check_record(lane, {item.nodeid for item in items if long[item]})
+            _check_record(lane, {item.nodeid: long[item] for item in items})
         config.hook.pytest_deselected(items=[item for item in items if long[item]])
         items[:] = [item for item in items if not long[item]]
     if lane == "proc":
@@ -86,10 +86,14 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         items.sort(key=lambda item: -seconds.get(file := lanes.file_of(item), 1.0) / count[file])
 
 
-def _check_record(lane: str, listed: set[str]) -> None:
+def _check_record(lane: str, is_listed: dict[str, bool]) -> None:
     """Stops the run if the soak's record names a test that is gone, which would fail the slice of a later commit."""
+    collected = {test.partition("::")[0] for test in is_listed}
     for cost in soak.recorded().values():
-        if cost.lane == lane and cost.test not in listed:
+        file = cost.test.partition("::")[0]
+        if file not in collected and (lanes.ROOT / file).exists():
+            continue  # it is of another lane, or was skipped as a whole for lack of a library
+        if cost.lane == lane and not is_listed.get(cost.test):
             raise pytest.UsageError(
                 f"{cost.test} is no longer a test of the soak in the lane {lane}; "
                 f"delete its line in tests/{soak.RECORD.name}, or run `make soak-record`"

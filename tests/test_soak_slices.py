@@ -85,6 +85,7 @@ def test_recording_goes_on_where_it_stopped_and_forgets_a_test_that_fails(tmp_pa
 
 
 def test_a_record_of_a_test_that_is_gone_stops_its_lane(project):
+    (project / "tests/test_it.py").write_text(LISTED)
     (project / "tests" / soak.RECORD.name).write_text("1.0 1.0 pure tests/test_it.py::test_gone[a b]\n")
     status, text = python(project, "pytest", "--lane", "pure")
     assert status == pytest.ExitCode.USAGE_ERROR
