@@ -30,7 +30,7 @@ scenarios/test_twins.py a_twin_that_misses node-drained workers-join kubelet-cra
 zoo/test_search.py the_check_finds stale-list namespace-let-go watch-resumes-late bookmark-ahead delete-without-uid
 zoo/test_search.py the_check_finds no-expectations takes-over unready-first endpoints-of endpoints-never relist-not
 zoo/test_search.py the_check_finds toleration-seconds woken-not goes-back finalizer-goes forbid-forgotten orphans-run
-zoo/test_search.py the_check_finds binding-not retain-ignored ephemeral-claim
+zoo/test_search.py the_check_finds binding-not retain-ignored ephemeral-claim ttl-from detached-in
 zoo/test_search.py no_violation_without schedules ordinals rollouts-0 jobs leaders daemons watching loads outages
 zoo/test_search.py no_violation_without lost-clusters services cut-members scaling pinned renewals
 zoo/test_search.py no_violation_without families evictions registers claims puzzle disks
@@ -99,14 +99,15 @@ cluster/entrances/cli/test_survive_gate.py a_changed_workload
 cluster/entrances/test_survive_diff.py a_study_proves
 cluster/entrances/test_survive_diff.py a_patch_that_the_overlay_overrides
 
-# Further studies of `survive`. A lost node, a lost zone, a hang, a blocked drain and a stalled rollout stay.
-cluster/experiments/survival/test_flaws.py a_fault_shows_its_flaws power zone drain
+# Further studies of `survive`. A lost node, a lost zone, a hang, a blocked drain and two rollouts stay.
+cluster/experiments/survival/test_flaws.py a_fault_shows_its_flaws power zone drain rollout
 cluster/experiments/survival/test_outages.py a_rollout_that_does_not_end
 cluster/experiments/survival/test_outages.py a_grace_period_that_outlasts
 cluster/experiments/survival/test_outages.py chance_does_not_tell
 proc/test_ui.py survive_is_stopped
 
-# All cells of a seed against those of Kubernetes. Seventeen cells stay.
+# All cells of a seed against those of Kubernetes. Nine cells stay.
+fidelity/test_simulator.py a_few_applications kill
 fidelity/test_simulator.py all_cells
 
 # Twelve published bugs of operators, their twins, and operators in pods. One trial of each class stays.
@@ -235,6 +236,10 @@ cluster/course/labs/test_search.py the_search_alone_finds_a_mistake 3-
 cluster/entrances/gym/test_incidents.py each_incident_shows_its_symptom 0-medium 0-hard
 cluster/experiments/campaign/test_shrink.py a_planted_bug_of_raft_is_found_and_shrunk
 federation/test_data_protection.py scaling_to_zero_and_back duplicated
+
+# Lost nodes. The other profile stays, and so do three other ways out.
+scenarios/test_failover.py nothing_is_evicted_while_all kubernetes
+scenarios/test_lost_node.py a_lost_node_under_every_workload node
 """
 ROWS = [line.split() for line in LONG.splitlines() if line and not line.startswith("#")]
 ROWS_OF_FILE = {f"tests/{file}": [row for row in ROWS if row[0] == file] for file, *_ in ROWS}

@@ -112,7 +112,7 @@ def test_the_schema_is_a_schema() -> None:
 
 @pytest.mark.parametrize("file", files.listed().values(), ids=lambda file: file.stem)
 def test_shipped_scenarios_fit_the_schema(file: Path) -> None:
-    assert errors(yaml.safe_load(file.read_text())) == []
+    assert errors(yaml.load(file.read_text(), getattr(yaml, "CSafeLoader", yaml.SafeLoader))) == []
 
 
 @pytest.mark.parametrize("file", files.listed().values(), ids=lambda file: file.stem)
