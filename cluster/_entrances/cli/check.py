@@ -28,7 +28,16 @@ from cluster._experiments.history.datatypes import KINDS_OF, datatypes_in
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Meta, Run
 from cluster._experiments.report.printable import printable
-from cluster._experiments.report.verdict import headline, limits, outcome_word, reason, runtime_text, tag, to_data
+from cluster._experiments.report.verdict import (
+    at_risk,
+    headline,
+    limits,
+    outcome_word,
+    reason,
+    runtime_text,
+    tag,
+    to_data,
+)
 
 DATATYPES = {**{name: name for name in KINDS_OF if name != "lock"}, "kafka": "log"}
 """The models that are a data type, each with the name of that type and of its check."""
@@ -295,6 +304,8 @@ def _print_verdict(verdict: Verdict, output: str, torn: str, explanation: Sequen
         print(printable(f"not real: {sentence}"))
     for line in explanation:
         print(line)
+    if verdict.risk:
+        print(f"at risk: {at_risk(verdict.risk)}")
     word = outcome_word(verdict)
     said = headline(verdict) if word == "holds" else reason(verdict)
     print(printable(f"{WORDS.get(word, word)}: {said}{limits(verdict)}"))
