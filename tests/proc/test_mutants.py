@@ -4,15 +4,17 @@ runs; with more than one seed, all do."""
 import json
 import shutil
 import threading
+from contextlib import ExitStack
 
 import pytest
 
 from cluster._experiments.execution import run_directory
 from cluster._world.proc.network import seccomp
+from cluster._world.proc.volumes.servers import unavailable
 from tests.lanes import asked_seeds
-from tests.proc.harness import running, until
+from tests.proc.harness import Shell, until
 from tests.scenarios.mutants import registers, rule
-from tests.scenarios.mutants.experiments import EXPERIMENTS, LOCALHOST, MANIFEST, manifest
+from tests.scenarios.mutants.experiments import EXPERIMENTS, LOCALHOST, MANIFEST, SYNCING, manifest
 from tests.scenarios.mutants.operators import mutants, sample
 
 pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason="seccomp is forbidden")]
@@ -22,7 +24,9 @@ SAMPLE = 4
 
 def pytest_generate_tests(metafunc):
     if "mutant" in metafunc.fixturenames:
-        found = mutants("proc") if asked_seeds(metafunc.config) > 1 else sample(mutants("proc"), SAMPLE)
+        found = [*mutants("proc"), *mutants("containers")]
+        if asked_seeds(metafunc.config) <= 1:
+            found = [*sample(mutants("proc"), SAMPLE), *sample(mutants("containers"), 1)]
         metafunc.parametrize("mutant", found, ids=str)
 
 
@@ -37,13 +41,33 @@ def localhost():
 
 @pytest.fixture(scope="module")
 def play(tmp_path_factory, localhost):
-    """Yields a function that returns a document's run and verdict, or None if it is refused."""
+    """Yields a function that returns a document's run and verdict, or None if it is refused.
+
+    A document with `worlds` gets a cluster of its own. The others share one, which is up only while they need it."""
+    shell, shared = Shell(tmp_path_factory.mktemp("mutants")), ExitStack()
+    is_up = False
+
+    def choose_cluster(document):
+        nonlocal is_up
+        if "worlds" in document:
+            if why := unavailable():
+                pytest.skip(f"volumes cannot be tracked here: {why}")
+            shared.close()
+            is_up = False
+            return ()
+        if not is_up:
+            shutil.rmtree(shell.home, ignore_errors=True)
+            shared.enter_context(shell.up("--dns", "--workers", "2"))
+            is_up = True
+            shell.run("apply", "-f", shell.file(MANIFEST, json.dumps(manifest("proc"))))
+        until(lambda: is_fresh(shell))
+        return "--on", "dev"
 
     def played(document):
-        until(lambda: is_fresh(shell))
+        options = choose_cluster(document)
         shutil.rmtree(shell.folder / "run", ignore_errors=True)
         file = shell.file("experiment.yaml", json.dumps(document).replace(LOCALHOST, localhost))
-        done = shell.attempt("run", file, "--on", "dev", "--no-report", "--out", "run")
+        done = shell.attempt("run", file, *options, "--no-report", "--out", "run")
         assert "Traceback" not in done.error, done.error
         if not (shell.folder / "run/verdict.json").exists():
             assert done.status == 2, done.text
@@ -52,8 +76,7 @@ def play(tmp_path_factory, localhost):
         assert done.status == verdict.status
         return run, verdict
 
-    with running(tmp_path_factory.mktemp("mutants"), "--dns", "--workers", "2") as shell:
-        shell.run("apply", "-f", shell.file(MANIFEST, json.dumps(manifest("proc"))))
+    with shared:
         yield played
 
 
@@ -85,9 +108,17 @@ def original(play):
     return verdict_of
 
 
-@pytest.mark.parametrize("experiment", [each for each in EXPERIMENTS if each.world == "proc"], ids=lambda e: e.name)
+@pytest.mark.parametrize("experiment", [each for each in EXPERIMENTS if each.world != "sim"], ids=lambda e: e.name)
 def test_an_experiment_is_violated(original, experiment):
     assert original(experiment).outcome == "violated"
+
+
+def test_a_database_that_syncs_holds_and_says_what_was_at_risk(play):
+    _, verdict = play(SYNCING.document)
+    assert (verdict.outcome, verdict.untested) == ("holds", ())
+    assert verdict.risk.writes > 0
+    assert (verdict.risk.pods_read, verdict.risk.struck_serving_clients, verdict.risk.struck_idle) == (1, 1, 0)
+    assert verdict.risk.unsynced_bytes is not None
 
 
 def test_a_mutant_gives_no_false_green(play, original, mutant):

@@ -1,7 +1,7 @@
-"""Mutants of experiments: ten that an application violates, and each of them with one mistake that people make.
+"""Mutants of experiments: twelve that an application violates, and each of them with one mistake that people make.
 
-experiments.py   the ten experiments, their applications and the bystanders
+experiments.py   the experiments, their applications and the bystanders
 operators.py     the mistakes
 rule.py          what the verdict of a mutant may be, decided without the code that words it
-registers.py     the database of the two experiments on real processes
+registers.py     the database of the experiments with own clients
 """

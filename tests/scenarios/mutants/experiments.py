@@ -1,7 +1,10 @@
-"""Ten right experiments, each of which its application violates.
+"""Twelve right experiments, each of which its application violates.
 
 The application is `web` in the namespace `shop`, on worker-0. Two bystanders run on worker-1: `blog` in the same
 namespace, and another `web` in `default`. So a fault or a client that is aimed at the wrong one still finds something.
+
+An experiment runs in one of three worlds: `sim`, `proc` on one cluster that stays up, or `containers` on a cluster of
+its own, whose volumes are tracked and whose manifest a mistake may change.
 """
 
 from dataclasses import dataclass
@@ -16,8 +19,9 @@ LOCALHOST = "LOCALHOST"
 """The test puts the address of a server of its own in the place of this word, as HOST/PORT."""
 CLIENT = """
 WRITES=${WRITES:-LOCALHOST}
+readers=(${READS:-$WRITES})
 while read -r request; do
-  case $request in *'"read"'*) server=${READS:-$WRITES};; *) server=$WRITES;; esac
+  case $request in *'"read"'*) server=${readers[CAPSTAN_CLIENT % ${#readers[@]}]};; *) server=$WRITES;; esac
   if exec 7<>/dev/tcp/$server; then echo "$request" >&7; read -r answer <&7 || exit 3; echo "$answer"
   else echo "${request%\\}}, \\"type\\": \\"fail\\", \\"error\\": \\"no connection\\"}"; fi
 done
@@ -58,9 +62,9 @@ def _web_server(*place):
     return application(*place, {"image": "nginx:1.26"}, 80, strategy={"type": "Recreate"})
 
 
-def _database(namespace, name, node):
+def _database(namespace, name, node, replicates=True):
     program = Path(__file__).with_name("registers.py").read_text()
-    replica = ["copy"] if (namespace, name) == ("shop", "web") else []
+    replica = ["copy"] if replicates and (namespace, name) == ("shop", "web") else []
     probe = {"tcpSocket": {"port": 7000}, "periodSeconds": 1, "timeoutSeconds": 60}
     container = {"image": "python:3", "command": ["python3", "-c", program, *replica], "readinessProbe": probe}
     return application(namespace, name, node, container, 7000, "StatefulSet", serviceName=name)
@@ -86,6 +90,33 @@ def _real(name, text, **env):
         "settle": "0s",
     }
     return Experiment(name, common | yaml.safe_load(text), "proc")
+
+
+def _on_containers(name, text, objects, clients, **env):
+    client = {"command": ["bash", "-c", CLIENT], "env": env, "within": "15s"}
+    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}}
+    names = [each["metadata"]["name"] for each in objects if each["kind"] == "StatefulSet"]
+    common = {
+        "capstan": 1,
+        "worlds": ["proc"],
+        "cluster": {"masters": 1, "workers": 1, "objects": [namespace, *objects]},
+        "steadyState": [f"statefulset shop/{each} is rolled out" for each in names],
+        "workload": {"type": "set", "clients": clients, "rate": 30, "timeout": "10s", "client": client},
+        "duration": "1s",
+        "settle": "0s",
+    }
+    return Experiment(name, common | yaml.safe_load(text), "containers")
+
+
+def _with_volume(**env):
+    """Returns a database without a replica, which keeps its sets in a volume."""
+    database, service = _database("shop", "web", "worker-0", replicates=False)
+    [container] = database["spec"]["template"]["spec"]["containers"]
+    container["env"] = [{"name": name, "value": value} for name, value in {"LOG": "/data/log", **env}.items()]
+    container["volumeMounts"] = [{"name": "data", "mountPath": "/data"}]
+    claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    database["spec"]["volumeClaimTemplates"] = [{"metadata": {"name": "data"}, "spec": claim}]
+    return [database, service]
 
 
 KILL = """
@@ -163,6 +194,23 @@ timeline:
 - await: operations ok >= 25
 checks: [linearizable]
 """
+POWER_CUT = """
+timeline:
+- await: operations ok >= 20
+- {poweroff: "node-of:shop/app=web", for: 1s, blocking: true}
+- await: operations answering >= 3
+checks: [set]
+"""
+DIVERGENCE = """
+timeline:
+- await: operations ok >= 20
+- partition: pods:shop/app=web | pods:shop/app=copy
+- await: operations answering >= 12
+checks: [replicas-agree]
+"""
+_REPLICATED = [*_database("shop", "web", "worker-0"), *_database("shop", "copy", "worker-0")]
+SYNCING = _on_containers("syncing", POWER_CUT, _with_volume(SYNC="1"), 1, WRITES="web.shop/7000")
+"""The experiment `power-cut` on a database that is right."""
 
 EXPERIMENTS = (
     _simulated("kill", KILL),
@@ -175,4 +223,8 @@ EXPERIMENTS = (
     Experiment("chaos-mesh", yaml.safe_load(CHAOS_MESH)),
     _real("lost-writes", LOST_WRITES, WRITES="web.shop/7000"),
     _real("stale-read", STALE_READ, WRITES="web.shop/7000", READS="copy.shop/7000"),
+    _on_containers("power-cut", POWER_CUT, _with_volume(), 1, WRITES="web.shop/7000"),
+    _on_containers(
+        "divergence", DIVERGENCE, _REPLICATED, 2, WRITES="web.shop/7000", READS="web.shop/7000 copy.shop/7000"
+    ),
 )

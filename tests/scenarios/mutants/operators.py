@@ -43,6 +43,15 @@ SPELLINGS = {
     "with all of": (TARGET, r"all of \g<0>"),
     "in other units": (r'"(\d+)(s|%)"', lambda m: f'"{m[1]}000ms"' if m[2] == "s" else str(int(m[1]) / 100)),
 }
+DATABASE = ("cluster", "objects", 1, "spec")
+"""The place of the application's StatefulSet in an experiment on containers."""
+CLIENT_MISTAKES = {
+    "acknowledges what it never sent": """*'"write"'*|*'"add"'*) answer ok; continue;;""",
+    "answers unknown for each write": """*'"write"'*|*'"add"'*) answer unknown; continue;;""",
+    "answers fail for each read": """*'"read"'*) answer fail; continue;;""",
+}
+"""Each is a branch of the client's `case`, which comes before the others."""
+ANSWER = """answer() { echo "${request%\\}}, \\"type\\": \\"$1\\", \\"error\\": \\"a mistake\\"}"; }"""
 _GONE = object()
 
 
@@ -162,11 +171,79 @@ def judge_something_else(document):
             yield f"checked by {check} alone", _with(document, ("checks",), [check])
 
 
+def _has_own_client(document):
+    return "client" in document.get("workload", ())
+
+
+def mistime_the_fault(document):
+    if not _has_own_client(document):
+        return
+    (_, at), _ = _fault(document)
+    timeline = document["timeline"]
+    early = _with(document, ("timeline",), [timeline[at], *timeline[:at], *timeline[at + 1 :]])
+    yield "struck first", early
+    # The first fault waits for one answer, which is then that of a read.
+    shares = {"reads": "90%", "writes": "10%", "swaps": 0} if document["workload"]["type"] == "register" else {}
+    yield "struck before the first write", _with(early, ("workload", "options"), shares or {"reads": "90%"})
+    yield "struck last", _with(document, ("timeline",), [*timeline[:at], *timeline[at + 1 :], timeline[at]])
+
+
+def spare_the_disk(document):
+    path, action = _fault(document)
+    if action != "poweroff" or not _has_own_client(document):
+        return
+    yield "what was not synced is kept", _with(document, (*path, "unsynced"), "kept")
+    yield "its node is rebooted instead", _with(document, path, {"restart": "worker-0"})
+    yield "its container is restarted instead", _with(document, path, {"restart": "pods:shop/app=web"})
+    yield "volumes are not tracked", _with(document, ("cluster", "trackVolumes"), False)
+    wipe = {"disk": "pods:shop/app=web", "way": "wipe"}
+    yield "its volume is wiped while it runs", _with(document, path, wipe)
+
+
+def mount_wrongly(document):
+    if "volumeClaimTemplates" not in json.dumps(document):
+        return
+    pod = (*DATABASE, "template", "spec")
+    mount = (*pod, "containers", 0, "volumeMounts")
+    yield "the volume is mounted elsewhere", _with(document, (*mount, 0, "mountPath"), "/date")
+    yield "the volume is not mounted", _with(document, mount, _GONE)
+    yield "the volume is read-only", _with(document, (*mount, 0, "readOnly"), True)
+    unclaimed = _with(document, (*DATABASE, "volumeClaimTemplates"), _GONE)
+    for name, folder in {"an emptyDir": {}, "in memory": {"medium": "Memory"}}.items():
+        yield f"the volume is {name}", _with(unclaimed, (*pod, "volumes"), [{"name": "data", "emptyDir": folder}])
+
+
+def overlook_a_replica(document):
+    if "worlds" not in document:
+        return
+    env = ("workload", "client", "env")
+    if "READS" in _at(document, env):
+        yield "all clients read one replica", _with(document, (*env, "READS"), "web.shop/7000")
+        yield "there is one client", _with(document, ("workload", "clients"), 1)
+        return
+    # The Service leads to web-0 alone, and web-1 knows of nothing.
+    idle = _with(document, (*DATABASE, "replicas"), 2)
+    idle = _with(idle, ("cluster", "objects", 2, "spec", "selector"), {"statefulset.kubernetes.io/pod-name": "web-0"})
+    wipe = {"restart": "pod:shop/web-1", "disk": "wipe"}
+    yield "aimed at a replica that no client asks", _with(idle, _fault(document)[0], wipe)
+
+
+def miswrite_the_client(document):
+    if not _has_own_client(document):
+        return
+    path = ("workload", "client", "command", 2)
+    for name, branch in CLIENT_MISTAKES.items():
+        program = _at(document, path).replace("case $request in", f"case $request in {branch}")
+        yield f"the client {name}", _with(document, path, ANSWER + program)
+
+
 def spell_differently(document):
     for name, (pattern, new) in SPELLINGS.items():
         yield f"spelt {name}", json.loads(re.sub(pattern, new, json.dumps(document)))
 
 
+OF_DATA = (mistime_the_fault, spare_the_disk, mount_wrongly, overlook_a_replica, miswrite_the_client)
+"""The mistakes with own clients. Experiments on containers get only these, since each run starts a cluster."""
 OPERATORS = (
     drop_a_field,
     aim_elsewhere,
@@ -175,13 +252,14 @@ OPERATORS = (
     cut_the_fault_short,
     judge_something_else,
     spell_differently,
+    *OF_DATA,
 )
 
 
 def mutants_of(experiment):
     """Yields each mutant once. An operator that finds nothing to change gives none."""
     seen = [experiment.document]
-    for operator in OPERATORS:
+    for operator in OF_DATA if experiment.world == "containers" else OPERATORS:
         for mistake, document in operator(experiment.document):
             if document not in seen:
                 seen.append(document)

@@ -10,7 +10,8 @@ import math
 from cluster._experiments.report.summary import summary
 from tests.scenarios.mutants.experiments import OWN_PODS
 
-OF_ANSWERS = {"availability", "latency", "linearizable", "lost-writes"}
+OF_ANSWERS = {"availability", "latency", "linearizable", "lost-writes", "set", "replicas-agree"}
+OF_WRITES = {"lost-writes", "set", "replicas-agree"}
 
 
 def assert_right(run, verdict):
@@ -29,11 +30,14 @@ def assert_same(verdict, original):
 def assert_no_false_green(run, verdict):
     if verdict.outcome != "holds":
         return
-    first_line = summary(run, verdict).splitlines()[0]
+    first_line, second_line, *_ = summary(run, verdict).splitlines()
     if verdict.untested:
         assert f"not tested: {'; '.join(verdict.untested)}" in first_line
     else:
         assert not (why := why_unfair(run, verdict)), f"{why}, and yet: {first_line}"
+        assert second_line.startswith("at risk: ")
+        if run.meta.own_clients and not any(loss.bytes for fault in run.strikes for loss in fault.losses or ()):
+            assert second_line.endswith(("no fault could take unsynced bytes", "took 0 unsynced bytes"))
 
 
 def why_unfair(run, verdict):
@@ -51,7 +55,32 @@ def why_unfair(run, verdict):
         return "no check read its answers"
     if "availability" not in checks and any(o.asks_service and o.outcome == "fail" for o in operations):
         return "no check counted the requests that failed"
+    return _why_no_data_at_risk(run, checks) if checks & OF_WRITES else ""
+
+
+def _why_no_data_at_risk(run, checks):
+    used = {each.pod for each in run.contacts if each.pod.startswith(OWN_PODS)}
+    harmful = [fault for fault in run.strikes if _harms(run, fault, used)]
+    if not harmful:
+        return "nothing happened to a pod that was used"
+    end = max(math.inf if fault.until is None else fault.until for fault in harmful)
+    if not any(o.kind in ("write", "add") and o.outcome == "ok" and o.end < end for o in run.operations):
+        return "no write was acknowledged in time to be lost"
+    if "replicas-agree" in checks and len({each.pod for each in run.contacts if each.workload} & used) < 2:
+        return "one pod was compared with itself"
+    has_disk = any(event.kind == "PersistentVolumeClaim" for event in run.events)
+    if has_disk and all(each.did("containers ended") and not each.did("unsynced lost", "wiped") for each in harmful):
+        return "a machine went down and kept what was not synced"
     return ""
+
+
+def _harms(run, fault, pods):
+    """Returns whether a fault has hit one of the pods whose names begin so, or ended the containers of its node."""
+    hit = " ".join(f"{link.src} {link.dst}" for link in fault.links if link.hit)
+    events = (event for event in run.events if event.kind == "Pod" and _name(event.object).startswith(tuple(pods)))
+    nodes = {event.object["spec"].get("nodeName") for event in events}
+    machines = {run.meta.machines.get(name, name) for name in fault.targets}
+    return any(name in hit for name in pods) or (fault.did("containers ended") and bool(machines & nodes))
 
 
 def _end(operation):
@@ -63,12 +92,9 @@ def _times_of_harm(run):
     start, _ = run.meta.phases["timeline"]
     pods = [event for event in run.events if event.kind == "Pod" and _name(event.object).startswith(OWN_PODS)]
     yield from ((event.time, math.inf) for event in pods if event.type == "DELETED" and event.time >= start)
-    nodes = {event.object["spec"].get("nodeName") for event in pods}
     for fault in run.strikes:
-        hit = " ".join(f"{link.src} {link.dst}" for link in fault.links if link.hit)
-        machines = {run.meta.machines.get(name, name) for name in fault.targets}
-        if any(name in hit for name in OWN_PODS) or (fault.action == "poweroff" and machines & nodes):
-            if fault.action == "restart" or fault.until is None:
+        if _harms(run, fault, OWN_PODS):
+            if any(effect.lingers for effect in fault.effects) or fault.until is None:
                 yield fault.since, math.inf
             elif fault.until - fault.since >= 0.1:
                 yield fault.since, fault.until
