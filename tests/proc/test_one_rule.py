@@ -1,7 +1,8 @@
 """Every fault has an ID, takes `--for`, is listed and counted, and ends with `heal ID`, whichever entrance began it."""
 
-import asyncio
 import signal
+import subprocess
+import sys
 from contextlib import contextmanager
 
 import pytest
@@ -267,21 +268,6 @@ def test_a_pause_that_is_healed_during_a_kill_does_not_come_back(shell, api):
     assert (listed(shell), stopped(shell)) == ([], {})
 
 
-def test_the_faults_of_a_program_end_with_its_connection(shell, api):
-    shell.run("delay", "1ms", "--kind", "never.sent")
-    before = listed(shell)
-
-    async def leave_faults():
-        cluster = await capstan.AsyncCluster.connect(directory=shell.folder)
-        await cluster.kill("proxy-0")
-        await cluster.loss("1%", kinds="never.sent")
-        await cluster._running.session.world.close()
-
-    asyncio.run(leave_faults())
-    until(lambda: (listed(shell), stopped(shell)) == (before, {}))
-    shell.run("heal")
-
-
 def test_a_cordon_from_before_down_ends_after_up(shell):
     with killed_strike(shell, "cordon: worker-0"):
         shell.run("down")
@@ -305,3 +291,20 @@ def test_a_round_of_the_gym_gives_no_fault_away(shell, api):
         assert stopped(shell) == {"proxy-0": "dead"}
     finally:
         round_file.unlink()
+
+
+def test_the_fault_of_a_python_program_that_never_closes_its_cluster_stays(shell):
+    program = "import capstan, os; capstan.Cluster.connect().pause('proxy-0'); os._exit(0)"
+    subprocess.run([sys.executable, "-c", program], cwd=shell.folder, check=True)
+    until(lambda: not shell.control("status")["held"][0]["attended"])
+    assert [fault["type"] for fault in shell.data("faults")] == ["pause"]
+    shell.run("heal", "--all")
+
+
+def test_a_strike_that_kills_after_a_message_goes_on_when_its_rule_has_struck(shell):
+    with shell.start("strike", "{killAfter: scheduler-0, kinds: ['*'], restart: 0}", "--for", "2h") as strike:
+        until(lambda: stopped(shell) and not listed(shell))
+        shell.run("strike", "wait: 600ms")  # it looks twice in this time
+        assert (strike.poll(), stopped(shell)) == (None, {"scheduler-0": "exited"})
+        strike.send_signal(signal.SIGINT)
+        strike.wait()

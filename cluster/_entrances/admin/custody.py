@@ -34,21 +34,16 @@ async def knows_owners(world: ProcWorld) -> bool:
 class SupervisorCustody:
     """The `Custody` of a cluster of processes.
 
-    With `attends`, this process undoes a fault as soon as another one heals it. With `is_tied`, its faults end when its
-    connection does. A command that returns at once has neither."""
+    With `attends`, this process undoes a fault as soon as another one heals it."""
 
-    def __init__(self, world: ProcWorld, *, attends: bool = True, is_tied: bool = False) -> None:
+    def __init__(self, world: ProcWorld, *, attends: bool = True) -> None:
         self._world = world
         self._attends = attends
-        self._must_tie = is_tied
 
     async def carry_out(self, action: ActionContext, act: _Act) -> ActionResult:
         world, spec = self._world, ACTIONS[action.step.action]
         if not (spec.reversible or spec.holds) or not await keeps_list(world):
             return await act()
-        if self._must_tie and await knows_owners(world):
-            await world.call("own")
-        self._must_tie = False
         result = await self._hold(action, act)
         if id := joint_id(result):
             try:

@@ -55,10 +55,9 @@ class RunningCluster:
     """A cluster of processes or a simulated one, with the faults that its user holds and the way in which it ends."""
 
     def __init__(self, context: RunContext, *, attends: bool = True) -> None:
-        """Without `attends`, its faults outlast this process."""
         self.context = context
         if isinstance(context.world, ProcWorld):
-            context.custody = SupervisorCustody(context.world, attends=attends, is_tied=attends)
+            context.custody = SupervisorCustody(context.world, attends=attends)
         self.injector = Injector(context)
         self.faults: list[HeldFault] = []
         self._started_here = self._closed = False

@@ -56,7 +56,7 @@ class _SharedTimeline(Timeline):
         return False
 
     async def _is_healed(self, result: ActionResult) -> bool:
-        if result.id or not result.rules:
+        if result.id or not result.rules or result.spends_rules:
             return result.undo is None
         return {rule.id for rule in await self.context.world.rules_in_force()}.isdisjoint(result.rules)
 

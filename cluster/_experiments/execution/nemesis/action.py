@@ -51,6 +51,8 @@ class ActionResult:
     """The rules by which a fault of machines reaches their containers."""
     holder: str = ""
     """The word under which it keeps nodes cordoned, so that another program can end it."""
+    spends_rules: bool = False
+    """It removes each rule that has struck, and goes on without it."""
     names_its_moment: bool = False
     """The name says after which call it struck, so the name of its entry must not replace it."""
     is_stored: bool = False

@@ -142,4 +142,4 @@ async def kill_after(act: ActionContext) -> ActionResult:
         await restart_stopped(act.context, targets)
 
     name = f"kill {act.listed(targets)} after message {n} of {join_names(kinds)}"
-    return ActionResult(name, targets, (), act.plain_args(), tuple(rules), undo=undo)
+    return ActionResult(name, targets, (), act.plain_args(), tuple(rules), undo=undo, spends_rules=True)
