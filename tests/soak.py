@@ -47,6 +47,7 @@ proc/test_runs.py many_faults_take_effect
 scenarios/test_mutants.py an_experiment_is_violated
 proc/test_mutants.py an_experiment_is_violated
 proc/test_mutants.py a_mutant_gives
+proc/test_mutants.py a_database_that_syncs
 
 # The tests of real applications and of etcd as the store stay, and so does one run of a hunt in Redis.
 proc/test_real_redis.py a_master_that_is_cut_off

@@ -947,16 +947,11 @@ KNOW_ACTIONS = (
 """These define the actions, or read and write the files that name them."""
 WRITE_ENTRIES = (
     "cluster._course.maelstrom.nemesis",
-    "cluster._entrances.admin.runs",
-    "cluster._entrances.cli.faults",
-    "cluster._entrances.ui",
-    "cluster._entrances.admin.faults",
-    "cluster._entrances.admin.fault_list",
-    "cluster._entrances.admin.simulated_faults",
+    "cluster._entrances.ui.clicks",
+    "cluster._entrances.ui.draft",
     "cluster._experiments.campaign.pinned_timeline",
-    "cluster._experiments.hunt",
 )
-"""These offer some actions as commands, buttons or moves, and look at the entries that they have written."""
+"""These support only some actions, as buttons for example, and read entries before anything is injected."""
 
 
 def compared_actions(module):

@@ -76,7 +76,11 @@ def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
         for name in usual_checks(each["type"], each.get("clients", WORKLOAD["clients"].default))
     }
     # A run counts under its first violated check, and a loss explains most of the anomalies that follow it.
-    return [*sorted(names, key=lambda name: name != "lost-writes"), "steady-state"]
+    checks: list[str | Entry] = []
+    for name in sorted(names, key=lambda name: name != "lost-writes"):
+        # The user has not asked for this check, so clients that all ask one pod must not make each run unknown.
+        checks.append({name: {"pods": 1}} if name == "replicas-agree" else name)
+    return [*checks, "steady-state"]
 
 
 def _course(stage: Stage, lanes: Sequence[Sequence[tuple[Move, Sequence[Entry]]]]) -> dict[str, Any]:

@@ -13,6 +13,7 @@ from pathlib import Path
 from cluster._base.address_plan import PRIVATE
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.pod_network_choice import described
+from cluster._entrances.admin.real_hunt import load
 from cluster._entrances.admin.session import nearest
 from cluster._entrances.admin.survive import answer_files, arguments
 from cluster._entrances.admin.survive.answer import Survival
@@ -120,7 +121,8 @@ def survive(
     if stated.place:
         notes.insert(0, f"What the options left open was read from {stated.place}.")
     if workshop.spoiled:
-        notes.append(f"This machine was overloaded in {counted(workshop.spoiled, 'run')}, which did not count.")
+        spoiled = counted(workshop.spoiled, "run")
+        notes.append(f"This machine was overloaded in {spoiled}, which did not count; {load.REMEDY}.")
     survival = replace(survival, folder=workshop.folder, notes=tuple(notes), files=dict(sources.files))
     answer_files.write(survival, workshop)
     if init:

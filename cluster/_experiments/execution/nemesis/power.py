@@ -15,7 +15,8 @@ from cluster._experiments.execution.nemesis.workers import end_pauses
 from cluster._experiments.scenario.actions import CRASH_CALLS, CRASH_POINT_TIMEOUT
 from cluster._world.container_rules import CrashPoint, why_out_of_reach
 from cluster._world.faults import POD
-from cluster._world.power import CrashProgress, PowerCut
+from cluster._world.interface import World
+from cluster._world.power import CrashProgress, PowerCut, VolumeLoss
 
 _POLL_INTERVAL = 0.02
 
@@ -45,7 +46,7 @@ async def cut_power(act: ActionContext, machines: Sequence[str], cut: PowerCut) 
     act.context.switch(machines, on=False)
     losses = None
     if act.has_real_containers:  # all at once, or the last machine would have time to sync
-        losses = [loss for some in await asyncio.gather(*(world.poweroff(m, cut) for m in machines)) for loss in some]
+        losses = await _cut_volumes(world, machines, cut)
         await end_pauses(act, machines)
     else:
         for machine in machines:
@@ -66,6 +67,13 @@ async def cut_power(act: ActionContext, machines: Sequence[str], cut: PowerCut) 
 
     name, targets = f"power off {act.listed(machines)}", (*machines, *hosts)
     return ActionResult(name, targets, (), act.plain_args(), hits=hits, evidence="ends", undo=undo, losses=losses)
+
+
+async def _cut_volumes(world: World, machines: Sequence[str], cut: PowerCut) -> list[VolumeLoss]:
+    losses = [loss for some in await asyncio.gather(*(world.poweroff(m, cut) for m in machines)) for loss in some]
+    if cut.unsynced != "kept":
+        return losses
+    return [loss for loss in losses if not loss.spared]  # none was meant to lose anything, so that needs no excuse
 
 
 async def poweron(act: ActionContext) -> ActionResult:
