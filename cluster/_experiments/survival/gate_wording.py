@@ -95,7 +95,8 @@ def warnings(gate: Gate) -> Iterator[str]:
 
 def _stale_text(stale: Stale) -> str:
     text = f"{stale.accepted.place}: these runs did not show the accepted risk {stale.accepted.finding}. "
-    return f"{text}Remove the entry if it is mended{f', or else correct it: {stale.hint}' if stale.hint else '.'}"
+    end = f", or else correct it: {stale.hint}" if stale.hint else "."
+    return f"{text}Remove the entry if it is mended{end}"
 
 
 # ── the entrances ────────────────────────────────────────────────────────────────────────────────────────────

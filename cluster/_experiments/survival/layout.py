@@ -99,9 +99,11 @@ def brief_table(survival: Survival, width: int, most: int) -> Iterator[str]:
     for name, row in zip(names, rows, strict=True):
         cells = (cell.ljust(size) for cell, size in zip(row, widths, strict=True))
         yield "  ".join([name.ljust(max(map(len, names))), *cells]).rstrip()
-    rest = [f"The page has {counted(sum(len(own) for own, _ in alike[len(shown) :]), 'more Service')}."]
-    harmless = [fault for fault in survival.table if fault not in faults]
-    sentences = [*(rest if shown != alike else ()), *([f"No harm came of {listed(harmless)}."] if harmless else ())]
+    sentences = []
+    if hidden := sum(len(own) for own, _ in alike[len(shown) :]):
+        sentences.append(f"The page has {counted(hidden, 'more Service')}.")
+    if harmless := [fault for fault in survival.table if fault not in faults]:
+        sentences.append(f"No harm came of {listed(harmless)}.")
     if sentences:
         yield " ".join(sentences)
 

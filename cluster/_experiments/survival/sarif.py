@@ -54,8 +54,10 @@ def _result(survival: Survival, finding: Finding, standing: Standing | None, loc
 
 def _level(survival: Survival, finding: Finding, standing: Standing | None) -> str:
     """A finding is an error exactly if it fails the job."""
+    if standing is not None and standing.fails:
+        return "error"
     if standing is not None:
-        return "error" if standing.fails else "warning" if standing.word in ("new", "worse") else "note"
+        return "warning" if standing.word in ("new", "worse") else "note"
     is_down = any(incident.harm.outcome == "down" and not incident.behind for incident in finding.incidents)
     return "error" if is_down or survival.strict else "warning"
 

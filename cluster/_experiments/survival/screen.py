@@ -21,7 +21,8 @@ def text(survival: Survival, ending: Sequence[tuple[str, str]], width: int = 120
     """Returns the screen. `ending` has the labels and texts of the last lines, which are never broken."""
     word, sentences = gate_wording.verdict(survival)
     everything = groups.groups_of(survival)
-    failing, others = [each for each in everything if each.fails], [each for each in everything if not each.fails]
+    failing = [each for each in everything if each.fails]
+    others = [each for each in everything if not each.fails]
     head = [
         wrapped(sentences, width, f"{word}  ", len(word) + 2),
         _causes(survival, failing, _MOST_FOR_FAILURES, width),

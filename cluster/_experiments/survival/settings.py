@@ -224,9 +224,9 @@ class _Reader:
             problems.unknown(part.fields()["finding"], cause, (*CAUSES, judging.FAILED), "cause")
         if not fields["reason"].strip():
             problems.add(part.fields()["reason"], "it is empty", "say why the risk is accepted")
-        up_to = fields.get("upTo")
+        up_to = 0 if fields.get("upTo") == "degraded" else fields.get("upTo")
         try:
-            seconds = None if up_to is None else 0.0 if up_to == "degraded" else parse_duration(up_to)
+            seconds = None if up_to is None else parse_duration(up_to)
         except UsageError as error:
             problems.add(part.fields()["upTo"], error.args[0], "write degraded, or a time such as 6m")
             return None

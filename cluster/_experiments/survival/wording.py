@@ -79,8 +79,10 @@ def brief_text(cell: Cell) -> str:
         words = f"DOWN {_compact(harm.silence)}" if harm.recovered else "DOWN"
     elif harm.blocks:
         words = "blocks"
+    elif harm.is_of_kept:
+        words = "resets"
     else:
-        words = "resets" if harm.is_of_kept else _compact(harm.seconds) if harm else "ok"
+        words = _compact(harm.seconds) if harm else "ok"
     return words + MARK if cell.assumes else words
 
 

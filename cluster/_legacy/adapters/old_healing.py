@@ -1,4 +1,4 @@
-"""How faults were told apart and healed before they had owners."""
+"""How faults were distinguished and healed before they had owners."""
 
 from __future__ import annotations
 

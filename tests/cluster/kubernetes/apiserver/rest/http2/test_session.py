@@ -179,8 +179,8 @@ def test_a_client_that_expects_it_gets_100_continue():
     client.send_headers(1, [*GET, ("expect", "100-Continue")])
     client.send_headers(3, [*GET, ("expect", "100-continue")], end_stream=True)
     client.send_headers(5, GET)
-    told = [event for event in exchange(client, session) if isinstance(event, events.InformationalResponseReceived)]
-    assert [(event.stream_id, event.headers) for event in told] == [(1, [(b":status", b"100")])]
+    interim = [event for event in exchange(client, session) if isinstance(event, events.InformationalResponseReceived)]
+    assert [(event.stream_id, event.headers) for event in interim] == [(1, [(b":status", b"100")])]
 
 
 def test_nothing_is_kept_of_a_request_without_room():
