@@ -19,7 +19,7 @@ WEB = {
     "workloads": [{"type": "http", "clients": 1, "rate": 2, "options": {"service": "nginx"}}],
     "steadyState": ["deployment nginx ready = 2"],
 }
-LEADER, NODE = "leader:store", "worker-0"
+LEADER, NODE, POD = "leader:store", "worker-0", "pods:app=nginx"
 EVERY_CHECK = [
     ManualCheckRequest("failover", {"workload": "nginx", "within": "30s"}),
     ManualCheckRequest("availability", {"during": "partition", "atLeast": "1%"}),
@@ -64,6 +64,7 @@ CASES = {
     # A partition spares the clients outside of the cluster, so for them it is no equal of the others.
     "a node is cut off": (WEB, cuts(NODE, "22s")[::2], "ok"),
     "a node is cut off briefly": (WEB, cuts(NODE, "500ms")[::3], "unknown"),
+    "a pod ends": (WEB, [{"restart": POD}, {"kill": POD, "for": "1ms"}], "unknown"),
     "a kubelet ends": (WEB, [{"kill": "kubelet-0", "for": "22s"}], "ok"),
     "a kubelet ends again and again": (WEB, [{"crashLoop": "kubelet-0", "for": "22s"}], "unknown"),
     "a proxy ends": (WEB, [{"kill": "proxy-0", "for": "22s"}], "unknown"),

@@ -135,7 +135,7 @@ def _last_moment(run: Run, fault: InjectedFault, leader: str, losses: Sequence[L
 
 def _excuse(loss: Loss, otherwise: str) -> str:
     why = "too short to be replaced" if loss.is_replaceable else f"while {otherwise}"
-    return f"{loss.name} was away for {loss.seconds:.1f} s, {why}"
+    return f"{loss.name} was away for {loss.seconds:.2f} s, {why}"
 
 
 # ── nodes ────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -486,6 +486,10 @@ def test_a_running_cluster_is_read_like_an_export(monkeypatch):
         async def list(self, kind, namespace=""):
             return {"items": [obj for obj in stored if obj["kind"] == kind]}
 
+    async def without_faults(session):
+        return {"rules": [], "held": []}
+
+    monkeypatch.setattr(standing, "current_status", without_faults)
     monkeypatch.setattr(standing, "Session", SimpleNamespace(at=lambda where: nullcontext(Cluster())))
     monkeypatch.setattr(standing, "spec_to_run_on", lambda where: ClusterSpec(runtime="container"))
     notes = []

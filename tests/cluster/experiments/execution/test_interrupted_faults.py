@@ -32,8 +32,9 @@ def interrupted(monkeypatch, *, answers):
         supervisor = Supervisor()
         monkeypatch.setitem(injector.ACTION_FUNCTIONS, "pause", supervisor.pause)
         context = SimpleNamespace(environment=SimpleNamespace(name="proc"), world=SimpleNamespace(time=lambda: 0.0))
-        context.spec = SimpleNamespace(runtime="simulated")
+        context.spec, context.hub = SimpleNamespace(runtime="simulated"), SimpleNamespace(custody=None)
         task = asyncio.create_task(injector.act(ActionContext(context, None, None, step("pause"), None)))
+        task.add_done_callback(lambda _: supervisor.asked.set())  # or an error in it would leave the test waiting
         await supervisor.asked.wait()
         task.cancel()
         if answers:
