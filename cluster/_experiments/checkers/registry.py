@@ -18,6 +18,7 @@ from cluster._experiments.checkers import (
     raft,
     run_validity,
 )
+from cluster._experiments.checkers.application import Application
 from cluster._experiments.checkers.checker import (
     COULD_NOT_START,
     Check,
@@ -66,6 +67,7 @@ from cluster._experiments.checkers.kubernetes import (
 )
 from cluster._experiments.checkers.linearizability import check as linearizability_check
 from cluster._experiments.checkers.options import Clock, Options, resolve
+from cluster._experiments.checkers.risk import is_acknowledged_write
 from cluster._experiments.checkers.subjects import Scope, Subject, scope_of
 from cluster._experiments.checkers.transactions import check as transactions_check
 from cluster._experiments.checkers.transactions import rw_register
@@ -229,8 +231,23 @@ def _untested(grounds: Grounds, results: Sequence[CheckResult]) -> tuple[str, ..
     applications = list(dict.fromkeys(each.application for each in grounds.judged if each.application))
     store = _subjects_of(results) - {"application"} == {"store"}
     found = (*fairness.untested(grounds.run, grounds.subjects, applications, store=store), *grounds.unrisked)
+    if unjudged := _with_unjudged_data(grounds.run, applications, results):
+        found = (*found, f"no check judges the data of {', '.join(unjudged)}")
     failing = grounds.with_uncounted_failures([name for each in applications for name in each.workloads])
     return (*found, f"no check counts the failed requests of {', '.join(failing)}") if failing else found
+
+
+def _with_unjudged_data(run: Run, applications: Sequence[Application], results: Sequence[CheckResult]) -> list[str]:
+    """Returns the own clients' workloads that have written, if a fault has taken data and no check looks at any."""
+    takes_data = (fault.did("wiped", "damaged") or any(v.bytes for v in fault.losses or ()) for fault in run.strikes)
+    if not any(takes_data):
+        return []
+    needs = [check_named(result.finding.check).needs for result in results]
+    if any(each.any_workload or (each.clients and not each.requests) for each in needs):
+        return []
+    judged = {name for application in applications for name in application.workloads}
+    writing = dict.fromkeys(o.workload for o in run.operations if o.workload in judged and is_acknowledged_write(o))
+    return [name for name in writing if name in run.meta.own_clients]
 
 
 def _subjects_of(results: Sequence[CheckResult]) -> set[str]:

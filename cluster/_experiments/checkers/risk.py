@@ -31,6 +31,7 @@ from cluster._experiments.checkers.checker import Missing, Risk, Stake
 from cluster._experiments.checkers.clients.final_readers import some_names
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.fault_windows import fault_end
+from cluster._experiments.checkers.near_misses import near_misses
 from cluster._experiments.history.effects import EffectKind
 from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import InjectedFault, Run, TimelineEvent
@@ -158,6 +159,9 @@ class Exposure:
         """Yields a clause for each thing that the ok of a check of these operations seems to cover, and does not."""
         if self._application is None:
             return
+        operations = list(operations)
+        writes = list(filter(is_acknowledged_write, operations))
+        yield from near_misses(self._run, self._application, self._struck, writes)
         for span in self._spans(operations).values():
             for hazard in self.hazards:
                 why = None if hazard.may_miss else self._idleness(hazard, span, stake)
@@ -169,7 +173,7 @@ class Exposure:
             yield f"`{reboots[0].name}` kept what was not synced, which a plain `poweroff` would lose"
         last_end = max((hazard.until for hazard in self.hazards if hazard.ends), default=-math.inf)
         for fault in self._struck:
-            if fault.did(*fairness.BEYOND_HEALING) and not fault.may_miss and fault.since > last_end:
+            if fault.did(*fairness.BEYOND_HEALING, "disk failing") and not fault.may_miss and fault.since > last_end:
                 yield f"no restart followed `{fault.name}`, so the answers may have come from memory"
 
     def _reboots_with_volumes(self) -> list[InjectedFault]:

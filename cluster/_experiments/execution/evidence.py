@@ -23,7 +23,7 @@ from cluster._experiments.execution.run_log import with_broken_disks
 from cluster._experiments.history.absences import ENDS, with_absences
 from cluster._experiments.history.effects import ON_DISKS, Direction
 from cluster._experiments.history.run import InjectedFault, LinkCount, Proof, TimelineEvent
-from cluster._world.container_rules import why_out_of_reach
+from cluster._world.container_rules import SYNC_WAYS, why_out_of_reach
 from cluster._world.faults import OUTSIDE, POD
 from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, Record
 from cluster._world.ruleset import Count, is_traffic
@@ -213,6 +213,8 @@ def _why_no_container(fault: InjectedFault) -> str:
     if fault.did("damaged", "wiped") and not fault.did("ended"):
         matching = f" that matches {' or '.join(files)}" if (files := fault.args.get("files")) else ""
         return f"the volumes had no file{'' if fault.did('wiped') else ' with data'}{matching}"
+    if fault.args.get("way") in (*SYNC_WAYS, "sync-error") and not fault.args.get("calls"):
+        return "no container synced a file while it lasted; if the program never does, `poweroff` shows what it loses"
     return _NO_CONTAINER_HIT.get(fault.nature.family, "no container was running")
 
 

@@ -156,6 +156,7 @@ class Timeline:
             case "sync":
                 await self.context.world.sync_volumes()
                 self._log.add_timeline_event("all volumes are synced", step.place)
+                self._log.amend_timeline_event(role="sync")
             case "await":
                 await self._await(step)
             case "heal":

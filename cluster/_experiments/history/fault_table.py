@@ -221,7 +221,7 @@ NATURES: Mapping[str, Nature] = {
     "pause": Nature("process", _pause, "was paused"),
     "resume": Nature("process", _just("started")),
     "restart": Nature("process", _restart, "was restarting"),
-    "crashLoop": Nature("process", _kill, "crashed repeatedly"),
+    "crashLoop": Nature("process", _restart, "crashed repeatedly"),
     "killAfter": Nature("process", _kill),
     "stress": Nature("process", _just("strained")),
     "idle": Nature("process", _just("ended")),

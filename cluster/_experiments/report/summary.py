@@ -20,6 +20,7 @@ from cluster._experiments.checkers.registry import grounds_of
 from cluster._experiments.history.run import Run
 from cluster._experiments.report import federation, latency, templates
 from cluster._experiments.report.explanation import explanation_lines
+from cluster._experiments.report.explanation.mistakes import usual_mistakes
 from cluster._experiments.report.fault_bands import fault_bands
 from cluster._experiments.report.page import downgrade_incomplete
 from cluster._experiments.report.printable import printable
@@ -58,6 +59,7 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     head = [f"{meta.world}, seed {meta.seed}, {engine}{network}{meta.seconds:.1f} s, {len(run.records):,} records"]
     if verdict.risk and verdict.outcome == "holds":
         head.insert(0, f"at risk: {at_risk(verdict.risk)}")
+    head[:0] = _hints(run, verdict)
     if meta.programs:
         lease = max(
             (record[5]["lease"] for record in JOURNAL_SPOOLING.select(run.records, ("program-starts",))), default=0
@@ -73,12 +75,16 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     results = [r for r in verdict.results if r.finding.outcome != "unknown" or not could_not_start(verdict)]
     checks = _checks(results, painted)
     rest = [*_faults(run), *_members(run), *_operations(run, checks), *_failed_conditions(run, verdict)]
-    rest += explanation_lines(run, verdict)
+    rest += explanation_lines(run, verdict, with_mistakes=False)
     if meta.replay:
         rest.append(f"replay: {meta.replay}")
     first = f"{word}  " + printable(f"{meta.title or meta.scenario}: {reason(verdict)}{limits(verdict)}")
     text = "\n".join([first, *map(printable, head), *checks, *map(printable, rest)])
     return _each_error_once(text, run)
+
+
+def _hints(run: Run, verdict: Verdict) -> list[str]:
+    return [f"check the experiment: {text}" for part in usual_mistakes(run, verdict) for text in part.sentences]
 
 
 def _each_error_once(text: str, run: Run) -> str:

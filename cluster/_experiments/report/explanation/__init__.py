@@ -23,6 +23,7 @@ from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.history.members import cluster_of_client
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.counterexample import valid_indexes
+from cluster._experiments.report.explanation.mistakes import TITLE as MISTAKES
 from cluster._experiments.report.explanation.mistakes import usual_mistakes
 from cluster._experiments.report.explanation.operators import leaders, webhooks
 from cluster._experiments.report.explanation.outages import outages
@@ -80,9 +81,9 @@ def _parts(run: Run, holds: bool) -> dict[str, Run]:
     return found
 
 
-def explanation_lines(run: Run, verdict: Verdict) -> list[str]:
+def explanation_lines(run: Run, verdict: Verdict, *, with_mistakes: bool = True) -> list[str]:
     """Returns the explanation for the terminal. If the run holds and no violation was expected, it has only the
     webhooks that failed, since requests may have passed them unchecked."""
     if verdict.outcome == "holds" and all(result.finding.outcome == "ok" for result in verdict.results):
         return as_lines(webhooks(run))
-    return as_lines(explain(run, verdict))
+    return as_lines([part for part in explain(run, verdict) if with_mistakes or part.title != MISTAKES])

@@ -218,3 +218,58 @@ def test_the_rule_is_the_same_for_the_store(since, outcomes):
     verdict = evaluate(case, [ManualCheckRequest("lost-writes"), ManualCheckRequest("linearizable")])
     assert [result.finding.outcome for result in verdict.results] == outcomes
     assert verdict.risk == (Risk(1, 1) if since == 8 else None)
+
+
+def synced(time):
+    return {"moments": [TimelineEvent(time, "all volumes are synced", "f:1", role="sync")]}
+
+
+def with_sidecar():
+    both = pod("db-0", "worker-0", "db", **CLAIM)
+    both["spec"]["containers"] = [{"name": "logs", "image": "x"}, {"name": "db", "image": "x", "ports": [{}]}]
+    return {"events": [seen(0, "ADDED", both)]}
+
+
+def killing(container):
+    return on(
+        "kill", 8, "db-0", name="it", links=(LinkCount(f"container {container} of default/db-0", "killed", 1, 0),)
+    )
+
+
+def cutting(source):
+    return on("partition", 8, "db-0", name="it", links=(LinkCount(source, "tcp:pod/default/db-0", 1, 0),))
+
+
+@pytest.mark.parametrize(
+    ("fault", "parts", "clause"),
+    [
+        (power_cut(), synced(7), "`sync` had made every write durable before `poweroff it`"),
+        (power_cut(), synced(4), ""),
+        (killing("logs"), with_sidecar(), "`it` left the container db alone"),
+        (killing("db"), with_sidecar(), ""),
+        (cutting("worker-0"), {}, "`it` hit no connection of a client or a pod"),
+        (cutting("outside"), {}, ""),
+        (on("disk", 8, "db-0", name="it", args={"way": "full"}), {}, "no restart followed `it`"),
+        (on("disk", 8, "db-0", name="it", args={"way": "slow"}), {}, ""),
+    ],
+)
+def test_a_fault_that_struck_the_pod_and_missed_its_data_is_named(fault, parts, clause):
+    verdict = judge("set", fault, **parts)
+    assert verdict.outcome == "holds"
+    assert [each.startswith(clause) for each in verdict.untested] == ([True] if clause else [])
+
+
+def test_a_verdict_says_if_no_check_judges_the_writes_that_were_at_risk():
+    counting = [ManualCheckRequest("availability")]
+    assert "no check judges the data of db" in evaluate(database("set", power_cut(bytes=5)), counting).untested
+    assert evaluate(database("set", power_cut(bytes=5)), [*counting, ManualCheckRequest("set")]).untested == ()
+
+
+@pytest.mark.parametrize(("since", "has_hint"), [(15.5, True), (8, False)])
+def test_the_line_after_a_violation_suspects_a_client_that_answered_while_no_pod_ran(since, has_hint):
+    case = database(
+        "register", strike("kill", since, since + 3, "pod/default/db-0"), events=[seen(0, "ADDED", PODS[0])]
+    )
+    case = replace(case, operations=(case.operations[0], read(None, 16, 17, **OWN)))
+    second = summary(case, evaluate(case, [ManualCheckRequest("linearizable")])).splitlines()[1]
+    assert second.startswith("check the experiment: The client answered `ok` at 17.0 s") == has_hint

@@ -1,0 +1,65 @@
+"""Finds the faults that struck an application's pods, and yet missed what its checks of data are about."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from cluster._base.cluster_names import in_world
+from cluster._experiments.checkers.application import Application
+from cluster._experiments.history.effects import ON_LINKS
+from cluster._experiments.history.record import Operation
+from cluster._experiments.history.run import InjectedFault, Run
+from cluster._kubernetes.api.meta import key_of
+from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
+from cluster._world.container_rules import container_label
+from cluster._world.faults import OUTSIDE, POD
+from cluster._world.ruleset import is_traffic
+
+
+def near_misses(
+    run: Run, application: Application, faults: Sequence[InjectedFault], writes: Sequence[Operation]
+) -> Iterator[str]:
+    """Yields a clause for each. `faults` have struck the application, which has acknowledged the `writes`."""
+    cuts = [fault for fault in faults if fault.did("unsynced lost")]
+    if cuts and all(_was_synced(run, cut, writes) for cut in cuts):
+        yield f"`sync` had made every write durable before `{cuts[0].name}`"
+    for fault in faults:
+        if fault.may_miss:
+            continue
+        if server := spared_server(application, fault):
+            yield f"`{fault.name}` left the container {server} alone"
+        if _hit_only_probes(application, fault):
+            yield f"`{fault.name}` hit no connection of a client or a pod; `at` puts clients on the cluster's machines"
+
+
+def _was_synced(run: Run, cut: InjectedFault, writes: Sequence[Operation]) -> bool:
+    syncs = [event.time for event in run.moments if event.role == "sync" and event.time <= cut.since]
+    last = max(syncs, default=math.inf)
+    return bool(syncs) and not any(last < write.start and write.end < cut.since for write in writes)
+
+
+def spared_server(application: Application, fault: InjectedFault) -> str:
+    """Returns the container that serves, if the fault has hit only others beside it, such as a sidecar for logs."""
+    hit = {link.src for link in fault.links if link.hit}
+    for pod in application.members:
+        name, containers = in_world(pod.cluster, key_of(pod.object)), pod.object["spec"].get("containers", ())
+        struck = [each for each in containers if container_label(name, each["name"]) in hit]
+        servers = list(filter(_serves, containers))
+        if struck and servers and not any(map(_serves, struck)):
+            return str(servers[0]["name"])
+    return ""
+
+
+def _serves(container: Mapping[str, Any]) -> bool:
+    has_volume = any(mount["mountPath"] != SERVICE_ACCOUNT for mount in container.get("volumeMounts") or ())
+    return has_volume or bool(container.get("ports") or container.get("readinessProbe"))
+
+
+def _hit_only_probes(application: Application, fault: InjectedFault) -> bool:
+    """A connection from a machine without clients is that of a kubelet."""
+    sources = {link.src for link in fault.links if link.hit and is_traffic(link.dst)}
+    if not sources or not fault.did(*ON_LINKS):
+        return False
+    return not any(name == OUTSIDE or name.startswith(POD) or name in application.sites for name in sources)
