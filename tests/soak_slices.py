@@ -25,7 +25,7 @@ from tests import lanes, record_durations, skips, soak
 
 CPU_SECONDS, WALL_SECONDS = 25, 200
 """What a slice takes on average. It runs beside `make test`, so its CPU is scarce and its waiting is not."""
-MOST_CPU_SECONDS, MOST_WALL_SECONDS = 120, 450
+MOST_CPU_SECONDS, MOST_WALL_SECONDS = 60, 450
 """A longer test would take CI beyond its time limit even as a slice of its own, so it is in none."""
 FAILURES = lanes.ROOT / "build/soak"
 
