@@ -19,7 +19,7 @@ def costs_of(*seconds):
 
 
 def test_every_test_comes_up_and_the_slices_keep_their_average():
-    costs = costs_of(*((1 + number % 9, 10) for number in range(100)), (110, 150), (3, 400))
+    costs = costs_of(*((1 + number % 9, 10) for number in range(100)), (55, 150), (3, 400))
     drawn = [soak_slices.slice_of(commit, costs) for commit in COMMITS]
     assert {cost for each in drawn for cost in each} == set(costs)
     assert soak_slices.slice_of(COMMITS[0], reversed(costs)) == drawn[0]
@@ -31,8 +31,8 @@ def test_every_test_comes_up_and_the_slices_keep_their_average():
 
 
 def test_a_long_test_is_paid_for_by_empty_slices_and_one_that_is_too_long_is_in_none():
-    costs = costs_of((100, 100), (121, 130), (5, 451))
-    assert soak_slices.slices(costs) == [[costs[0]], [], [], []]
+    costs = costs_of((60, 100), (61, 130), (5, 451))
+    assert soak_slices.slices(costs) == [[costs[0]], [], []]
     assert soak_slices.slice_of(COMMITS[0], []) == []
 
 
