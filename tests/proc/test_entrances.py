@@ -339,8 +339,9 @@ def changes(rig):
 
     def joined():
         new = [node for node in cluster.list("nodes") if node["metadata"]["name"] == saved()[1][-1] != "worker-4"]
-        reported = [node["status"] for node in new if "status" in node]  # a kubelet creates its node, then reports
-        return reported and reported[0]["nodeInfo"]["containerRuntimeVersion"].startswith("capstan-container")
+        # A kubelet creates its node and then reports. A controller may write to the status in between.
+        reported = [node["status"]["nodeInfo"] for node in new if "nodeInfo" in node.get("status", {})]
+        return reported and reported[0]["containerRuntimeVersion"].startswith("capstan-container")
 
     yield "join", 1, "node add worker-5", joined
     worker, three = saved()[1][-1], ("worker-0", "worker-1", "worker-4")
