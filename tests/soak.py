@@ -66,6 +66,7 @@ proc/test_upstream.py kubernetes_own_scheduler
 
 # Power cuts on real databases. A short sweep over the program that renames a file stays.
 proc/volumes/test_real_programs.py only_the_unsafe_setting
+proc/volumes/test_real_programs.py a_sweep_ends_at
 proc/volumes/test_hunt.py a_finding_is_a_scenario
 
 # Experiments on an operator. The webhook that is cut off stays, and the simulator has the holders of Leases.

@@ -950,8 +950,13 @@ WRITE_ENTRIES = (
     "cluster._entrances.ui.clicks",
     "cluster._entrances.ui.draft",
     "cluster._experiments.campaign.pinned_timeline",
+    "cluster._experiments.hunt.clusters",
+    "cluster._experiments.hunt.federations",
+    "cluster._experiments.hunt.pod_faults",
 )
 """These support only some actions, as buttons for example, and read entries before anything is injected."""
+OTHER_ACTIONS = ("cluster._entrances.cli.kubectl.workloads",)
+"""The actions of `kubectl rollout` have the names of faults."""
 
 
 def compared_actions(module):
@@ -964,12 +969,13 @@ def compared_actions(module):
         return any(isinstance(each, ast.Constant) and each.value in faults for part in parts for each in ast.walk(part))
 
     def is_action(node):
-        return getattr(node, "attr", None) == "action"
+        name = getattr(node, "attr", None) or getattr(node, "id", None)
+        return name in ("action", "actions")
 
     constants = {}
     for node in tree.body:
         for target in getattr(node, "targets", [getattr(node, "target", None)]):
-            if isinstance(target, ast.Name) and node.value is not None:
+            if isinstance(target, ast.Name) and getattr(node, "value", None) is not None:
                 constants[target.id] = node.value
     for node in ast.walk(tree):
         if isinstance(node, ast.Compare):
@@ -987,14 +993,16 @@ def compared_actions(module):
 
 
 def test_no_code_knows_a_fault_by_its_name(modules):
-    judged = [m for m in modules if within(m.name, WINGS[4:7]) and not within(m.name, (*KNOW_ACTIONS, *WRITE_ENTRIES))]
-    assert [f"{m.where}:{line}" for m in judged if ".action" in m.text for line in compared_actions(m)] == []
+    excused = (*KNOW_ACTIONS, *WRITE_ENTRIES, *OTHER_ACTIONS)
+    judged = [m for m in modules if within(m.name, WINGS[4:7]) and not within(m.name, excused)]
+    assert [f"{m.where}:{line}" for m in judged if "action" in m.text for line in compared_actions(m)] == []
 
 
 @pytest.mark.parametrize(
     "line",
     [
         "x = fault.action == 'kill'",
+        "x = action in ('kill', 'pause')",
         "STOPS = ('kill', 'pause')\nx = fault.action in STOPS",
         "WORDS = {'poweroff': 'off'}\nx = WORDS.get(fault.action)",
         "match fault.action:\n    case 'drain': pass",

@@ -8,6 +8,7 @@ from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trace import Trace
 from cluster._course.labs.trials.registry import RULES
 from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
+from cluster._experiments.history.fault_table import NATURES, UNKNOWN
 from cluster._experiments.history.run import InjectedFault, Meta, Proof, Run
 from cluster._experiments.report.page import render_report
 from cluster._world.journal import DROP
@@ -19,7 +20,7 @@ def _faults(trace: Trace, end: float) -> Iterator[InjectedFault]:
         if action:
             until = starts[number] if seconds is None else since + seconds
             lost = sum(record[4] == DROP and since <= record[0] <= until for record in trace.records)
-            network = action in ("partition", "isolate", "loss")
+            network = NATURES.get(action, UNKNOWN).family == "network"
             proof: Proof = "nothing to hit" if network and not lost else "confirmed"
             effect = f"{lost} messages lost" if network else ""
             yield InjectedFault(f"s{number}", action, text, "", since, until, proof=proof, effect=effect)

@@ -245,6 +245,8 @@ class Needs:
     """If it reads data, a fault must have put this at risk."""
     pods_read: int = 0
     """It compares replicas, so the final reads must have reached this many pods."""
+    sees_losses: bool = True
+    """If it reads data, it can fail because acknowledged writes have gone from every replica."""
 
     @property
     def of_all_types(self) -> bool:

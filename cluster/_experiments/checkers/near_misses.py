@@ -7,7 +7,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from cluster._base.cluster_names import in_world
-from cluster._experiments.checkers.application import Application
+from cluster._experiments.checkers.application import Application, pods_struck
+from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
+from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.history.effects import ON_LINKS
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import InjectedFault, Run
@@ -17,11 +19,15 @@ from cluster._world.container_rules import container_label
 from cluster._world.faults import OUTSIDE, POD
 from cluster._world.ruleset import is_traffic
 
+_DYING = 0.05
+"""Seconds after the beginning of a fault, and before its end, in which a pod may still or again run."""
+
 
 def near_misses(
-    run: Run, application: Application, faults: Sequence[InjectedFault], writes: Sequence[Operation]
+    run: Run, application: Application, faults: Sequence[InjectedFault], operations: Sequence[Operation]
 ) -> Iterator[str]:
-    """Yields a clause for each. `faults` have struck the application, which has acknowledged the `writes`."""
+    """Yields a clause for each. `faults` have struck the application, whose `operations` a check has judged."""
+    writes = list(filter(is_acknowledged_write, operations))
     cuts = [fault for fault in faults if fault.did("unsynced lost")]
     if cuts and all(_was_synced(run, cut, writes) for cut in cuts):
         yield f"`sync` had made every write durable before `{cuts[0].name}`"
@@ -32,6 +38,25 @@ def near_misses(
             yield f"`{fault.name}` left the container {server} alone"
         if _hit_only_probes(application, fault):
             yield f"`{fault.name}` hit no connection of a client or a pod; `at` puts clients on the cluster's machines"
+        if answer_of_the_dead(run, application, fault, operations):
+            yield (
+                f"the client answered `ok` while `{fault.name}` kept every pod down, "
+                "so its answers may not be the server's"
+            )
+
+
+def answer_of_the_dead(
+    run: Run, application: Application, fault: InjectedFault, operations: Sequence[Operation]
+) -> Operation | None:
+    """Returns an operation that succeeded while this fault kept all pods of the application from running."""
+    is_down = fault.did("ended", "powered off") and not any(effect.lingers for effect in fault.effects)
+    if not application.pods or not is_down or spared_server(application, fault):
+        return None
+    if pods_struck(run, application, fault) != application.pods:
+        return None
+    since = fault.since + _DYING
+    until = fault_end(fault, run) - fault.healing - _DYING
+    return next((o for o in operations if o.outcome == "ok" and since < o.start and o.end < until), None)
 
 
 def _was_synced(run: Run, cut: InjectedFault, writes: Sequence[Operation]) -> bool:

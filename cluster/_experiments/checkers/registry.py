@@ -40,6 +40,7 @@ from cluster._experiments.checkers.clients import (
     staleness,
     watches,
 )
+from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
 from cluster._experiments.checkers.clients.one_workload import for_one_workload
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.crash_points import last_crash_point
@@ -67,7 +68,6 @@ from cluster._experiments.checkers.kubernetes import (
 )
 from cluster._experiments.checkers.linearizability import check as linearizability_check
 from cluster._experiments.checkers.options import Clock, Options, resolve
-from cluster._experiments.checkers.risk import is_acknowledged_write
 from cluster._experiments.checkers.subjects import Scope, Subject, scope_of
 from cluster._experiments.checkers.transactions import check as transactions_check
 from cluster._experiments.checkers.transactions import rw_register
@@ -232,22 +232,24 @@ def _untested(grounds: Grounds, results: Sequence[CheckResult]) -> tuple[str, ..
     store = _subjects_of(results) - {"application"} == {"store"}
     found = (*fairness.untested(grounds.run, grounds.subjects, applications, store=store), *grounds.unrisked)
     if unjudged := _with_unjudged_data(grounds.run, applications, results):
-        found = (*found, f"no check judges the data of {', '.join(unjudged)}")
+        found = (*found, f"no check looks for lost writes of {', '.join(unjudged)}")
     failing = grounds.with_uncounted_failures([name for each in applications for name in each.workloads])
     return (*found, f"no check counts the failed requests of {', '.join(failing)}") if failing else found
 
 
 def _with_unjudged_data(run: Run, applications: Sequence[Application], results: Sequence[CheckResult]) -> list[str]:
-    """Returns the own clients' workloads that have written, if a fault has taken data and no check looks at any."""
+    """Returns the own clients' workloads that have written, if a fault has taken data and no check would notice."""
     takes_data = (fault.did("wiped", "damaged") or any(v.bytes for v in fault.losses or ()) for fault in run.strikes)
     if not any(takes_data):
         return []
     needs = [check_named(result.finding.check).needs for result in results]
-    if any(each.any_workload or (each.clients and not each.requests) for each in needs):
+    if any(each.any_workload for each in needs):
         return []
+    covered = {name for each in needs if each.sees_losses and not each.requests for name in each.clients}
     judged = {name for application in applications for name in application.workloads}
     writing = dict.fromkeys(o.workload for o in run.operations if o.workload in judged and is_acknowledged_write(o))
-    return [name for name in writing if name in run.meta.own_clients]
+    own = run.meta.own_clients
+    return [name for name in writing if name in own and own[name] not in covered]
 
 
 def _subjects_of(results: Sequence[CheckResult]) -> set[str]:

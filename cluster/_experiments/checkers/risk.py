@@ -28,20 +28,17 @@ from cluster._experiments.checkers.application import (
     without_addons,
 )
 from cluster._experiments.checkers.checker import Missing, Risk, Stake
+from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
 from cluster._experiments.checkers.clients.final_readers import some_names
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.near_misses import near_misses
 from cluster._experiments.history.effects import EffectKind
-from cluster._experiments.history.record import FINAL_MODE, Operation
+from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import InjectedFault, Run, TimelineEvent
 from cluster._kubernetes.api.meta import key_of
 
 _ENDING: tuple[EffectKind, ...] = ("ended", "containers ended", "powered off", "removed", "evicted", "deleted")
-_WRITES = frozenset("write append cas delete add init transfer enqueue send acquire grant generate".split())
-"""The kinds of operation that the system has to remember. A lock that was granted and an ID count too."""
-_TRANSACTIONS = ("txn", "rw-txn", "log-txn")
-_READING_STEPS = ("r", "poll")
 
 Idleness = Literal["unused", "too early", "too late"]
 """Why a hazard has put nothing at risk."""
@@ -70,14 +67,6 @@ class _Span:
 
     first_write: float
     last_answer: float
-
-
-def is_acknowledged_write(o: Operation) -> bool:
-    if o.outcome != "ok" or o.result is False or o.mode == FINAL_MODE:
-        return False
-    if o.kind in _TRANSACTIONS:
-        return any(step[0] not in _READING_STEPS for step in o.value)
-    return o.kind in _WRITES
 
 
 class Exposure:
@@ -160,8 +149,7 @@ class Exposure:
         if self._application is None:
             return
         operations = list(operations)
-        writes = list(filter(is_acknowledged_write, operations))
-        yield from near_misses(self._run, self._application, self._struck, writes)
+        yield from near_misses(self._run, self._application, self._struck, operations)
         for span in self._spans(operations).values():
             for hazard in self.hazards:
                 why = None if hazard.may_miss else self._idleness(hazard, span, stake)

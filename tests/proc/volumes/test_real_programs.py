@@ -1,5 +1,6 @@
 """In the shipped power cuts on real programs, each unsafe setting loses acknowledged writes, and its safe twin none."""
 
+import json
 import re
 
 import pytest
@@ -19,6 +20,17 @@ PAIRS = {
     "nats-power-cut": ({"defaults"}, {"always"}),
 }
 """The workloads of each scenario that lose writes, and those that keep them."""
+FRAGILE = """
+import os, sys, time
+if os.path.exists("/data/log"):
+    sys.exit("error: the file is corrupt")
+log = os.open("/data/log", os.O_WRONLY | os.O_CREAT)
+os.fsync(os.open("/data", os.O_RDONLY))
+open("/tmp/ready", "w")
+while True:
+    os.write(log, b"x")
+    time.sleep(0.05)
+"""
 
 
 def play(folder, name, scenario):
@@ -41,6 +53,27 @@ def test_a_short_sweep_finds_the_missing_syncs_and_names_the_call(tmp_path):
     assert re.search(f"a write vanished at {point}$", found["no-sync"]["summary"])
     run, _ = run_directory.load(tmp_path / "run")
     assert [each.args["n"] for each in run.strikes if "worker-1" in each.targets] == [1, 2, 3, 4]
+
+
+def test_a_sweep_ends_at_a_program_that_no_longer_starts(tmp_path):
+    if why := unavailable():
+        pytest.skip(f"volumes cannot be tracked here: {why}")
+    container = {"name": "db", "image": "python:3.12-slim", "command": ["python3", "-c", FRAGILE]}
+    container["volumeMounts"] = [{"name": "data", "mountPath": "/data"}]
+    container["readinessProbe"] = {"exec": {"command": ["test", "-e", "/tmp/ready"]}, "periodSeconds": 1}
+    spec = {"containers": [container], "volumes": [{"name": "data", "emptyDir": {}}]}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "db", "labels": {"app": "db"}}, "spec": spec}
+    scenario = {"capstan": 1, "worlds": ["proc"], "cluster": {"masters": 1, "workers": 1, "objects": [pod]}}
+    scenario["steadyState"] = {"conditions": ["pods app=db ready = 1"], "within": "20s"}
+    scenario["timeline"] = [{"crashPoint": "pod:db", "n": 1, "upTo": 9, "within": "20s"}]
+    (tmp_path / "fragile.yaml").write_text(json.dumps(scenario | {"checks": ["steady-state"]}))
+    verdict = run_real(tmp_path, "fragile.yaml", status=1)
+    assert re.match(
+        r"pod default/db no longer starts after `.* crash point 1, .*the file is corrupt", verdict["reason"]
+    )
+    run, _ = run_directory.load(tmp_path / "run")
+    assert [each.args["n"] for each in run.strikes] == [1]
+    assert any("the crash points after 1 were left out" in each.text for each in run.moments)
 
 
 @pytest.mark.timeout(300)

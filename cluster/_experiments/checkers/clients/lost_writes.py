@@ -464,13 +464,13 @@ CHECKS: Mapping[str, Check] = {
         _check_phantom_writes,
         ("operations", "finals"),
         about="store",
-        needs=Needs(clients=("register",)),
+        needs=Needs(clients=("register",), sees_losses=False),
     ),
     "duplicated-writes": Check(
         "No write takes effect twice.",
         _check_duplicated_writes,
         ("operations", "watches"),
         about="store",
-        needs=Needs(clients=("register", "append")),
+        needs=Needs(clients=("register", "append"), sees_losses=False),
     ),
 }

@@ -85,7 +85,7 @@ CHECKS: Mapping[str, Check] = {
         ("operations",),
         {"pods": Option("integer", "the fewest pods that the final reads must reach; fewer is unknown", 2, above=0)},
         about="store",
-        needs=Needs(clients=READ_BY_ALL, stake="writes"),
+        needs=Needs(clients=READ_BY_ALL, stake="writes", sees_losses=False),
         vary=_with_pods,
     )
 }

@@ -7,10 +7,9 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from cluster._experiments.checkers.application import application_of, pods_struck, without_addons
+from cluster._experiments.checkers.application import application_of, without_addons
 from cluster._experiments.checkers.checker import Finding, Verdict
-from cluster._experiments.checkers.fault_windows import fault_end
-from cluster._experiments.checkers.near_misses import spared_server
+from cluster._experiments.checkers.near_misses import answer_of_the_dead
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.counterexample import valid_indexes
@@ -19,9 +18,6 @@ from cluster._experiments.report.templates import some_of
 
 _UNCERTAIN = re.compile(r"time[d ]*out|deadline|reset|broken pipe|closed|\bEOF\b|expecting value", re.IGNORECASE)
 """Errors after which a request may have been carried out."""
-_DYING = 0.05
-"""Seconds after the beginning of a fault, and before its end, in which a pod may still or again run."""
-
 
 TITLE = "The experiment may have a mistake"
 
@@ -65,13 +61,8 @@ def _failure_for_unknown(shown: Sequence[Operation]) -> Iterator[str]:
 
 def _answers_of_the_dead(run: Run, shown: Sequence[Operation]) -> Iterator[str]:
     application = without_addons(application_of(run, [shown[0].workload]))
-    for fault in run.strikes if application.pods else ():
-        is_down = fault.did("ended", "powered off") and not any(effect.lingers for effect in fault.effects)
-        if not is_down or spared_server(application, fault) or pods_struck(run, application, fault) != application.pods:
-            continue
-        since, until = fault.since + _DYING, fault_end(fault, run) - fault.healing - _DYING
-        during = (each for each in shown if each.outcome == "ok" and since < each.start and each.end < until)
-        if ghost := next(during, None):
+    for fault in run.strikes:
+        if ghost := answer_of_the_dead(run, application, fault, shown):
             yield (
                 f"The client answered `ok` at {ghost.end:.1f} s, while `{fault.name}` kept every pod down. It may turn "
                 "an error into an answer, or answer from a cache of its own."

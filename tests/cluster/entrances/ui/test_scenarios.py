@@ -226,6 +226,7 @@ def test_the_runs_of_the_folder_are_listed_whatever_their_state(first, tmp_path,
         "damaged": "unknown",
     }
     assert (before["done"]["title"], before["going"]["reason"]) == ("First", "it is still running")
+    assert "operations during or after the faults" in before["done"]["atRisk"]
     shutil.rmtree(base / "damaged")
     shutil.copy(base / "done" / run_directory.VERDICT, base / "going")
     os.utime(base / "going", (0, 0))

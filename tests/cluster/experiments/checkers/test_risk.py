@@ -261,8 +261,27 @@ def test_a_fault_that_struck_the_pod_and_missed_its_data_is_named(fault, parts, 
 
 def test_a_verdict_says_if_no_check_judges_the_writes_that_were_at_risk():
     counting = [ManualCheckRequest("availability")]
-    assert "no check judges the data of db" in evaluate(database("set", power_cut(bytes=5)), counting).untested
+    assert "no check looks for lost writes of db" in evaluate(database("set", power_cut(bytes=5)), counting).untested
     assert evaluate(database("set", power_cut(bytes=5)), [*counting, ManualCheckRequest("set")]).untested == ()
+
+
+@pytest.mark.parametrize(
+    ("check", "sees_losses"), [("phantom-writes", False), ("replicas-agree", False), ("lost-writes", True)]
+)
+def test_a_check_that_cannot_notice_a_loss_does_not_stand_for_one_that_can(check, sees_losses):
+    verdict = judge(check, power_cut(bytes=5), contacts=BOTH)
+    assert verdict.outcome == "holds"
+    assert verdict.untested == (() if sees_losses else ("no check looks for lost writes of db",))
+
+
+@pytest.mark.parametrize(("since", "is_named"), [(15.5, True), (8, False)])
+def test_a_verdict_that_holds_names_a_client_that_answered_while_no_pod_ran(since, is_named):
+    down = strike("kill", since, since + 3, "pod/default/db-0", name="it")
+    case = database("set", down, events=[seen(0, "ADDED", PODS[0])])
+    verdict = evaluate(case, [ManualCheckRequest("set")])
+    assert verdict.outcome == "holds"
+    clause = "the client answered `ok` while `it` kept every pod down, so its answers may not be the server's"
+    assert verdict.untested == ((clause,) if is_named else ())
 
 
 @pytest.mark.parametrize(("since", "has_hint"), [(15.5, True), (8, False)])
