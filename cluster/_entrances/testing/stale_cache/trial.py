@@ -33,6 +33,8 @@ from cluster.testing.cluster import Cluster
 
 MAX_WRITES, MAX_ENDS = 1000, 10
 START_SECONDS = 60.0
+ENDING_SECONDS = 5.0
+"""The longest time for which an interrupted operator stays down because a pod is terminating."""
 StepFault = Callable[["Trial", Step], Awaitable[None]]
 
 
@@ -81,6 +83,8 @@ class Trial:
         self._leadership, self._clock = Leadership(), IdleClock()
         self._start_at: float | None = 0.0
         """When the operator is to be started, or None while it runs."""
+        self._patient_until = 0.0
+        """Until then a terminating pod puts off that start."""
         self._hosts: list[int] = []
         """The processes of the cluster."""
         self._uids: set[str] = set()
@@ -125,6 +129,7 @@ class Trial:
     def kill(self, down_for: float = 0.0) -> None:
         """Cuts the operator off at once. The next wait ends it, and starts it again after `down_for`."""
         self.proxy.fenced, self._start_at = True, self._clock.now + down_for
+        self._patient_until = self._start_at + ENDING_SECONDS if down_for else 0.0
         for watch in self.proxy.watches:
             watch.break_off()
 
@@ -187,11 +192,19 @@ class Trial:
     async def _restart(self, due: float) -> None:
         await self._operator.kill()
         self._starting_until = self._clock.now + self._start_limit
-        if self._clock.now >= due:
+        if self._clock.now >= due and not await self._awaits_pod():
             async with self.proxy.writing:  # the dead one's queued writes come first, and meet the fence
                 await self._leadership.release(self.client)
                 self.proxy.fenced, self._start_at = False, None
             await self._operator.start(self.proxy.port)
+
+    async def _awaits_pod(self) -> bool:
+        """A pod needs longer to end than the cluster to become quiet. One with a finalizer may need the operator."""
+        if self._clock.now >= self._patient_until:
+            return False
+        pods = (await self.client.list("Pod"))["items"]
+        ending = [pod for pod in pods if deleting(pod) and not self._operator.is_part(pod)]
+        return any(not pod["metadata"].get("finalizers") for pod in ending)
 
     async def _last_words(self) -> list[str]:
         await self._operator.kill()  # a pod's log is fetched when it ends
