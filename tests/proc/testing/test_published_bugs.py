@@ -75,6 +75,7 @@ def test_a_twin_holds_under_every_fault(cluster, tmp_path, name):
     verdict = check(cluster, tmp_path, name, words=["--mended"], within=30)
     assert verdict.outcome == "holds", verdict
     assert BUGS[name][0] in [result.finding.check for result in verdict.results]
+    assert ("no trial of frozen" in verdict.reason) != ("frozen" in [each.finding.check for each in verdict.results])
 
 
 MANIFESTS = """

@@ -21,7 +21,7 @@ from cluster._entrances.testing.stale_cache.cases import (
     next_run,
 )
 from cluster._entrances.testing.stale_cache.compare import Reference
-from cluster._entrances.testing.stale_cache.faults import FAULTS, NAMES, REORDERED, reordered
+from cluster._entrances.testing.stale_cache.faults import FAULTS, FROZEN, NAMES, REORDERED, reordered
 from cluster._entrances.testing.stale_cache.pod import Workload
 from cluster._entrances.testing.stale_cache.steps import Step, read_steps
 from cluster._entrances.testing.stale_cache.trial import Options, StepFault, Stopped, Trial, Violated
@@ -79,7 +79,7 @@ def check_operator(
 
 @dataclass(slots=True)
 class _Runs:
-    """What the runs of one check share. `untried` has the families for which the steps gave no case."""
+    """What the runs of one check share. `untried` has the faults for which the steps gave no case."""
 
     cluster: Cluster
     operator: Sequence[str] | Workload
@@ -135,6 +135,9 @@ def _findings(runs: _Runs, asked: Sequence[str]) -> Iterator[Finding]:
                 yield Finding(name, "unknown", f"these steps give no such trial; {remedy}", 0, list(map(str, cases)))
             else:
                 runs.untried.append(family)
+            continue
+        if name == FROZEN and not asked and not reference.has_events_after_writes():
+            runs.untried.append(name)
             continue
         try:
             yield _survived(name, runs.play(name, FAULTS.get(name) or reordered(detail), reference))

@@ -170,6 +170,12 @@ class Reference:
     def writes_in(self, step: int) -> int:
         return max(sum(write.step == step for write in run.writes) for run in self.runs)
 
+    def has_events_after_writes(self) -> bool:
+        """Returns whether the operator gets an event, in some step, that it did not have at a write of that step."""
+        first = self.runs[0]
+        newest = {change.step: revision_of(change.object) for change in first.changes}
+        return any(newest.get(write.step, 0) > write.seen for write in first.writes)
+
     def eventful_in(self, step: int) -> set[str]:
         return self.runs[0].eventful[step - 1] & self.runs[1].eventful[step - 1]
 

@@ -105,9 +105,10 @@ async def crash(trial: Trial, step: Step) -> None:
     await trial.act(step)
 
 
+FROZEN = "frozen"
 FAULTS: Mapping[str, StepFault] = {
     "lagging": lagging,
-    "frozen": frozen,
+    FROZEN: frozen,
     "half-open": half_open,
     "takeover": takeover,
     "crash": crash,
