@@ -161,6 +161,11 @@ class Risk:
     """The pods that faults struck, by whether they served clients, only other pods that did, or neither."""
     unsynced_bytes: int | None = None
     """The bytes that power cuts took from volumes."""
+    pods: int | None = None
+    spared_serving: int | None = None
+    """The pods of the application, and how many of those that served clients or peers no fault has struck."""
+    clients: int | None = None
+    """The own clients that ran side by side."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -153,6 +153,7 @@ def untested(run: Run, subjects: Subjects, applications: Sequence[Application], 
     found += _unjudged(run, subjects, applications)
     found += _weaker(run, applications)
     found += _unrevealed_lies(run)
+    found += _left_to_chance(run)
     found += [f"it is not known which pods the clients used ({a.unseen})" for a in applications if a.unseen]
     return tuple(dict.fromkeys(found))
 
@@ -163,6 +164,13 @@ def _weaker(run: Run, applications: Sequence[Application]) -> Iterator[str]:
     healed = (fault for fault in hitting(run) if fault.healed_at_once and not fault.did(*BEYOND_HEALING))
     if brief := [fault for fault in healed if all(each.fault is not fault for each in weak)]:
         yield f"{_listed(brief)} was healed at once"
+
+
+def _left_to_chance(run: Run) -> Iterator[str]:
+    struck = {fault.place for fault in run.strikes}
+    for event in run.moments:
+        if event.role == "left out" and event.place not in struck:
+            yield f"chance left out the fault at {event.place}"
 
 
 def _unrevealed_lies(run: Run) -> Iterator[str]:

@@ -38,6 +38,10 @@ def near_misses(
             yield f"`{fault.name}` left the container {server} alone"
         if _hit_only_probes(application, fault):
             yield f"`{fault.name}` hit no connection of a client or a pod; `at` puts clients on the cluster's machines"
+        if fault.did("damaged") and (files := fault.args.get("files")):
+            yield f"`{fault.name}` damaged no file but {', '.join(files)}"
+        if fault.args.get("way") == "sync-error" and not any(cut.since >= fault.since for cut in cuts):
+            yield f"no power cut followed `{fault.name}`, and only that would show what a failed sync loses"
         if answer_of_the_dead(run, application, fault, operations):
             yield (
                 f"the client answered `ok` while `{fault.name}` kept every pod down, "

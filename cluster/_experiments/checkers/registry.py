@@ -249,7 +249,21 @@ def _with_unjudged_data(run: Run, applications: Sequence[Application], results: 
     judged = {name for application in applications for name in application.workloads}
     writing = dict.fromkeys(o.workload for o in run.operations if o.workload in judged and is_acknowledged_write(o))
     own = run.meta.own_clients
-    return [name for name in writing if name in own and own[name] not in covered]
+    unjudged = [name for name in writing if name in own and own[name] not in covered]
+    if any(each.stake == "writes" and each.sees_losses and "register" in each.clients for each in needs):
+        return unjudged
+    registers = (name for name in writing if own.get(name) == "register" and name not in unjudged)
+    return [*unjudged, *(name for name in registers if _is_overwritten_unread(run, name))]
+
+
+def _is_overwritten_unread(run: Run, workload: str) -> bool:
+    """Returns whether each register was written again after the last fault before any client had read it."""
+    since = max(fault.since for fault in run.strikes)
+    first: dict[str, str] = {}
+    for o in run.operations:
+        if o.workload == workload and o.outcome == "ok" and o.start > since:
+            first.setdefault(o.key, o.kind)
+    return set(first.values()) == {"write"}
 
 
 def _subjects_of(results: Sequence[CheckResult]) -> set[str]:
@@ -408,7 +422,8 @@ def _failure_reason(results: Sequence[CheckResult]) -> str:
 
 def _success_reason(results: Sequence[CheckResult]) -> str:
     if len(results) == 1:
-        return f"{results[0].finding.check}: {results[0].finding.summary}"
+        expected = "" if results[0].expected == "ok" else f" ({results[0].expected}, as expected)"
+        return f"{results[0].finding.check}: {results[0].finding.summary}{expected}"
     violations = sum(r.expected == "violated" for r in results)
     text = f"all {len(results)} checks had the expected outcome"
     return f"{text}, {violations} of them: violated" if violations else text

@@ -34,7 +34,7 @@ from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.near_misses import near_misses
 from cluster._experiments.history.effects import EffectKind
-from cluster._experiments.history.record import Operation
+from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import InjectedFault, Run, TimelineEvent
 from cluster._kubernetes.api.meta import key_of
 
@@ -159,10 +159,18 @@ class Exposure:
             yield f"the final reads reached only {_pods(self._read_at_last)}"
         if reboots := self._reboots_with_volumes():
             yield f"`{reboots[0].name}` kept what was not synced, which a plain `poweroff` would lose"
+        yield from self._only_graceful_ends()
         last_end = max((hazard.until for hazard in self.hazards if hazard.ends), default=-math.inf)
         for fault in self._struck:
             if fault.did(*fairness.BEYOND_HEALING, "disk failing") and not fault.may_miss and fault.since > last_end:
                 yield f"no restart followed `{fault.name}`, so the answers may have come from memory"
+
+    def _only_graceful_ends(self) -> Iterator[str]:
+        """A program that is asked to stop may save its data, and one that crashes cannot."""
+        if any(fault.did("ended", "containers ended") or fault.args.get("grace") == 0 for fault in self._struck):
+            return
+        if ending := next((hazard for hazard in self.hazards if hazard.ends), None):
+            yield f"no pod crashed, since `{ending.name}` lets a program save its data first"
 
     def _reboots_with_volumes(self) -> list[InjectedFault]:
         """Returns the faults that look like a loss of power and are none, unless another one was."""
@@ -194,7 +202,14 @@ class Exposure:
             struck_serving_peers=len(struck & self._serving - self._asked),
             struck_idle=len(struck - self._serving),
             unsynced_bytes=self._unsynced_bytes(),
+            pods=len(self._application.pods) if self._application else None,
+            spared_serving=len(self._serving - struck),
+            clients=self._own_clients(operations),
         )
+
+    def _own_clients(self, operations: Iterable[Operation]) -> int | None:
+        own = self._run.meta.own_clients
+        return len({o.client for o in operations if o.workload in own and o.mode != FINAL_MODE}) or None
 
     def _operations(self) -> list[Operation]:
         run = self._run
@@ -234,6 +249,8 @@ class Exposure:
 
     def _of_fault(self, fault: InjectedFault) -> Hazard:
         until = fault_end(fault, self._run) - fault.healing
+        if fault.effects and fault.effects == tuple(fault.effects_of(*fairness.BEYOND_HEALING)):
+            until = min(until, fault.since + fault.installing)  # it damages what is there, and nothing later
         return Hazard(fault.name, fault.since, until, self._pods_of(fault), fault.did(*_ENDING), fault.may_miss)
 
     def _of_change(self, change: TimelineEvent, application: Application) -> Hazard:

@@ -119,9 +119,10 @@ class InjectedFault(FaultRecord):
         return bool(self.groups) and len(self.effects_of("cut", "lossy")) == 1
 
 
-Role = Literal["steady", "steady again", "await", "trigger", "change", "sync", ""]
+Role = Literal["steady", "steady again", "await", "trigger", "change", "sync", "left out", ""]
 """What an event is in its timeline: a condition of the steady state before the faults or after healing, the condition
-of an `await`, that of a `when` or an `until`, a write that has changed objects, a `sync`, or none of these."""
+of an `await`, that of a `when` or an `until`, a write that has changed objects, a `sync`, a fault that its `chance`
+has left out, or none of these."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -104,19 +104,23 @@ def at_risk(risk: Risk | None) -> str:
     if risk.writes is not None:
         stakes = f"{counted(risk.writes, 'acknowledged write')}, and {stakes}"
     parts = [stakes]
+    if risk.clients == 1:
+        parts.append("there was one client, so no operations overlapped")
     if risk.pods_read is not None:
-        parts.append(f"the clients reached {counted(risk.pods_read, 'pod')}")
+        of = f" of {risk.pods}" if risk.pods and risk.pods > risk.pods_read else ""
+        parts.append(f"the clients reached {counted(risk.pods_read, 'pod')}{of}")
     served = {
         "clients": risk.struck_serving_clients,
         "peers": risk.struck_serving_peers,
         "no client or peer": risk.struck_idle,
     }
     if struck := [f"{counted(count, 'pod')} that served {users}" for users, count in served.items() if count]:
-        parts.append(f"the faults struck {' and '.join(struck)}")
+        spared = f", and spared {risk.spared_serving} that served too" if risk.spared_serving else ""
+        parts.append(f"the faults struck {' and '.join(struck)}{spared}")
     if risk.unsynced_bytes is not None:
         parts.append(f"power cuts took {counted(risk.unsynced_bytes, 'unsynced byte')}")
     elif risk.writes is not None and risk.pods_read is not None:
-        parts.append("no fault could take unsynced bytes")
+        parts.append("no power was cut, so a missing fsync would not show")
     return "; ".join(parts)
 
 

@@ -357,7 +357,7 @@ def _checks(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
         at = set(known.looks_at) if known is not None else set()
         if wanted and not types & set(wanted):
             text = f"{check.check} has nothing to look at"
-            reading.problems.add(where, text, f"a workload of type {' or '.join(wanted)}")
+            reading.problems.add(where, text, f"give it a workload of type {' or '.join(wanted)}")
         elif wanted and cluster not in (users := [w.cluster or HUB for w, _ in reading.workloads if w.type in wanted]):
             text = f"{check.check} looks at the store of {cluster}, which no workload of its kind uses"
             reading.problems.add(where, text, f"{check.check}: {{cluster: {users[0]}}}")

@@ -37,7 +37,7 @@ def assert_no_false_green(run, verdict):
         assert not (why := why_unfair(run, verdict)), f"{why}, and yet: {first_line}"
         assert second_line.startswith("at risk: ")
         if run.meta.own_clients and not any(loss.bytes for fault in run.strikes for loss in fault.losses or ()):
-            assert second_line.endswith(("no fault could take unsynced bytes", "took 0 unsynced bytes"))
+            assert second_line.endswith(("a missing fsync would not show", "took 0 unsynced bytes"))
 
 
 def why_unfair(run, verdict):

@@ -15,6 +15,7 @@ from cluster._experiments.checkers.clients.left_out import LeftOut, with_left_ou
 from cluster._experiments.checkers.clients.sessions import written_value
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
+from cluster._experiments.checkers.own_clients import values_read, values_written
 from cluster._experiments.history.record import FINAL_MODE, NEVER, Operation, freeze
 from cluster._experiments.history.run import Run
 
@@ -341,9 +342,22 @@ def _check_phantom_writes(run: Run, _: Options) -> Finding:
             looked_at += 1
             value = freeze(finals[name])
             violations += _explain_phantom_value(run.operations, key, value, f'the final read of "{name}"', NEVER, ())
-    return _unless_silent(
-        _finding("phantom-writes", violations, looked_at, "read values"), FinalReaders(run.operations)
-    )
+    elements, phantoms = _phantom_elements(run)
+    finding = _finding("phantom-writes", violations + phantoms, looked_at + elements, "read values")
+    return _unless_silent(finding, FinalReaders(run.operations))
+
+
+def _phantom_elements(run: Run) -> tuple[int, list[WriteViolation]]:
+    """Returns how many elements of lists the own clients have read, and those that no transaction can have appended."""
+    own = [(n, o) for n, o in enumerate(run.operations) if o.kind == "txn" and o.workload in run.meta.own_clients]
+    appended = {pair for _, o in own if o.outcome != "fail" for pair in values_written(o.kind, o.key, o.value)}
+    read = {pair: n for n, o in reversed(own) if o.outcome == "ok" for pair in values_read(o.kind, o.key, o.result)}
+    found: list[WriteViolation] = []
+    for (key, element), number in read.items():
+        if (key, element) not in appended:
+            text = f'the {run.operations[number].sentence()} found {element!r} in "{key}"'
+            found.append((f"{text}, whose append was refused or never made", (number,)))
+    return len(read), found
 
 
 def _explain_phantom_value(
@@ -464,7 +478,7 @@ CHECKS: Mapping[str, Check] = {
         _check_phantom_writes,
         ("operations", "finals"),
         about="store",
-        needs=Needs(clients=("register",), sees_losses=False),
+        needs=Needs(clients=("register", "append"), sees_losses=False),
     ),
     "duplicated-writes": Check(
         "No write takes effect twice.",

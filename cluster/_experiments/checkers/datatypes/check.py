@@ -42,6 +42,7 @@ def _check(name: str, datatype: str, decide: Callable[..., Tally], doc: str, **d
         return full_finding(name, tally, run.operations)
 
     needs = Needs(clients=(datatype,), stake="writes" if datatype in _KEEPING else "operations")
+    needs = replace(needs, sees_losses=datatype != "bank")  # a transfer that is lost whole leaves the total as it was
     return {name: Check(doc, judge, ("operations",), declared, about="store", needs=needs)}
 
 

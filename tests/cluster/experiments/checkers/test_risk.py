@@ -12,7 +12,7 @@ from cluster._experiments.history.run import Contact, LinkCount, TimelineEvent
 from cluster._experiments.report.junit import junit
 from cluster._experiments.report.page import render_report
 from cluster._experiments.report.summary import summary
-from cluster._experiments.report.verdict import from_data, to_data
+from cluster._experiments.report.verdict import at_risk, from_data, to_data
 from cluster._world.power import VolumeLoss
 from tests.cluster.experiments.checkers.runs import op, read, run, seen, strike, write
 from tests.cluster.experiments.checkers.test_subjects import CLAIM, pod
@@ -135,7 +135,7 @@ def test_an_idle_fault_is_named_beside_one_that_risked_something():
 
 def test_availability_holds_after_a_fault_on_an_idle_replica_and_says_so():
     verdict = evaluate(database("set", on("kill", 5, "db-2")), [ManualCheckRequest("availability", {"atLeast": "9%"})])
-    assert (verdict.outcome, verdict.risk) == ("holds", Risk(0, 0, 1, 0, 0, 1))
+    assert (verdict.outcome, verdict.risk) == ("holds", Risk(0, 0, 1, 0, 0, 1, None, 3, 1, 1))
 
 
 @pytest.mark.parametrize(("gone", "outcome"), [(4, "unknown"), (9, "holds")])
@@ -195,13 +195,16 @@ def test_every_form_of_a_verdict_says_what_was_at_risk():
     case = database("set", power_cut(bytes=40))
     verdict = evaluate(case, [ManualCheckRequest("set")])
     line = (
-        "1 acknowledged write, and 3 operations during or after the faults; the clients reached 1 pod; "
+        "1 acknowledged write, and 3 operations during or after the faults; "
+        "there was one client, so no operations overlapped; the clients reached 1 pod of 3; "
         "the faults struck 1 pod that served clients; power cuts took 40 unsynced bytes"
     )
     assert summary(case, verdict).splitlines()[1] == f"at risk: {line}"
     assert line in junit(case, verdict)
     assert f"At risk: {line}" in render_report(case, verdict)
-    assert from_data(json.loads(json.dumps(to_data(verdict)))).risk == verdict.risk == Risk(1, 3, 1, 1, 0, 0, 40)
+    assert (
+        from_data(json.loads(json.dumps(to_data(verdict)))).risk == verdict.risk == Risk(1, 3, 1, 1, 0, 0, 40, 3, 0, 1)
+    )
 
 
 def test_a_stored_verdict_needs_no_risk_but_a_right_one():
@@ -251,12 +254,56 @@ def cutting(source):
         (cutting("outside"), {}, ""),
         (on("disk", 8, "db-0", name="it", args={"way": "full"}), {}, "no restart followed `it`"),
         (on("disk", 8, "db-0", name="it", args={"way": "slow"}), {}, ""),
+        (on("delete", 8, "db-0", name="it"), {}, "no pod crashed, since `it`"),
+        (on("delete", 8, "db-0", name="it", args={"grace": 0}), {}, ""),
+        (power_cut(), {"moments": [TimelineEvent(3, "", "a.yaml:9", role="left out")]}, "chance left out the fault at"),
     ],
 )
 def test_a_fault_that_struck_the_pod_and_missed_its_data_is_named(fault, parts, clause):
     verdict = judge("set", fault, **parts)
     assert verdict.outcome == "holds"
     assert [each.startswith(clause) for each in verdict.untested] == ([True] if clause else [])
+
+
+@pytest.mark.parametrize(
+    ("args", "then", "clause"),
+    [
+        ({"way": "flip", "files": ["*.log"]}, "kill", "`it` damaged no file but *.log"),
+        ({"way": "flip"}, "kill", ""),
+        ({"way": "sync-error"}, "kill", "no power cut followed `it`"),
+        ({"way": "sync-error"}, "poweroff", ""),
+    ],
+)
+def test_a_fault_of_a_disk_says_what_it_left_alone(args, then, clause):
+    later = replace(power_cut(), since=10, until=11) if then == "poweroff" else on("kill", 10, "db-0")
+    verdict = judge("set", on("disk", 8, "db-0", name="it", args=args), later)
+    assert [each.startswith(clause) for each in verdict.untested] == ([True] if clause else [])
+
+
+def test_the_line_of_risks_names_what_the_clients_and_the_faults_left_out():
+    verdict = judge("set", on("kill", 8, "db-0"), contacts=(asks("db-0"), dials("db-0", "db-1")))
+    line = at_risk(verdict.risk)
+    assert "one client, so no operations overlapped; the clients reached 1 pod of 3" in line
+    assert "and spared 1 that served too; no power was cut" in line
+
+
+@pytest.mark.parametrize(("check", "is_named"), [("linearizable", True), ("lost-writes", False)])
+def test_a_register_that_is_overwritten_unread_shows_no_loss(check, is_named):
+    case = database("register", power_cut(bytes=5))
+    once = write(5, 4, 5, key="once", **OWN), read(5, 16, 17, key="once", **FINAL)
+    operations = (case.operations[0], write(3, 12, 13, **OWN), read(3, 16, 17, **FINAL), *(() if is_named else once))
+    verdict = evaluate(replace(case, operations=operations), [ManualCheckRequest(check)])
+    assert (verdict.outcome, "no check looks for lost writes of db" in verdict.untested) == ("holds", is_named)
+
+
+@pytest.mark.parametrize(("found", "outcome"), [((1,), "ok"), ((1, 9), "violated")])
+def test_phantom_writes_judges_the_lists_of_an_own_client(found, outcome):
+    append, look = (("append", "k", 1),), (("r", "k", None),)
+    operations = op("txn", append, 5, 6, append, **OWN), op("txn", look, 12, 13, (("r", "k", found),), **OWN)
+    case = database("register", on("kill", 8, "db-0"))
+    case = replace(case, operations=operations, meta=replace(case.meta, own_clients={"db": "append"}))
+    [result] = evaluate(case, [ManualCheckRequest("phantom-writes")]).results
+    assert (result.finding.outcome, result.finding.about) == (outcome, "application")
 
 
 def test_a_verdict_says_if_no_check_judges_the_writes_that_were_at_risk():

@@ -80,7 +80,7 @@ WRONG = [
     ),
     (
         "capstan: 1\nchecks:\n- linearizable\n",
-        "f.yaml:3: checks[0]: linearizable has nothing to look at; a workload of type register or "
+        "f.yaml:3: checks[0]: linearizable has nothing to look at; give it a workload of type register or "
         "keyspace or lock or lease or mixed",
     ),
     (
