@@ -73,6 +73,7 @@ nav:
           - reference/containers.md
           - reference/images.md
           - reference/volumes.md
+          - reference/crash-states.md
           - reference/networking.md
           - reference/pod-network.md
           - reference/monitoring.md

@@ -429,6 +429,7 @@ REAL_BY_NATURE = (
     "cluster/_base/durable.py",
     "cluster/_base/trees.py",
     "cluster/_base/program.py",  # asks PATH how the program is called
+    "cluster/_experiments/execution/crash_states/",
     "cluster/_experiments/execution/helm.py",
     "cluster/_experiments/execution/user_function.py",
     "cluster/_experiments/execution/user_program.py",
@@ -520,7 +521,7 @@ SHELLS_BY_FOLDER = {
     "nodes/_cloud": "component",
     "nodes/_kubelet": (
         "component container_lifecycle context node_disks nodeagent pod_metrics pod_volumes pods podworker "
-        "port_forward pod_timers prober resize status_manager"
+        "port_forward pod_timers prober recovery resize status_manager"
     ),
     "nodes/_kubelet/https": "pages",
     "nodes/_proxy": "lab_balancer component health packed programmer",

@@ -17,7 +17,7 @@ class PowerCut:
 
         lost    All are undone.
         prefix  Those up to a seeded moment stay, and the last write among them is torn.
-        pages   A seeded choice of pages stays, the last write to each file is torn, and names stay up to a moment.
+        pages   A seeded choice of pages or sectors stays, and names stay up to a moment.
         kept    All stay.
         any     The seed chooses among the first three.
 

@@ -21,10 +21,12 @@ from nodes._kubelet.nodeagent import NodeAgent
 from nodes._kubelet.pod_metrics import PodMetricsReader
 from nodes._kubelet.pods import PodManager
 from nodes._kubelet.port_forward import PortForwarder
+from nodes._kubelet.recovery import Recoveries
 from nodes._kubelet.runtime import Container, Runtime, RuntimeFailure
 from nodes._kubelet.server import KubeletServer
 from nodes._kubelet.stats import StatsProvider
 from nodes._runtime.container_runtime import ContainerRuntime
+from nodes._runtime.forked import ForkedRuntime
 from nodes._runtime.process import ProcessRuntime
 from nodes._runtime.simulated import SimulatedRuntime
 from nodes._runtime.simulated_load import no_simulated_load, simulated_load
@@ -52,6 +54,8 @@ async def run(host: Host, config: Config) -> None:
         agent = NodeAgent(context, f"{host.name}-{host.boot}")
         KubeletServer(context, pods).register(rpc)
         PortForwarder(context, pods).register(rpc)
+        if isinstance(runtime, ForkedRuntime):
+            Recoveries(context, pods, runtime).register(rpc)
         load = simulated_load if config.runtime == "simulated" else no_simulated_load
         StatsProvider(context, pods, load).register(rpc)
         PodMetricsReader(context, pods, load).register(rpc)

@@ -47,7 +47,7 @@ async def start_container(
     try:
         if volumes is None:
             volumes = await _read_volumes(context, pod, container)
-        spec = await _spec(context, pod, container, attempt, ip, volumes)
+        spec = await container_spec(context, pod, container, attempt, ip, volumes)
     except MissingReference as missing:
         context.emit(pod, "Warning", "Failed", f"Error: {missing}")
         raise RuntimeFailure(CONFIG_ERROR, str(missing)) from missing
@@ -118,7 +118,7 @@ async def _pull_secrets(context: KubeletContext, pod: Object) -> tuple[bytes, ..
     return tuple(map(base64.b64decode, usable.values()))
 
 
-async def _spec(
+async def container_spec(
     context: KubeletContext, pod: Object, container: Object, attempt: int, ip: str, volumes: Mapping[str, Volume]
 ) -> ContainerSpec:
     namespace = meta.namespace_of(pod)

@@ -35,7 +35,7 @@ from nodes._kubelet.podstatus import NodeAddress, render
 from nodes._kubelet.prober import Prober, ProbeTarget
 from nodes._kubelet.probes import Health, Purpose, parse_probes
 from nodes._kubelet.resize import PodResizer
-from nodes._kubelet.runtime import Container, ContainerKey, RuntimeFailure
+from nodes._kubelet.runtime import Container, ContainerKey, RuntimeFailure, Volume
 from nodes._kubelet.status_manager import OWN_CONDITIONS, StatusManager
 
 HOOK_TIMEOUT = 365 * 24 * 3600.0
@@ -426,6 +426,12 @@ class PodWorker:
 
     def _unhealthy(self, name: str, purpose: Purpose, message: str) -> None:
         self._context.emit(self.pod, "Warning", "Unhealthy", f"{purpose.capitalize()} probe failed: {message[:1024]}")
+
+    def hand_over(self) -> dict[str, Volume]:
+        """Leaves the pod's containers and its status alone from now on. Returns its volumes."""
+        self._finishing = True
+        self.close()
+        return dict(self._volumes.mounted)
 
     def close(self) -> None:
         for prober in self._probers.values():

@@ -48,6 +48,9 @@ class Volume:
     image: str = ""
     folder_mode: int = 0o777
     """The permissions with which an emptyDir begins."""
+    stand_in: str = ""
+    """A folder that containers get in its place. It lies on a disk of its own, which is the folder above it."""
+    is_tracked: bool = True
 
 
 @dataclass(frozen=True, slots=True)

@@ -112,6 +112,9 @@ class ContainerFiles:
             if not (volume := volumes.get(mount.volume) or Volume(mount.volume)).image:
                 yield mount, self._source(spec.key, volume, mount)
 
+    def shared_memory(self, pod: str) -> Path:
+        return self.root / pod / ".shm"
+
     def folder_of(self, pod: str, volume: Volume) -> str:
         return os.path.realpath(self._volumes.place(pod, volume))
 
@@ -120,12 +123,13 @@ class ContainerFiles:
         volumes, found = {volume.name: volume for volume in spec.volumes}, []
         for mount, source in sources:
             volume = volumes.get(mount.volume) or Volume(mount.volume)
-            if volume.files is None:
+            if volume.files is None and volume.is_tracked:
                 place, scratch = self.folder_of(spec.key.pod, volume), self.root.parent / UNSYNCED
                 disk = place if volume.disk or volume.in_memory else os.path.realpath(self.root)
+                disk = os.path.dirname(place) if volume.stand_in else disk
                 paths = os.path.realpath(source), place, disk, os.path.realpath(scratch)
                 mounted = MountedVolume(target_of(mount), *paths, volume.capacity, bool(volume.disk))
-                found.append(replace(mounted, in_memory=volume.in_memory))
+                found.append(replace(mounted, in_memory=volume.in_memory, name=volume.name))
         return tuple(found)
 
     def _source(self, key: ContainerKey, volume: Volume, mount: Mount) -> Path:

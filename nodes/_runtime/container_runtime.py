@@ -210,7 +210,7 @@ class ContainerRuntime(ForkedRuntime):
         if isolation.message_path:
             (folder / MESSAGE).touch()
             binds.append(Bind(str(folder / MESSAGE), os.path.join("/", isolation.message_path)))
-        (shared := self._files.root / spec.key.pod / ".shm").mkdir(exist_ok=True)
+        (shared := self._files.shared_memory(spec.key.pod)).mkdir(exist_ok=True)
         return [*binds, Bind(str(shared), SHARED_MEMORY)]
 
     async def _pids_of(self, spec: ContainerSpec) -> str:

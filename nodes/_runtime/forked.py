@@ -11,7 +11,7 @@ import os
 import signal as signals
 import time
 from abc import ABC, abstractmethod
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Iterable, Mapping
 from contextlib import aclosing, suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -34,6 +34,7 @@ from cluster._world.proc.supervisor.container_protocol import (
     SignalRequest,
     StartRequest,
 )
+from cluster._world.proc.volumes.memory import empty, files_of
 from nodes._kubelet.runtime import (
     EXEC_LIMIT,
     Container,
@@ -348,15 +349,33 @@ class ForkedRuntime(ABC):
             await self._table.forget(key)
         await asyncio.to_thread(self._files.remove, key)
 
+    def containers_of(self, pod: str) -> list[Container]:
+        return [each for each in self._table.all() if each.key.pod == pod]
+
+    async def wait_ended(self, key: ContainerKey) -> Container:
+        await self._table.wait_ended(key)
+        ended = self._table.get(key)
+        if ended is None:
+            raise RuntimeFailure("NotFound", f"there is no container {key.id}")
+        return ended
+
+    async def kill(self, key: ContainerKey) -> None:
+        """Returns when the container has ended."""
+        await self.signal(key, "KILL")
+        try:
+            async with asyncio.timeout(GONE_WITHIN):
+                await self._table.wait_ended(key)
+        except TimeoutError:
+            raise RuntimeFailure("Timeout", f"{key.id} has not ended {GONE_WITHIN:g} s after SIGKILL") from None
+
+    def empty_memory(self, pod: str, volumes: Iterable[Volume]) -> None:
+        """Empties the pod's /dev/shm and these volumes, as a loss of power would."""
+        for folder in (str(self._files.shared_memory(pod)), *(self._files.folder_of(pod, each) for each in volumes)):
+            empty(files_of(folder))
+
     async def remove_pod(self, pod: str) -> None:
-        for key in sorted(each.key for each in self._table.all() if each.key.pod == pod):
-            if self._table.runs(key):
-                await self.signal(key, "KILL")
-                try:
-                    async with asyncio.timeout(GONE_WITHIN):
-                        await self._table.wait_ended(key)
-                except TimeoutError:
-                    raise RuntimeFailure("Timeout", f"{key.id} has not ended {GONE_WITHIN:g} s after SIGKILL") from None
+        for key in sorted(each.key for each in self.containers_of(pod)):
+            await self.kill(key)
             await self._table.forget(key)
         await asyncio.to_thread(self._files.remove_pod, pod)
 

@@ -48,6 +48,8 @@ class VolumeFolders:
         self._root = Path(root)
 
     def place(self, pod: str, volume: Volume) -> Path:
+        if volume.stand_in:
+            return Path(volume.stand_in)
         if volume.disk:
             return self._root.parent / DISKS / quote(volume.disk, safe="").replace(".", "%2E")
         if volume.host_path:

@@ -226,6 +226,7 @@ async def on_own_processes(
             folders = boot.scenario_folders(where, world, spec, helm=bool(scenario.shape.charts))
             folders = replace(folders, registry=str(images))
             there = replace(environment, folders=folders, members=await _prepare_members(world, spec, images))
+            there = replace(there, place=str(where.parent))
             there = replace(there, certify=partial(certificates.certify_workers, where, spec) if folders.pki else None)
             return await carry_out(Runner(world, scenario, seed, there, on_progress), drive)
         finally:

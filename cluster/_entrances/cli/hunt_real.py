@@ -15,6 +15,7 @@ from cluster._base.errors import UsageError
 from cluster._base.program import command_line
 from cluster._base.state_folder import RUNS
 from cluster._base.units import format_duration, parse_duration
+from cluster._entrances.admin.bundles import bundle_lines
 from cluster._entrances.admin.notices import notice
 from cluster._entrances.admin.pod_network_choice import best_pod_network
 from cluster._entrances.admin.real_hunt import hunt as real
@@ -226,7 +227,8 @@ def _summary(hunt: RealHunt) -> list[str]:
 
 
 def _ways_to(file: Path, record: Path) -> list[str]:
-    return [command_line("run", file), *[f"report: {record / REPORT}"] * (record / REPORT).exists()]
+    reports = [f"report: {record / REPORT}"] if (record / REPORT).exists() else []
+    return [command_line("run", file), *reports, *bundle_lines(record)]
 
 
 def _shrunk(hunt: RealHunt, case: Case) -> list[str]:

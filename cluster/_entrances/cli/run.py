@@ -23,6 +23,7 @@ from cluster._base.errors import UsageError
 from cluster._base.state_folder import RUNS
 from cluster._base.units import parse_share
 from cluster._entrances.admin import runs
+from cluster._entrances.admin.bundles import bundle_lines
 from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.admin.replacements import add_labs, check_labs
 from cluster._entrances.admin.requirements import check_requirements, with_own_images
@@ -242,6 +243,8 @@ class RunPrinter:
     def end(self, run: Run, verdict: Verdict, place: Path, *, report: bool) -> None:
         self._say(summary(run, verdict, colour=sys.stdout.isatty()))
         self._say(f"report: {place / run_directory.REPORT if report else place}")
+        for line in bundle_lines(place):
+            self._say(line)
 
     def _say(self, text: str) -> None:
         if not self.quiet:

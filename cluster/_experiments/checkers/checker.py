@@ -166,6 +166,8 @@ class Risk:
     """The pods of the application, and how many of those that served clients or peers no fault has struck."""
     clients: int | None = None
     """The own clients that ran side by side."""
+    states: int | None = None
+    """The states of power cuts from which pods have recovered after the run."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -85,11 +85,17 @@ def fatal_line(logs: Iterable[ContainerLog], crash: Crash) -> str:
     """Returns the line in which the program most likely says why it ends, or "" if it has written none."""
     own = sorted((log for log in logs if (log.pod, log.container) == (crash.pod, crash.container)), key=_is_current)
     # A new attempt may have begun, and not yet have come as far.
-    lines = [text.rstrip() for log in own for _, text in log.lines if text.strip()]
+    written = (text.rstrip() for log in own for _, text in log.lines)
+    lines = list(filter(None, written))
+    return error_line(lines) or (_shortened(lines[-1]) if lines else "")
+
+
+def error_line(lines: Sequence[str]) -> str:
+    """Returns the last line that reads like a program's error, or ""."""
     for pattern in _FATAL:
         if line := next(filter(pattern.search, reversed(lines)), ""):
-            return _shortened(line)
-    return _shortened(lines[-1]) if lines else ""
+            return _shortened(line.rstrip())
+    return ""
 
 
 def _is_current(log: ContainerLog) -> bool:

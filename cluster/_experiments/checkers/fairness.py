@@ -167,10 +167,7 @@ def _weaker(run: Run, applications: Sequence[Application]) -> Iterator[str]:
 
 
 def _left_to_chance(run: Run) -> Iterator[str]:
-    struck = {fault.place for fault in run.strikes}
-    for event in run.moments:
-        if event.role == "left out" and event.place not in struck:
-            yield f"chance left out the fault at {event.place}"
+    return (f"chance left out the fault at {event.place}" for event in run.moments if event.role == "left out")
 
 
 def _unrevealed_lies(run: Run) -> Iterator[str]:

@@ -21,6 +21,8 @@ from cluster._world.ruleset import is_traffic
 
 _DYING = 0.05
 """Seconds after the beginning of a fault, and before its end, in which a pod may still or again run."""
+_QUIET = 1.0
+"""Seconds without a write before a power cut in which many programs sync in the background."""
 
 
 def near_misses(
@@ -31,6 +33,8 @@ def near_misses(
     cuts = [fault for fault in faults if fault.did("unsynced lost")]
     if cuts and all(_was_synced(run, cut, writes) for cut in cuts):
         yield f"`sync` had made every write durable before `{cuts[0].name}`"
+    elif cuts:
+        yield from _gentle_cuts(application, cuts, writes)
     for fault in faults:
         if fault.may_miss:
             continue
@@ -47,6 +51,19 @@ def near_misses(
                 f"the client answered `ok` while `{fault.name}` kept every pod down, "
                 "so its answers may not be the server's"
             )
+
+
+def _gentle_cuts(application: Application, cuts: Sequence[InjectedFault], writes: Sequence[Operation]) -> Iterator[str]:
+    """A program that syncs soon after its answer loses only what was acknowledged just before a cut."""
+    if any(loss.bytes and loss.pod in application.pods for cut in cuts for loss in cut.losses or ()):
+        return
+    if all(list(cut.args.get("calls") or ()) == ["sync"] for cut in cuts):
+        yield "the power was cut only right after syncs, so an answer before its sync would not show"
+        return
+    moments = [effect.since for cut in cuts for effect in cut.effects_of("unsynced lost")]
+    gaps = [moment - write.end for moment in moments for write in writes if write.end <= moment + _DYING]
+    if gaps and min(gaps) > _QUIET:
+        yield f"no write was acknowledged in the {min(gaps):.1f} s before a power cut, so a late sync would not show"
 
 
 def answer_of_the_dead(

@@ -10,6 +10,7 @@ from typing import Any, Literal, Protocol
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers import (
     clusters,
+    crash_states,
     crashes,
     failover,
     fairness,
@@ -18,7 +19,6 @@ from cluster._experiments.checkers import (
     raft,
     run_validity,
 )
-from cluster._experiments.checkers.application import Application
 from cluster._experiments.checkers.checker import (
     COULD_NOT_START,
     Check,
@@ -40,7 +40,6 @@ from cluster._experiments.checkers.clients import (
     staleness,
     watches,
 )
-from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
 from cluster._experiments.checkers.clients.one_workload import for_one_workload
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.crash_points import last_crash_point
@@ -71,6 +70,7 @@ from cluster._experiments.checkers.options import Clock, Options, resolve
 from cluster._experiments.checkers.subjects import Scope, Subject, scope_of
 from cluster._experiments.checkers.transactions import check as transactions_check
 from cluster._experiments.checkers.transactions import rw_register
+from cluster._experiments.checkers.unjudged_data import unjudged_data
 from cluster._experiments.history.run import EVENT_SPOOLING, Run, TimelineEvent
 from cluster._kubernetes.api.meta import revision_of
 
@@ -145,6 +145,7 @@ _MODULES = (
     convergence,
     hub_loss,
     cluster_failover,
+    crash_states,
     own_check,
 )
 CHECKS: Mapping[str, Check] = {
@@ -186,6 +187,12 @@ def evaluate(run: Run, checks: Sequence[CheckRequest], clock: Clock | None = Non
         finding = _find(grounds, request.check, _options_of(request, clock), revisions)
         results.append(CheckResult(_with_workload(finding, request, checks), request.expect, request.because))
     return _verdict(grounds, tuple(results))
+
+
+def judge_history(run: Run, request: CheckRequest, clock: Clock | None = None) -> Finding:
+    """Returns what a check finds in the operations alone, without asking for the grounds of a run."""
+    options = _options_of(request, clock)
+    return CHECKS[request.check].with_options(options).judge(run, options)
 
 
 def verdict_of(run: Run, results: tuple[CheckResult, ...]) -> Verdict:
@@ -231,39 +238,9 @@ def _untested(grounds: Grounds, results: Sequence[CheckResult]) -> tuple[str, ..
     applications = list(dict.fromkeys(each.application for each in grounds.judged if each.application))
     store = _subjects_of(results) - {"application"} == {"store"}
     found = (*fairness.untested(grounds.run, grounds.subjects, applications, store=store), *grounds.unrisked)
-    if unjudged := _with_unjudged_data(grounds.run, applications, results):
-        found = (*found, f"no check looks for lost writes of {', '.join(unjudged)}")
+    found = (*found, *unjudged_data(grounds.run, applications, [check_named(r.finding.check) for r in results]))
     failing = grounds.with_uncounted_failures([name for each in applications for name in each.workloads])
     return (*found, f"no check counts the failed requests of {', '.join(failing)}") if failing else found
-
-
-def _with_unjudged_data(run: Run, applications: Sequence[Application], results: Sequence[CheckResult]) -> list[str]:
-    """Returns the own clients' workloads that have written, if a fault has taken data and no check would notice."""
-    takes_data = (fault.did("wiped", "damaged") or any(v.bytes for v in fault.losses or ()) for fault in run.strikes)
-    if not any(takes_data):
-        return []
-    needs = [check_named(result.finding.check).needs for result in results]
-    if any(each.any_workload for each in needs):
-        return []
-    covered = {name for each in needs if each.sees_losses and not each.requests for name in each.clients}
-    judged = {name for application in applications for name in application.workloads}
-    writing = dict.fromkeys(o.workload for o in run.operations if o.workload in judged and is_acknowledged_write(o))
-    own = run.meta.own_clients
-    unjudged = [name for name in writing if name in own and own[name] not in covered]
-    if any(each.stake == "writes" and each.sees_losses and "register" in each.clients for each in needs):
-        return unjudged
-    registers = (name for name in writing if own.get(name) == "register" and name not in unjudged)
-    return [*unjudged, *(name for name in registers if _is_overwritten_unread(run, name))]
-
-
-def _is_overwritten_unread(run: Run, workload: str) -> bool:
-    """Returns whether each register was written again after the last fault before any client had read it."""
-    since = max(fault.since for fault in run.strikes)
-    first: dict[str, str] = {}
-    for o in run.operations:
-        if o.workload == workload and o.outcome == "ok" and o.start > since:
-            first.setdefault(o.key, o.kind)
-    return set(first.values()) == {"write"}
 
 
 def _subjects_of(results: Sequence[CheckResult]) -> set[str]:

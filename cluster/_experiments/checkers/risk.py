@@ -32,7 +32,9 @@ from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_w
 from cluster._experiments.checkers.clients.final_readers import some_names
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.fault_windows import fault_end
+from cluster._experiments.checkers.narrow_workloads import narrowings
 from cluster._experiments.checkers.near_misses import near_misses
+from cluster._experiments.history.crash_states import sweeps_in
 from cluster._experiments.history.effects import EffectKind
 from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import InjectedFault, Run, TimelineEvent
@@ -160,6 +162,9 @@ class Exposure:
         if reboots := self._reboots_with_volumes():
             yield f"`{reboots[0].name}` kept what was not synced, which a plain `poweroff` would lose"
         yield from self._only_graceful_ends()
+        yield from narrowings(self._run, operations)
+        if missed := [each for each in self._run.strikes if each.error or each.proof == "nothing to hit"]:
+            yield f"{some_names([f'`{each.name}`' for each in missed])} hit nothing"
         last_end = max((hazard.until for hazard in self.hazards if hazard.ends), default=-math.inf)
         for fault in self._struck:
             if fault.did(*fairness.BEYOND_HEALING, "disk failing") and not fault.may_miss and fault.since > last_end:
@@ -205,6 +210,7 @@ class Exposure:
             pods=len(self._application.pods) if self._application else None,
             spared_serving=len(self._serving - struck),
             clients=self._own_clients(operations),
+            states=sum(each.states for each in sweeps_in(self._run.finals)) or None,
         )
 
     def _own_clients(self, operations: Iterable[Operation]) -> int | None:

@@ -22,7 +22,7 @@ from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
 from cluster._experiments.execution.observer import Observer, leader_of
 from cluster._experiments.execution.workloads.objects import KIND, LABEL, NAMESPACE
 from cluster._experiments.execution.workloads.register import PREFIX
-from cluster._experiments.scenario import inspection
+from cluster._experiments.scenario import crash_states, inspection
 from cluster._experiments.scenario.actions import ACTIONS, RAFT_GROUPS
 from cluster._experiments.scenario.federation import refusals
 from cluster._experiments.scenario.model import ClusterShape, Scenario, Step
@@ -167,6 +167,9 @@ def _check_step(step: Step, scenario: Scenario, world: str, joined: bool) -> Non
         raise UsageError(
             text, place=step.place, remedy="leave out --cluster to run it in a new cluster, or use `strike`"
         )
+    if crash_states.tries_states(step) and (joined or scenario.shape.members):
+        text = "the pod of a record does not return to its volumes, so it needs a single cluster of the run's own"
+        raise UsageError(text, place=step.place, remedy="use `run` without --cluster, or cut the power with `n`")
     if action.group in RAFT_GROUPS and scenario.shape.engine != "raft":
         text = f"{step.action} is not possible with engine {scenario.shape.engine}"
         raise UsageError(text, place=step.place, remedy="cluster: {engine: raft}")

@@ -7,7 +7,8 @@ number in one part changes nothing in the others.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Mapping, Sequence
+import itertools
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from random import Random
@@ -20,6 +21,7 @@ from cluster._base.errors import UsageError
 from cluster._experiments.execution.cordons import OwnCordons, SharedCordons
 from cluster._experiments.execution.custody import Custody
 from cluster._experiments.execution.holds import Holds
+from cluster._experiments.execution.recordings import Recording
 from cluster._experiments.execution.run_log import MemberLog, RunLog
 from cluster._experiments.scenario.model import ClusterShape, MemberShape, Scenario
 from cluster._kubernetes.api.meta import revision_of
@@ -83,6 +85,8 @@ class RunEnvironment:
     """The `subnet`, the `folders` and, if it is up already, the `spec` of each member of a federation."""
     certify: Callable[[Sequence[str]], None] | None = None
     """Makes the certificates of workers that join, if the run's own cluster serves HTTPS."""
+    place: str = ""
+    """The run's folder, if the cluster is the run's own and consists of processes."""
 
 
 SIM = RunEnvironment()
@@ -167,6 +171,9 @@ class RunContext:
     _own_cordons: OwnCordons = field(default_factory=OwnCordons)
     earlier_faults: Sequence[str] = ()
     """The faults from before the run that `initial_states` does not show, in words."""
+    recordings: list[Recording] = field(default_factory=list)
+    record_numbers: Iterator[int] = field(default_factory=lambda: itertools.count(1))
+    bundle_numbers: Iterator[int] = field(default_factory=lambda: itertools.count(1))
     custody: Custody | None = None
     """In a cluster that was up already, it keeps the faults of this context apart from those of others."""
 

@@ -22,6 +22,7 @@ from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.run_log import ProgressCallback, RunLog, ignore_progress
 from cluster._experiments.execution.timeline import Timeline
 from cluster._experiments.execution.workloads.runner import WorkloadRunner
+from cluster._experiments.history import crash_states
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import EVENT_SPOOLING, ContainerLog, Marks, MemberRecord, Meta, Role, Run
 from cluster._experiments.history.secret_values import Secrets
@@ -68,6 +69,8 @@ class Runner:
         self._timeline.abort = self.workloads.abort
         self._machines: dict[Address, str] = {}
         self._complete = False
+        self._before_states: Run | None = None
+        self._sweeps: list[crash_states.Sweep] = []
         self._container_logs: dict[str, list[ContainerLog]] = {}
         cluster_setup.check_supported(scenario, environment.name, environment.spec)
         if own_programs.programs(scenario):
@@ -95,6 +98,16 @@ class Runner:
             await self._settle()
             self._complete = not self.log.problem
         await self._end()
+        if self._complete and self.context.recordings:
+            await self._try_states()
+
+    async def _try_states(self) -> None:
+        """The run is built first, so that its time and its journal end before the pods recover again and again."""
+        from cluster._experiments.execution.crash_states.sweeps import sweep_all  # a slow import that few runs need
+
+        self._before_states = await self.result()
+        self.log.report_progress("phase states")
+        await sweep_all(self.context, self._before_states, self.secrets, self._sweeps)
 
     async def _boot(self) -> None:
         self.log.start_phase("boot")
@@ -221,6 +234,8 @@ class Runner:
 
     async def result(self, digest: str = "") -> Run:
         """What was recorded so far. Call it after `run`: the journal is read now."""
+        if (run := self._before_states) is not None:
+            return replace(run, finals={**run.finals, crash_states.FINALS: list(map(asdict, self._sweeps))})
         return self.build_run(await self.world.journal(), await self.world.fault_counts(), digest)
 
     def build_run(self, journal: Any, evidence: Mapping[str, Any], digest: str = "") -> Run:

@@ -147,7 +147,7 @@ class Timeline:
         rng = self.context.rng(f"timeline{path}")
         if step.chance < 1 and rng.random() >= step.chance:
             self._log.add_timeline_event(f"{step.action} was left out by chance ({step.chance:g})", step.place)
-            self._log.amend_timeline_event(role="left out" if _is_fault(step) else "")
+            self._log.amend_timeline_event(role="left out" if _is_fault(step) and not step.every else "")
             return
         match step.action:
             case "wait":

@@ -29,6 +29,7 @@ EffectKind = Literal[
     "disk failing",
     "disk lying",
     "disk slowed",
+    "recorded",
     # clocks
     "clock moved",
     # objects

@@ -29,6 +29,8 @@ class Nature:
     words_by_way: Mapping[str, str] = field(default_factory=dict)
 
     def words_for(self, fault: FaultRecord) -> str:
+        if _only_records(fault):
+            return "was recorded"
         return self.words_by_way.get(str(fault.args.get("way")), self.words)
 
 
@@ -121,7 +123,13 @@ def _power_off(fault: FaultRecord) -> Iterator[Effect]:
         yield _effect(fault, "unsynced lost")
 
 
+def _only_records(fault: FaultRecord) -> bool:
+    return bool(fault.args.get("record") or fault.args.get("state"))
+
+
 def _crash_point(fault: FaultRecord) -> Iterator[Effect]:
+    if _only_records(fault):
+        yield _effect(fault, "recorded")
     if fault.losses is not None:  # or else it was never reached
         yield from _power_off(fault)
         yield _effect(fault, "cut at a call", lingers=True)

@@ -121,8 +121,8 @@ class InjectedFault(FaultRecord):
 
 Role = Literal["steady", "steady again", "await", "trigger", "change", "sync", "left out", ""]
 """What an event is in its timeline: a condition of the steady state before the faults or after healing, the condition
-of an `await`, that of a `when` or an `until`, a write that has changed objects, a `sync`, a fault that its `chance`
-has left out, or none of these."""
+of an `await`, that of a `when` or an `until`, a write that has changed objects, a `sync`, a single fault that its
+`chance` has left out, or none of these."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -122,6 +122,16 @@ class Theme:
     first: Sequence[str] = ()
     with_first: float = 0.5
     quiet: float = 1.0
+    stands_in: StandIn | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class StandIn:
+    """Where it `fits`, a theme gets the seeds of another one that cannot fit there, and is the first of a hunt. All
+    other seeds then name the plans that they would without it."""
+
+    theme: str
+    fits: Callable[[Stage], bool]
 
 
 @dataclass(frozen=True, slots=True)

@@ -81,7 +81,15 @@ def preferred_themes(scenario: Scenario, seed: int) -> list[str]:
     """Returns the themes that the file allows. The seed has the first of them that fits."""
     catalogue = catalogue_of(scenario)
     themes = _themes_in_order(scenario, catalogue, Random(f"{seed}/theme"))
-    return [_theme_in_turn(catalogue, themes, seed), *themes] if catalogue.course else themes
+    if not catalogue.course:
+        return themes
+    stand_ins = {name: each for name in themes if (each := catalogue.themes[name].stands_in) and each.theme in themes}
+    usual = [name for name in themes if name not in stand_ins]
+    ordered = [_theme_in_turn(catalogue, usual, seed), *usual]
+    for name, stand_in in stand_ins.items():
+        if stand_in.fits(Stage(scenario, "proc")):
+            ordered = [name if each == stand_in.theme else each for each in ordered]
+    return ordered
 
 
 def draw_in_theme(scenario: Scenario, name: str, seed: int, world: str = "sim") -> Plan | None:
@@ -111,7 +119,7 @@ def possible_faults(scenario: Scenario) -> dict[str, list[str]]:
     for name, theme in catalogue.themes.items():
         fitting, opening = set[str](), set[str]()
         for seed in range(SAMPLES):
-            stage = Stage(scenario, "sim", name)
+            stage = Stage(scenario, "proc" if catalogue.course else "sim", name)
             _draw_settings(catalogue, stage, Random(f"{seed}/{name}"))
             fitting.update(_fitting(catalogue, stage, [*theme.faults, *theme.first]))
             opening.update(map(action_of, stage.get("opening", ())))

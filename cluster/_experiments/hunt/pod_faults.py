@@ -18,6 +18,8 @@ _LONG, _SHORT = (4.0, 20.0), (1.0, 6.0)
 """Seconds of a fault. A long one often outlasts the usual timeouts of elections, which are 1 to 12 s."""
 _RECOVERY = 4.0
 """Seconds that a restart is expected to take, so that a plan has about as many faults as fit into its time."""
+_RECORD, _SEARCH = 15, 60
+"""Seconds for which a volume is recorded, and for which its states are tried."""
 
 
 class Choice:
@@ -115,11 +117,24 @@ def _cut_off_and_killed(c: Choice) -> list[Entry]:
 
 def _power_cut(c: Choice) -> list[Entry]:
     how = {"unsynced": c.rng.choice(("lost", "lost", "prefix", "pages")), "order": c.stage.get("nemesis.order", "ext4")}
-    return c.on_their_nodes(c.lasting(poweroff=c.victims(), **how)) if _can_track(c) else []
+    return c.on_their_nodes(c.lasting(poweroff=c.victims(), **how)) if _can_track(c.stage) else []
 
 
-def _can_track(c: Choice) -> bool:
-    return c.stage.get("cluster.trackVolumes") is not False
+def _can_track(stage: Stage) -> bool:
+    return stage.get("cluster.trackVolumes") is not False
+
+
+def has_own_data(stage: Stage) -> bool:
+    """Returns whether the application is one pod with a volume, which a client reads in the end."""
+    model = model_of(stage)
+    clients = [each for each in stage.get("workloads", ()) if "client" in each]
+    is_read = bool(clients) and all(each["type"] not in ("lock", "custom") for each in clients)
+    return model.size == model.down == 1 and model.groups[0].has_disk and is_read and _can_track(stage)
+
+
+def _recorded(rng: Random, stage: Stage) -> list[Entry]:
+    limits = {"record": _RECORD, "search": _SEARCH, "order": stage.get("nemesis.order", "ext4")}
+    return [{"crashPoint": model_of(stage).everyone, **limits}] if has_own_data(stage) else []
 
 
 def _has_disks(c: Choice) -> bool:
@@ -233,4 +248,11 @@ FAULTS: Mapping[str, Fault] = {
     "rollout": _downing("A workload is rolled out anew, as with `rollout restart`.", _rollout, _LONG),
     "drained": _downing("The node of a pod is drained.", _drained, (3.0, 8.0)),
     "scaled": _downing("A workload has one replica more or less for a while.", _scaled, _LONG),
+}
+RECORDED: Mapping[str, Fault] = {
+    "recorded": Fault(
+        "The pod recovers from the states that a power cut could leave of its volumes.",
+        _recorded,
+        lambda stage: stage.seconds("nemesis.for"),  # so that a run has one record
+    )
 }

@@ -11,10 +11,10 @@ from random import Random
 from typing import Any
 
 from cluster._experiments.hunt import edits
-from cluster._experiments.hunt.catalogue import Catalogue, Entry, Scope, Stage, Theme, walk
+from cluster._experiments.hunt.catalogue import Catalogue, Entry, Scope, Stage, StandIn, Theme, walk
 from cluster._experiments.hunt.fault_model import all_groups, key_of, model_of, names_of, readiness_of
 from cluster._experiments.hunt.plan import Move
-from cluster._experiments.hunt.pod_faults import FAULTS, OVERLAPPING
+from cluster._experiments.hunt.pod_faults import FAULTS, OVERLAPPING, RECORDED, has_own_data
 from cluster._experiments.scenario.own_client import usual_checks
 from cluster._experiments.scenario.sections import WORKLOAD
 from cluster._kubernetes.api.meta import list_or_empty, name_of
@@ -39,6 +39,11 @@ THEMES: Mapping[str, Theme] = {
     "clocks": Theme("Clocks are wrong, also while pods are cut off.", {**_CLOCKS, "cut-off": 1}, 0.7),
     "operations": Theme("Pods are replaced.", dict.fromkeys(("pod-deleted", "rollout", "drained", "scaled"), 1.0)),
     "everything": Theme("Faults of every kind.", {**dict.fromkeys(FAULTS, 1.0), "cut-off": 3, "power-cut": 3}, 3),
+    "states": Theme(
+        "A single pod starts on many states that a power cut could leave.",
+        dict.fromkeys(RECORDED, 1.0),
+        stands_in=StandIn("partitions", has_own_data),
+    ),
 }
 
 
@@ -130,5 +135,12 @@ def _scope(stage: Stage) -> Scope:
 
 
 CATALOGUE = Catalogue(
-    "real application", FAULTS, THEMES, _settings, _checks, _scope, overlapping=frozenset(OVERLAPPING), course=_course
+    "real application",
+    {**FAULTS, **RECORDED},
+    THEMES,
+    _settings,
+    _checks,
+    _scope,
+    overlapping=frozenset(OVERLAPPING),
+    course=_course,
 )

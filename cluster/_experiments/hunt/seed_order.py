@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from itertools import chain, count, islice
 
 from cluster._base.errors import UsageError
-from cluster._experiments.hunt.drawing import SAMPLES, draw, preferred_themes
+from cluster._experiments.hunt.drawing import SAMPLES, catalogue_of, draw, preferred_themes
 from cluster._experiments.scenario.model import Scenario
 
 
@@ -33,7 +33,9 @@ class SeedOrder:
 def order_of(scenario: Scenario, seeds: range, world: str, *, is_count: bool) -> SeedOrder:
     """Returns the order of a hunt. With `is_count` the user has only said how many seeds, so later ones may lead."""
     earliest = _earliest_seeds(scenario, seeds.start, world)
-    leading = tuple(seed for seed in earliest.values() if is_count or seed in seeds)
+    themes = catalogue_of(scenario).themes
+    names = sorted(earliest, key=lambda name: themes[name].stands_in is None)
+    leading = tuple(earliest[name] for name in names if is_count or earliest[name] in seeds)
     return SeedOrder(seeds, leading, tuple(earliest))
 
 

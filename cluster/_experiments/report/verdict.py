@@ -117,10 +117,12 @@ def at_risk(risk: Risk | None) -> str:
     if struck := [f"{counted(count, 'pod')} that served {users}" for users, count in served.items() if count]:
         spared = f", and spared {risk.spared_serving} that served too" if risk.spared_serving else ""
         parts.append(f"the faults struck {' and '.join(struck)}{spared}")
+    if risk.states:
+        parts.append(f"{counted(risk.states, 'state')} of a power cut were tried")
     if risk.unsynced_bytes is not None:
         parts.append(f"power cuts took {counted(risk.unsynced_bytes, 'unsynced byte')}")
-    elif risk.writes is not None and risk.pods_read is not None:
-        parts.append("no power was cut, so a missing fsync would not show")
+    elif risk.writes is not None and risk.pods_read is not None and not risk.states:
+        parts.append("no fault took unsynced data, so a missing fsync would not show")
     return "; ".join(parts)
 
 

@@ -417,7 +417,8 @@ ACTIONS: Mapping[str, ActionSpec] = {
     ),
     "crashPoint": ActionSpec(
         "Cut the power of a pod's node right after the n-th call on its volumes, power it on again, and wait until the "
-        "pod is Ready. Each of the two waits ends after `within`, by default 30s.",
+        "pod is Ready. Each of the two waits ends after `within`, by default 30s. With `record` it cuts no power, and "
+        "the pod has to recover from the states that a cut after each call could leave, each within that time.",
         "machine",
         {
             "targets": _targets_field("pods"),
@@ -429,6 +430,10 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "containers": CONTAINERS,
             **_POWER_CUT,
             "restart": FieldSpec("duration", "time until the power returns", 0.0),
+            "record": FieldSpec("duration", "record the calls for so long, and try their states after the run", 0.0),
+            "states": FieldSpec("integer", "the most states of a record to try", 1000, most=10**6),
+            "search": FieldSpec("duration", "time after which no further state is begun", 300.0),
+            "state": FieldSpec("text", "try only the state of this bundle, from the folder of the scenario's file", ""),
         },
         worlds=("proc",),
         world_reason="simulated pods write no files",

@@ -14,7 +14,7 @@ from typing import Any
 from cluster._base import units
 from cluster._base.errors import UsageError
 from cluster._base.formats import remedy_for, version_in
-from cluster._experiments.scenario import federation, fields, limits, semantics, timeline, yaml_source
+from cluster._experiments.scenario import crash_states, federation, fields, limits, semantics, timeline, yaml_source
 from cluster._experiments.scenario import nemesis as nemesis_section
 from cluster._experiments.scenario.actions import FieldSpec
 from cluster._experiments.scenario.federation_checks import selector_problems
@@ -169,7 +169,16 @@ def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseConte
         states_folder="folder" in given,
         application=_application(given["application"], reading) if "application" in given else "",
     )
+    scenario = _with_check_of_states(scenario)
     return replace(scenario, nemesis=nemesis_section.read(part, reading)) if "nemesis" in given else scenario
+
+
+def _with_check_of_states(scenario: Scenario) -> Scenario:
+    """A record that no check reports would be made in vain."""
+    step = next(filter(crash_states.tries_states, semantics.walk_steps(scenario.timeline)), None)
+    if step is None or any(each.check == crash_states.CHECK for each in scenario.checks):
+        return scenario
+    return replace(scenario, checks=(CheckSpec(step.place, crash_states.CHECK), *scenario.checks))
 
 
 # ── cluster ──

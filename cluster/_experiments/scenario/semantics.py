@@ -13,6 +13,7 @@ from cluster._base.cluster_names import HUB
 from cluster._base.program import program
 from cluster._base.units import format_duration
 from cluster._experiments.scenario import (
+    crash_states,
     federation_checks,
     http_options,
     inspection,
@@ -138,6 +139,8 @@ def crash_point_waits(step: Step) -> float:
     """Returns the seconds that the crash points of an entry may take at the most."""
     if step.action != "crashPoint":
         return 0.0
+    if crash_states.tries_states(step):  # confirming and shrinking its findings takes some recoveries more
+        return float(step.args["record"] + step.args["search"] + 20 * (step.time_limit or CRASH_POINT_TIMEOUT))
     points = max(1, step.args["upTo"] - step.args["n"] + 1) * max(1, step.repeat)
     return float(points * (2 * (step.time_limit or CRASH_POINT_TIMEOUT) + step.args["restart"]))
 

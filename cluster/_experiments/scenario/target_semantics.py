@@ -15,6 +15,7 @@ from typing import Any
 
 from cluster._base.cluster_names import HUB, MEMBERS, in_world, split
 from cluster._base.errors import UsageError
+from cluster._experiments.scenario import crash_states
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.federation import member_shape
 from cluster._experiments.scenario.model import ClusterShape, Condition, Step, Target, TargetTerm
@@ -449,6 +450,7 @@ def _disk(step: Step) -> Iterator[Problem]:
 
 
 def _crash_point(step: Step) -> Iterator[Problem]:
+    yield from crash_states.problems(step)
     if 0 < step.args.get("upTo", 0) < step.args.get("n", 1):
         yield "`upTo` is less than `n`", "such as n: 1 and upTo: 40"
 

@@ -20,7 +20,7 @@ from cluster._experiments.campaign.result import Result
 from cluster._experiments.hunt.drawing import possible_faults
 from cluster._experiments.hunt.real_applications import THEMES
 from cluster._experiments.hunt.seed_order import order_of
-from tests.cluster.experiments.hunt.test_real_applications import hunt, workload
+from tests.cluster.experiments.hunt.test_real_applications import OF_REPLICAS, hunt, workload
 
 HOLDS = Result(0, "holds", "", virtual=30, judged=("lost-writes",))
 LOST = replace(HOLDS, outcome="violated", reason="writes were lost", findings=("lost-writes",))
@@ -79,12 +79,12 @@ def test_a_hunt_that_is_stopped_twice_keeps_its_finding_and_repeats_no_run(tmp_p
 
 def test_each_theme_has_a_run_before_any_has_two_also_if_the_hunt_is_stopped(tmp_path):
     parts = Workers(forgets_syncs, 5), Workers(forgets_syncs)
-    stopped = carry_out(tmp_path, parts[0], seeds=len(THEMES), is_count=True)
+    stopped = carry_out(tmp_path, parts[0], seeds=len(OF_REPLICAS), is_count=True)
     assert len(stopped.tally.untried_themes) == 2
     assert f"themes not tried: {', '.join(stopped.tally.untried_themes)}" in hunt_real._summary(stopped)
     assert hunt_real._data(stopped)["untriedThemes"] == stopped.tally.untried_themes
     tally = carry_out(tmp_path, parts[1]).tally
-    assert (tally.themes, tally.untried_themes, len(parts[1].done)) == (dict.fromkeys(THEMES, 1), [], 2)
+    assert (tally.themes, tally.untried_themes, len(parts[1].done)) == (dict.fromkeys(OF_REPLICAS, 1), [], 2)
 
 
 def test_the_folder_of_a_hunt_that_took_its_seeds_in_their_order_goes_on(tmp_path):

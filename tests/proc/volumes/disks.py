@@ -32,7 +32,8 @@ class Disk:
         self.folder.mkdir(parents=True, exist_ok=True)
         self.scratch = place / "scratch"
         paths = map(str, (self.folder, self.folder, self.folder.parent, self.scratch))
-        self.volume = MountedVolume("/data", *paths, capacity, pod=POD, container="db", machine="worker-0")
+        names = {"pod": POD, "container": "db", "machine": "worker-0", "name": "data"}
+        self.volume = MountedVolume("/data", *paths, capacity, **names)
         self.hits, self.killed = Counter(), []
         self._selector, self._versions, self._rules = selectors.DefaultSelector(), count(1), []
         self.servers = VolumeServers(self._selector, self._count, self.killed.extend, tracks=True)

@@ -6,7 +6,11 @@ from random import Random
 
 import pytest
 
-from tests.proc.volumes.disks import Disk, sync
+from cluster._experiments.execution.crash_states.choices import random_state, usual_states
+from cluster._experiments.execution.crash_states.disk import Disk as RecordedDisk
+from cluster._experiments.execution.crash_states.folder import StateFolder
+from cluster._world.proc.volumes.record import Record
+from tests.proc.volumes.disks import POD, Disk, contents, sync
 
 pytestmark = pytest.mark.proc
 
@@ -52,10 +56,15 @@ class Folder:
 
 
 def is_allowed(model, path, way):
+    """With the way "built" the folder is a copy, whose files have other inodes."""
     if model is None:
         return not path.exists()
     if isinstance(model, File):
-        return path.is_file() and path.stat().st_ino == model.ino and model.allows(path.read_bytes(), way)
+        return (
+            path.is_file()
+            and (way == "built" or path.stat().st_ino == model.ino)
+            and model.allows(path.read_bytes(), way)
+        )
     if not path.is_dir():
         return False
     names = {*os.listdir(path), *model.versions[0]}
@@ -133,3 +142,27 @@ def test_what_was_synced_stays_and_nothing_is_invented(tmp_path, seed, way):
             # With ext4's order, a file that has replaced another keeps the writes before that.
             assert is_allowed(root, disk.folder, "prefix" if (way, order) == ("lost", "ext4") else way), order
     assert any(loss.bytes or loss.names for loss in losses)
+
+
+def test_the_states_of_a_record_are_such_states_too(tmp_path, seed):
+    rng, answers = Random(seed), []
+    with Disk(tmp_path) as disk:
+        root = survey(disk.folder)
+        for _ in range(60):
+            change(rng, root, disk.mount)
+        root = survey(disk.folder)
+        disk.servers.begin_record(str(tmp_path / "record"), POD, "", answers.append)
+        disk.until(lambda: answers)
+        for _ in range(150):
+            change(rng, root, disk.mount)
+        disk.servers.end_record(str(tmp_path / "record"), answers.append)
+        disk.until(lambda: answers == ["", ""])
+    model, folder = RecordedDisk(Record(tmp_path / "record"), tmp_path / "durable"), StateFolder(tmp_path / "state")
+    model.advance(10**6)
+    folder.write(model, ())
+    assert contents(folder.path / "data") == contents(disk.folder)
+    digests = set()
+    for state in [*usual_states(model), *(random_state(model, rng) for _ in range(30))]:
+        digests.add(folder.write(model, state))
+        assert is_allowed(root, folder.path / "data", "built"), state
+    assert len(digests) > 1

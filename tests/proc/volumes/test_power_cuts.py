@@ -79,6 +79,31 @@ def test_a_write_is_durable_if_its_file_was_opened_for_that(disk, flag):
     assert (disk.mount / "f").read_bytes() == (b"x" if flag & os.O_DSYNC else b"\0") * 4096
 
 
+@pytest.mark.parametrize("access", [os.O_WRONLY, os.O_RDWR])
+def test_a_synchronous_write_makes_only_its_own_pages_durable(disk, access):
+    """It is so long that it arrives in several parts."""
+    save(disk.mount / "f", b"o" * (3 * MIB))
+    with (disk.mount / "f").open("r+b", buffering=0) as plain:
+        os.pwrite(plain.fileno(), b"p" * 8192, 0)
+        os.pwrite(plain.fileno(), b"p" * 100, 3 * MIB)
+    fd = os.open(disk.mount / "f", access | os.O_DSYNC)
+    os.pwrite(fd, b"s" * (2 * MIB), 4100)
+    os.close(fd)
+    disk.cut()
+    assert (disk.mount / "f").read_bytes() == b"o" * 4096 + b"pppp" + b"s" * (2 * MIB) + b"o" * (MIB - 4100)
+
+
+def test_a_sync_after_a_synchronous_write_covers_the_whole_file(disk):
+    save(disk.mount / "f", b"")
+    append(disk.mount / "f", b"p" * 9000)
+    fd = os.open(disk.mount / "f", os.O_RDWR | os.O_DSYNC)
+    os.pwrite(fd, b"s", 0)
+    os.fdatasync(fd)
+    os.close(fd)
+    disk.cut()
+    assert (disk.mount / "f").read_bytes() == b"s" + b"p" * 8999
+
+
 def test_a_mapping_is_durable_as_far_as_it_was_flushed(disk):
     save(disk.mount / "f", b"." * 8192)
     with (disk.mount / "f").open("r+b") as file, mmap.mmap(file.fileno(), 0) as pages:

@@ -19,6 +19,7 @@ from cluster._experiments.campaign.real_shrink import OutOfTime, Rate, RealShrin
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.execution.cluster_setup import check_supported
 from cluster._experiments.execution.own_checks import refuse_impossible
+from cluster._experiments.history import crash_states
 from cluster._experiments.hunt.catalogue import Stage
 from cluster._experiments.hunt.fault_model import model_of
 from cluster._experiments.hunt.plan import LEADER, Plan
@@ -111,7 +112,8 @@ class RealHunt:
         self.spoiled = player.spoiled
         self.on_searched()
         if self.options.shrink_seconds and not statistics.interrupted:
-            for case in list(self.cases.values())[:MOST_SHRUNK]:
+            # A run has repeated and shrunk the states of its record by itself.
+            for case in [each for each in self.cases.values() if each.kind != crash_states.CHECK][:MOST_SHRUNK]:
                 self._shrink(player, case)
 
     # ── the search ───────────────────────────────────────────────────────────────────────────────────────────

@@ -120,11 +120,7 @@ def _findings(runs: _Runs, asked: Sequence[str]) -> Iterator[Finding]:
         yield _stopped(HEALTHY, stop)
         return
     yield healthy
-    resources = sorted(set().union(*reference.runs[0].eventful))
-    each = [f"{REORDERED}:{resource}" for resource in resources] or [REORDERED]
-    for name in dict.fromkeys(
-        one for given in asked or ALL_FAULTS for one in (each if given == REORDERED else [given])
-    ):
+    for name in _with_resources(asked or ALL_FAULTS, reference):
         family, _, detail = name.partition(":")
         if family in FAMILIES:
             cases, by_chance = derive(family, reference, runs.steps)
@@ -143,6 +139,13 @@ def _findings(runs: _Runs, asked: Sequence[str]) -> Iterator[Finding]:
             yield _survived(name, runs.play(name, FAULTS.get(name) or reordered(detail), reference))
         except Stopped as stop:
             yield _stopped(name, stop)
+
+
+def _with_resources(faults: Sequence[str], reference: Reference) -> list[str]:
+    """Returns the faults with one for each resource in the place of REORDERED."""
+    resources = sorted(set().union(*reference.runs[0].eventful))
+    each = [f"{REORDERED}:{resource}" for resource in resources] or [REORDERED]
+    return list(dict.fromkeys(one for given in faults for one in (each if given == REORDERED else [given])))
 
 
 def _measure(runs: _Runs) -> tuple[Reference, Finding]:

@@ -11,8 +11,10 @@ _READING_STEPS = ("r", "poll")
 
 
 def is_acknowledged_write(o: Operation) -> bool:
-    if o.outcome != "ok" or o.result is False or o.mode == FINAL_MODE:
-        return False
+    return o.outcome == "ok" and o.result is not False and o.mode != FINAL_MODE and is_write(o)
+
+
+def is_write(o: Operation) -> bool:
     if o.kind in _TRANSACTIONS:
         return any(step[0] not in _READING_STEPS for step in o.value)
     return o.kind in _WRITES

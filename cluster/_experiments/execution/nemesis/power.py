@@ -12,6 +12,7 @@ from cluster._experiments.execution.nemesis import containers
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, join_names
 from cluster._experiments.execution.nemesis.process import restart_stopped
 from cluster._experiments.execution.nemesis.workers import end_pauses
+from cluster._experiments.scenario import crash_states
 from cluster._experiments.scenario.actions import CRASH_CALLS, CRASH_POINT_TIMEOUT
 from cluster._world.container_rules import CrashPoint, why_out_of_reach
 from cluster._world.faults import POD
@@ -91,6 +92,10 @@ async def poweron(act: ActionContext) -> ActionResult:
 
 async def crash_point(act: ActionContext) -> ActionResult:
     """Cuts the power after the n-th call, powers on again, and returns when the pod that made the call is back."""
+    if crash_states.tries_states(act.step):
+        from cluster._experiments.execution.crash_states.recording import record  # a slow import that few runs need
+
+        return await record(act)
     n, calls = act.arg("n"), tuple(act.arg("calls")) or CRASH_CALLS
     pods, rule = await containers.on_volumes(act, CrashPoint(calls=calls, n=n))
     rules = await act.install_rules([replace(rule, src=pods)])

@@ -31,6 +31,7 @@ from cluster._experiments.execution.workloads.own_process import (
     NoAnswer,
     containers_of,
     on_machine,
+    variables_of,
 )
 from cluster._experiments.execution.workloads.own_protocol import request_for
 from cluster._experiments.execution.workloads.own_types import OWN_TYPES
@@ -38,11 +39,9 @@ from cluster._experiments.execution.workloads.own_values import ProtocolError
 from cluster._experiments.history.record import FINAL_MODE, DatatypeKind, Kind
 from cluster._experiments.history.run import ContainerLog
 from cluster._experiments.scenario.model import Workload
-from cluster._experiments.scenario.own_client import option_of
 from cluster._kubernetes.api import meta, views
 from cluster._world.faults import POD
 from cluster._world.proc.supervisor.container_protocol import ClientRequest
-from cluster._world.proc.supervisor.strays import MARK
 
 PAUSE = 0.25
 """Seconds between two attempts at `open` before the timeline, and at a final read."""
@@ -290,16 +289,8 @@ class _Driver:
     async def _start(self) -> ClientProcess:
         """Starts a process, and sends it the request `open`. Raises NoAnswer."""
         owner, client = self._owner, self.client
-        env = {
-            **owner.program.env,
-            "CAPSTAN_CLIENT": str(client.number),
-            "CAPSTAN_TIMEOUT": f"{client.workload.timeout:g}",
-            "CAPSTAN_READS": client.workload.reads,
-            "CAPSTAN_WORKLOAD": client.workload.type,
-            MARK: next(owner.marks),
-        }
-        if client.workload.type == "bank":
-            env["CAPSTAN_ACCOUNTS"] = str(option_of(client.workload, "accounts"))
+        workload = client.workload
+        env = variables_of(workload, client.number, next(owner.marks), workload.timeout, workload.reads)
         if owner.program.pod is None:
             request = on_machine(owner.program, client.context.spec, client.site, env, owner.label)
         else:

@@ -28,11 +28,13 @@ from cluster._experiments.execution.workloads.own_protocol import (
 )
 from cluster._experiments.execution.workloads.own_values import ProtocolError
 from cluster._experiments.scenario.model import OwnClient, Workload
+from cluster._experiments.scenario.own_client import option_of
 from cluster._experiments.scenario.ready_clients import READY_CLIENTS
 from cluster._world.proc.network.interceptor import Origin
 from cluster._world.proc.supervisor.command import Command, CommandError
-from cluster._world.proc.supervisor.container_protocol import ClientRequest, ListRequest
+from cluster._world.proc.supervisor.container_protocol import ClientRequest, ListRequest, Request
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message
+from cluster._world.proc.supervisor.strays import MARK
 
 CHUNK = 64 * 1024
 GLANCE = 0.01
@@ -74,20 +76,44 @@ def on_machine(
     return ClientRequest(with_interpreter(client.command or ready, folder), env, cwd=folder, origin=origin)
 
 
-async def containers_of(socket: str, machine: str = "") -> list[Message]:
-    """Returns the fork server's list of the containers on one machine, or on all. Raises NoAnswer."""
+def variables_of(workload: Workload, number: int, mark: str, timeout: float, reads: str) -> dict[str, str]:
+    """Returns the environment of a client's process, besides what it inherits."""
+    assert workload.client is not None
+    env = {
+        **workload.client.env,
+        "CAPSTAN_CLIENT": str(number),
+        "CAPSTAN_TIMEOUT": f"{timeout:g}",
+        "CAPSTAN_READS": reads,
+        "CAPSTAN_WORKLOAD": workload.type,
+        MARK: mark,
+    }
+    if workload.type == "bank":
+        env["CAPSTAN_ACCOUNTS"] = str(option_of(workload, "accounts"))
+    return env
+
+
+async def ask_fork_server(socket: str, request: Request, within: float) -> Message:
+    """Returns the answer, which is empty if none came."""
     loop = asyncio.get_running_loop()
     answers: asyncio.Queue[Message] = asyncio.Queue()
     connection = FrameProtocol(answers.put_nowait, lambda: answers.put_nowait({}))
     try:
         await loop.create_unix_connection(lambda: connection, socket)
-        connection.send(ListRequest(machine).to_message())
-        async with asyncio.timeout(2 * GONE_WITHIN):
-            return list((await answers.get())["containers"])
-    except (OSError, KeyError):
-        raise NoAnswer("the cluster did not list its containers") from None
+        connection.send(request.to_message())
+        async with asyncio.timeout(within):
+            return await answers.get()
+    except OSError:
+        return {}
     finally:
         connection.close()
+
+
+async def containers_of(socket: str, machine: str = "") -> list[Message]:
+    """Returns the fork server's list of the containers on one machine, or on all. Raises NoAnswer."""
+    answer = await ask_fork_server(socket, ListRequest(machine), 2 * GONE_WITHIN)
+    if "containers" not in answer:
+        raise NoAnswer("the cluster did not list its containers")
+    return list(answer["containers"])
 
 
 class ClientProcess:

@@ -9,6 +9,7 @@ a map of its `op` and its fields. An answer repeats the `req` of its request, if
     ClientRequest     -> the same
     SignalRequest, LimitRequest, ForgetRequest, FlushRequest  -> {id}
     ResizeRequest     -> {}
+    RecordRequest     -> {problem}
     ListRequest       -> {containers: [ListedContainer, ...]}
     LocalhostRequest  -> {address: [ip, port]}
     event                {event: "exited", id, machine} with the fields of `Exit`
@@ -195,6 +196,22 @@ class ResizeRequest(Request):
     @classmethod
     def parse(cls, message: Mapping[str, Any]) -> ResizeRequest:
         return cls(str(message["volume"]), int(message["capacity"]))
+
+
+@dataclass(frozen=True, slots=True)
+class RecordRequest(Request):
+    """Begins to record the calls on the volumes of a `pod` in a `folder`. Without a pod it ends that record.
+
+    `stand_in` is a folder whose folders the pod is about to get in the place of its volumes."""
+
+    OP: ClassVar[str] = "record"
+    folder: str
+    pod: str = ""
+    stand_in: str = ""
+
+    @classmethod
+    def parse(cls, message: Mapping[str, Any]) -> RecordRequest:
+        return cls(str(message["folder"]), str(message.get("pod") or ""), str(message.get("stand_in") or ""))
 
 
 @dataclass(frozen=True, slots=True)

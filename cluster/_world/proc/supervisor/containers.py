@@ -43,6 +43,7 @@ from cluster._world.proc.supervisor.container_protocol import (
     ListedContainer,
     ListRequest,
     LocalhostRequest,
+    RecordRequest,
     ResizeRequest,
     SignalRequest,
     StartRequest,
@@ -199,6 +200,7 @@ class Containers:
             SignalRequest.OP: self._signal,
             LimitRequest.OP: self._limit,
             ResizeRequest.OP: self._resize,
+            RecordRequest.OP: self._record,
             ListRequest.OP: self._list,
             ForgetRequest.OP: self._forget,
             FlushRequest.OP: self._flush,
@@ -320,7 +322,7 @@ class Containers:
             replace(call, listener=listener).answer(-error if error and call.number == SYNCFS else None)
             os.close(listener)
 
-        return self.volumes.sync(start.volumes[0], synced)
+        return self.volumes.sync(start.volumes[0], synced) if start.volumes else synced(0)
 
     def _register(self, start: StartRequest, init: int, listener: int | None, unreached: str) -> bool:
         """Takes note of a container whose program is about to begin. Returns True if a tracer opens its gate."""
@@ -431,6 +433,17 @@ class Containers:
         asked = ResizeRequest.parse(message)
         self.volumes.resize(asked.volume, asked.capacity)
         return {}
+
+    def _record(self, peer: SelectorConnection, message: Message) -> None:
+        asked = RecordRequest.parse(message)
+
+        def done(problem: str) -> None:
+            _answer(peer, message, {"problem": problem})
+
+        if asked.pod:
+            self.volumes.begin_record(asked.folder, asked.pod, asked.stand_in, done)
+        else:
+            self.volumes.end_record(asked.folder, done)
 
     def _kill_all(self, ids: Collection[str]) -> None:
         for container in [each for each in self._by_pid.values() if each.id in ids]:

@@ -15,6 +15,8 @@ power cut loses anything: whatever else ends, the folder has all that programs h
     names       the unsynced changes of folders
     put_back    undoes a rename over another file, in steps after which a server may die
     durability  what is unsynced on a disk, and what a power cut makes of it
+    record      the calls on a pod's volumes, as files from which the states of power cuts are built
+    recorder    writes such a record
     space       how full a volume is
     faults      what the rules in force do to one call
     memory      empties the volumes in memory when their machine goes off

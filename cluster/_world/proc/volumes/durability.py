@@ -84,6 +84,12 @@ class Durability:
         else:
             self.forget(inode)
 
+    def sync_range(self, inode: Inode, start: int, end: int) -> None:
+        log = self._logs.get(inode)
+        self._last_sync = self._step
+        if log is not None and not log.sync_range(self._step, start, end):
+            self.forget(inode)
+
     def sync_all(self) -> None:
         self.names.commit_until(self._step)
         self._given_up.clear()

@@ -21,6 +21,7 @@ from cluster._world.proc.volumes.inodes import Entry, Inode, Inodes, stamp_of
 from cluster._world.proc.volumes.names import Displaced, NameChange
 from cluster._world.proc.volumes.protocol import BODY, NUMBER, TRANSFER, TWO_WORDS, WORD
 from cluster._world.proc.volumes.put_back import EXCHANGE
+from cluster._world.proc.volumes.recorder import Recorders
 from cluster._world.proc.volumes.space import Space, VolumeFull
 from cluster._world.proc.volumes.undo_log import PAGE
 
@@ -31,6 +32,7 @@ _PUNCH_HOLE, _ZERO_RANGE = 2, 16
 class FileSystem:
     def __init__(self, scratch: bytes) -> None:
         self.inodes, self.durability = Inodes(), Durability(scratch)
+        self.recorders = Recorders()
         self.spaces = {b".": Space(b".")}
         """By the path of each volume."""
         self.mappable: set[Inode] = set()
@@ -106,6 +108,7 @@ class FileSystem:
     def drop(self, inode: Inode) -> None:
         """Loses the unsynced writes of an open file now."""
         self.durability.drop(inode)
+        self.recorders.spoil("a fault has dropped pages")
         self._count(self._space_of_open[inode], inode)
 
     def changed_outside(self, found: os.stat_result, *, is_removed: bool) -> list[bytes]:
@@ -128,7 +131,8 @@ class FileSystem:
         found = os.lstat(entry.path)
         return self._entry(self.inodes.at(entry, found), found)
 
-    def _renamed(self, change: NameChange) -> None:
+    def _renamed(self, change: NameChange, made: os.stat_result | None = None) -> None:
+        self.recorders.named(change, made)
         space = self.space_of(change.target.folder.path)
         origin = self.space_of(change.source.folder.path) if change.source else space
         self.durability.renamed(change)
@@ -143,7 +147,7 @@ class FileSystem:
     def _made(self, entry: Entry) -> tuple[Inode, bytes]:
         found = os.lstat(entry.path)
         inode = self.inodes.new(entry, found)
-        self._renamed(NameChange(entry, inode))
+        self._renamed(NameChange(entry, inode), found)
         return inode, self._entry(inode, found)
 
     def _symlink(self, folder: Inode, request: memoryview) -> bytes:
@@ -275,8 +279,10 @@ class FileSystem:
 
     def _write(self, inode: Inode, request: memoryview) -> bytes:
         _, offset, length = TRANSFER.unpack_from(request, BODY)
-        self.durability.before_change(inode, offset, length, self._make_room(inode, offset, length))
+        size = self._make_room(inode, offset, length)
+        self.durability.before_change(inode, offset, length, size)
         written = os.pwrite(inode.fd, request[protocol.WRITTEN :], offset)
+        self.recorders.wrote(inode, offset, request[protocol.WRITTEN : protocol.WRITTEN + written], size)
         self._count(self._space_of_open[inode], inode)
         return TWO_WORDS.pack(written, 0)
 
@@ -287,7 +293,9 @@ class FileSystem:
         self.durability.before_change(inode, offset, zeroed, size)
         try:
             fallocate(inode.fd, mode, offset, length)
+            self.recorders.zeroed(inode, offset, zeroed, size)
         finally:  # one that fails may keep a part
+            self.recorders.resized(inode, size, os.fstat(inode.fd).st_size)
             self._count(self._space_of_open[inode], inode)
         return b""
 
@@ -297,8 +305,14 @@ class FileSystem:
 
     def _sync(self, inode: Inode, request: memoryview) -> bytes:
         """Lets a file or folder count as durable. The caller syncs the real one, while other requests go on."""
-        self.durability.sync(inode)
-        return bytes(request[protocol.SYNCED :])
+        if len(request) == protocol.SYNCED:
+            self.durability.sync(inode)
+            self.recorders.synced(inode)
+            return b""
+        start, end = protocol.TWO_NUMBERS.unpack_from(request, protocol.SYNCED)
+        self.durability.sync_range(inode, start, end)
+        self.recorders.synced_range(inode, start, end)
+        return bytes(request[protocol.SYNCED + protocol.TWO_NUMBERS.size :])
 
     def _set_attributes(self, inode: Inode, request: memoryview) -> bytes:
         valid, size, read, written, read_ns, written_ns, mode = protocol.SETTINGS.unpack_from(request, BODY)
@@ -309,6 +323,7 @@ class FileSystem:
             found, place = inode.stat(), inode.fd if inode.fd >= 0 else inode.path
             if valid & protocol.SET_MODE and inode.kind != stat.S_IFLNK:
                 os.chmod(place, stat.S_IMODE(mode))
+                self.recorders.changed_mode(inode, mode)
             if valid & protocol.SET_SIZE:
                 self._resize(inode, found.st_size, size)
             if valid & (protocol.SET_ATIME | protocol.SET_MTIME):
@@ -327,6 +342,7 @@ class FileSystem:
         if new != old:
             self.durability.before_change(inode, min(old, new), max(0, old - new), old, shrinks=new < old)
         os.ftruncate(inode.fd, new)
+        self.recorders.resized(inode, old, new)
         self._count(self._space_of_open[inode], inode)
 
     # ── folders, and the rest ────────────────────────────────────────────────────────────────────────────────
@@ -367,6 +383,7 @@ class FileSystem:
         name, _, value = bytes(request[BODY + 8 :]).partition(b"\0")
         flags = TWO_WORDS.unpack_from(request, BODY)[1]
         os.setxattr(_place(inode), name, value, flags, follow_symlinks=inode.fd >= 0)
+        self.recorders.got_attribute(inode)
         self._count(self.space_of_open(inode), inode)
         return b""
 

@@ -26,6 +26,8 @@ class MountedVolume:
     container: str = ""
     machine: str = ""
     in_memory: bool = False
+    name: str = ""
+    """Its name in the pod."""
 
     @property
     def label(self) -> str:

@@ -53,13 +53,26 @@ def keeps_cache_coherent(release: str) -> bool:
     return int(release.partition(".")[0]) >= 7
 
 
-def sync_after(write: memoryview, answer: bytes) -> memoryview | None:
-    """Returns the FSYNC that the kernel leaves out after a synchronous write past the cache. It has the write's number,
-    and carries the write's `answer` after its own body."""
+def synced_range(write: memoryview) -> tuple[int, int] | None:
+    """Returns the range of a write that has to be durable when its call returns."""
     handle, flags = _WRITE_FLAGS.unpack_from(write, BODY)
-    if handle != PAST_THE_CACHE or not flags & os.O_DSYNC:
+    # With O_DIRECT through the cache it may be asynchronous, and then no FSYNC of its thread need follow.
+    if not flags & os.O_DSYNC or (flags & os.O_DIRECT and handle != PAST_THE_CACHE):
         return None
-    return memoryview(bytes(write[:4]) + WORD.pack(FSYNC) + bytes(write[8:BODY]) + bytes(SYNCED - BODY) + answer)
+    _, offset, length = TRANSFER.unpack_from(write, BODY)
+    return offset, offset + length
+
+
+def is_past_the_cache(write: memoryview) -> bool:
+    """The kernel sends no FSYNC after such a write."""
+    return bool(NUMBER.unpack_from(write, BODY)[0] == PAST_THE_CACHE)
+
+
+def sync_of_range(request: memoryview, span: tuple[int, int], answer: bytes = b"") -> memoryview:
+    """Returns an FSYNC with the number of a request. FUSE's own has no range, so that follows its body, and then the
+    `answer` that it is to give."""
+    head = bytes(request[:4]) + WORD.pack(FSYNC) + bytes(request[8:BODY])
+    return memoryview(head + bytes(SYNCED - BODY) + TWO_NUMBERS.pack(*span) + answer)
 
 
 def _attributes(found: os.stat_result, hidden_links: int) -> bytes:

@@ -58,6 +58,8 @@ class Requests:
         self.device = -1
         self._files, self._faults, self._wake = files, faults, wake
         self._held: list[_Held] = []
+        self._to_sync: dict[tuple[int, int], tuple[int, int]] = {}
+        """By thread and node, the range of a synchronous write for which the kernel is about to send an FSYNC."""
 
     def serve(self) -> None:
         """Returns when the last mount has gone."""
@@ -98,6 +100,7 @@ class Requests:
                 if op not in files.handlers:
                     return self._answer_other(op, unique, node, request)
                 inode = files.inodes.by_node[node]
+                request = self._with_range(op, request, thread, node)
                 if effect is None and self._faults.rules and (effect := self._meet(op, inode, request, thread)) is None:
                     return None
                 if effect is not None and (effect.error or effect.lies):
@@ -115,9 +118,22 @@ class Requests:
         except Exception:  # a mistake here must fail one call, and not leave it waiting for ever
             self._reply(unique, b"", errno.EIO)
             return traceback.print_exc()
-        if op == protocol.WRITE and (sync := protocol.sync_after(request, body)):
-            return self._answer(sync)
+        return self._answer_write(request, body) if op == protocol.WRITE else self._reply(unique, body)
+
+    def _answer_write(self, request: memoryview, body: bytes) -> None:
+        """A long synchronous write through the cache arrives in parts, and one FSYNC follows the last."""
+        _, _, unique, node, thread = REQUEST.unpack_from(request)
+        span = protocol.synced_range(request)
+        if span and protocol.is_past_the_cache(request):
+            return self._answer(protocol.sync_of_range(request, span, body))
+        if span and thread:  # without a thread the next FSYNC could be another caller's, and counts for the whole file
+            start, end = self._to_sync.get((thread, node), span)
+            self._to_sync[thread, node] = min(start, span[0]), max(end, span[1])
         return self._reply(unique, body)
+
+    def _with_range(self, op: int, request: memoryview, thread: int, node: int) -> memoryview:
+        span = self._to_sync.pop((thread, node), None) if op == protocol.FSYNC else None
+        return protocol.sync_of_range(request, span) if span else request
 
     def _answer_other(self, op: int, unique: int, node: int, request: memoryview) -> None:
         if op == protocol.FORGET:

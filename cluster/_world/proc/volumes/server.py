@@ -6,6 +6,8 @@ The fork server's orders come over a socket, in the frames of `control_protocol.
     {op: damage, rule}
     {op: rules, version, rules}     -> {version, counts, progress}, when they hold; the same comes unasked now and then
     {op: sync, req, pod, container} -> {req, error}      a program has called sync(2) or syncfs(2)
+    {op: record, req, folder, volumes, first}  -> {req, problem}    it has copied the volumes, and records their calls
+    {op: end-record, req, folder}              -> {req, problem}
     {op: cut, req, cut}             -> {req, loss: DiskLoss}, and then the process ends
 
 A container that starts connects to the socket in the server's folder, and gets a mount of its source. When the fork
@@ -123,6 +125,8 @@ class Server:
             "rules": self._set_rules,
             "damage": self._damage,
             "sync": lambda order: _in_thread(lambda: self._sync(order)),
+            "record": lambda order: _in_thread(lambda: self._record(order)),
+            "end-record": self._end_record,
             "cut": self._cut,
         }
         for order in reader.feed(data):
@@ -230,6 +234,7 @@ class Server:
                 for found, effect, is_hit in damage(rule, volume, done):
                     self._faults.count(rule, volume, effect, is_hit)
                     if is_hit:
+                        self._files.recorders.spoil("a fault has damaged files")
                         self._stale += self._files.changed_outside(found, is_removed=rule.way == "wipe")
 
     def _flush_mappings(self) -> None:
@@ -250,13 +255,27 @@ class Server:
                     effect = self._faults.meet_whole_sync(caller, unsynced)
                     if effect.thwarted_by:
                         durability.sync_except(partial(self._faults.is_covered, effect.thwarted_by))
+                        self._files.recorders.spoil("a fault has met a sync of the whole disk")
                     else:
                         durability.sync_all()
+                        self._files.recorders.synced_all()
                     break
             time.sleep(0.02)
         self._wake_up()
         time.sleep(effect.seconds)
         self._send({"req": order["req"], "error": effect.error})
+
+    def _record(self, order: Message) -> None:
+        self._flush_mappings()
+        volumes = {name: (path, mount) for name, path, mount in order["volumes"]}
+        with self._requests.lock:
+            problem = self._files.recorders.begin(order["folder"], volumes, order["first"])
+        self._send({"req": order["req"], "problem": problem})
+
+    def _end_record(self, order: Message) -> None:
+        with self._requests.lock:
+            problem = self._files.recorders.end(order["folder"])
+        self._send({"req": order["req"], "problem": problem})
 
     # ── the end ──────────────────────────────────────────────────────────────────────────────────────────────
 

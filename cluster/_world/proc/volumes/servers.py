@@ -29,6 +29,7 @@ from cluster._world.proc.trial import try_in_child
 from cluster._world.proc.volumes.memory import empty, files_of
 from cluster._world.proc.volumes.mounted import MountedVolume, as_text
 from cluster._world.proc.volumes.put_back import settle_put_back
+from cluster._world.proc.volumes.record import INTERRUPTED
 
 Counter = Callable[[str, str, str, int, int], None]
 _Serve = Callable[[str, socket.socket, socket.socket], None]
@@ -83,6 +84,8 @@ class _Disk:
     process: _Process | None = None
     idle_since: float = 0.0
     has_forgotten: bool = False
+    is_stand_in: bool = False
+    """It has the state of a power cut in the place of a pod's volumes, and its server ends with its record."""
 
     def volumes(self) -> Iterator[MountedVolume]:
         return (each for some in self.mounts.values() for each in some)
@@ -106,6 +109,8 @@ class VolumeServers:
         self._numbers = itertools.count(1)
         self._cleared: set[str] = set()
         self._tidied = time.monotonic()
+        self._recorded: dict[str, list[_Disk]] = {}
+        """The disks of each record that is being made, by its folder."""
 
     @property
     def is_settled(self) -> bool:
@@ -186,7 +191,7 @@ class VolumeServers:
         if not at_once and now < self._tidied + 10.0:
             return
         self._tidied = now
-        for disk in list(self._disks.values()):
+        for disk in [each for each in self._disks.values() if not each.is_stand_in]:
             for source in [each for each in disk.mounts if not os.path.lexists(each)]:
                 self._set_mounts(disk, source, [])
             if not disk.users and (not disk.mounts or now > disk.idle_since + _IDLE):
@@ -203,6 +208,46 @@ class VolumeServers:
     def sync_all(self, done: Callable[[], None]) -> None:
         """Syncs every disk in no container's name, so that no fault meets it."""
         self._ask(list(self._disks.values()), {"op": "sync", "pod": "", "container": ""}, lambda _: done())
+
+    # ── records ──────────────────────────────────────────────────────────────────────────────────────────────
+
+    def begin_record(self, folder: str, pod: str, stand_in: str, done: Callable[[str], None]) -> None:
+        """Records the calls on a pod's volumes in a folder. With `stand_in` it records the folders in that one, which
+        the pod is about to get in their place. `done` gets the reason why that is not possible, or ""."""
+        volumes = {each.name: each for each in self._volumes_of(pod) if os.path.isdir(each.volume)}
+        mounts = {name: each.target if each.source == each.volume else "" for name, each in volumes.items()}
+        if stand_in:
+            scratch = next(iter(volumes.values())).scratch
+            self._disks[stand_in] = _Disk(stand_in, scratch, is_stand_in=True)
+            volumes = {name: replace(v, disk=stand_in, volume=f"{stand_in}/{name}") for name, v in volumes.items()}
+        disks = [self._disks[path] for path in dict.fromkeys(each.disk for each in volumes.values())]
+        if not disks:
+            return done("it has no volume on a disk")
+        if untracked := next((disk for disk in disks if disk.obstacle is not None), None):
+            return done(_why_untracked(untracked))
+        orders = []
+        for number, disk in enumerate(disks):
+            self._process(disk)
+            own = [(name, v.on_disk(v.volume), mounts[name]) for name, v in volumes.items() if v.disk == disk.path]
+            orders.append({"op": "record", "folder": f"{folder}/{number}", "volumes": own, "first": number << 40})
+        self._recorded[folder] = disks
+        return self._ask_each(disks, orders, lambda answers: done(_problem_in(answers)))
+
+    def _volumes_of(self, pod: str) -> list[MountedVolume]:
+        disks = [disk for disk in self._disks.values() if not disk.is_stand_in]
+        return [each for disk in disks for each in disk.volumes() if each.pod == pod and not each.in_memory]
+
+    def end_record(self, folder: str, done: Callable[[str], None]) -> None:
+        """`done` gets the reason why the record is not whole, or ""."""
+        disks = self._recorded.pop(folder, [])
+
+        def ended(answers: list[Message | None]) -> None:
+            for disk in [each for each in disks if each.is_stand_in]:
+                self._retire(self._disks.pop(disk.path))
+            done(_problem_in(answers))
+
+        orders = [{"op": "end-record", "folder": f"{folder}/{number}"} for number in range(len(disks))]
+        self._ask_each(disks, orders, ended)
 
     # ── faults ───────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -229,15 +274,9 @@ class VolumeServers:
 
     def _note_unreached(self, disk: _Disk, volumes: Iterable[MountedVolume], rules: Iterable[VolumeFault]) -> None:
         needing = list(filter(_needs_tracking, rules))
-        remedy = "start the cluster with `up --track-volumes`, or give the scenario `trackVolumes: true`"
-        why = (
-            f"its volumes cannot be tracked: {disk.obstacle}"
-            if disk.obstacle
-            else f"its volumes are not tracked; {remedy}"
-        )
         for volume in volumes if disk.obstacle is not None else ():
             for rule in (each for each in needing if volume.is_met_by(each) and not volume.in_memory):
-                self._count(rule.id, volume.label, out_of_reach_effect(why), 0, 1)
+                self._count(rule.id, volume.label, out_of_reach_effect(_why_untracked(disk)), 0, 1)
 
     def _note_only_memory(self, rules: Iterable[VolumeFault]) -> None:
         """A volume in memory keeps a fault out of reach only if that meets no other, and names the volume's pod."""
@@ -280,6 +319,11 @@ class VolumeServers:
     # ── the servers ──────────────────────────────────────────────────────────────────────────────────────────
 
     def _ask(self, disks: Sequence[_Disk], order: Message, done: Callable[[list[Message | None]], None]) -> None:
+        self._ask_each(disks, [order] * len(disks), done)
+
+    def _ask_each(
+        self, disks: Sequence[_Disk], orders: Sequence[Message], done: Callable[[list[Message | None]], None]
+    ) -> None:
         """Calls `done` with the answer of each disk's server, which is None if it has none or that has ended."""
         answers: dict[int, Message | None] = {}
 
@@ -295,7 +339,7 @@ class VolumeServers:
                 answered(index, None)
             else:
                 disk.process.waiting[number := next(self._numbers)] = partial(answered, index)
-                disk.process.link.send({**order, "req": number})
+                disk.process.link.send({**orders[index], "req": number})
 
     def _retire(self, disk: _Disk) -> None:
         process, disk.process = disk.process, None
@@ -398,6 +442,18 @@ def _switch_off(disk: _Disk, machine: str) -> _Outlook:
         return _Outlook(own, "shared")
     has_forgotten, disk.has_forgotten = disk.has_forgotten, False
     return _Outlook(own, "forgotten" if has_forgotten else "", is_served=disk.process is not None)
+
+
+def _why_untracked(disk: _Disk) -> str:
+    if disk.obstacle:
+        return f"its volumes cannot be tracked: {disk.obstacle}"
+    remedy = "start the cluster with `up --track-volumes`, or give the scenario `trackVolumes: true`"
+    return f"its volumes are not tracked; {remedy}"
+
+
+def _problem_in(answers: Iterable[Message | None]) -> str:
+    problems = (INTERRUPTED if answer is None else answer["problem"] for answer in answers)
+    return next(filter(None, problems), "")
 
 
 def _needs_tracking(rule: VolumeFault) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import errno
 import os
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from random import Random
@@ -20,6 +21,8 @@ _BLOCK = 16 * PAGE
 _MOST_RECORDS, _MOST_BYTES = 10_000, 16 << 20
 """The length at which a log becomes coarse."""
 _LARGEST_RECORD = 2 << 20
+_TEARING, _FURTHER = 0.25, 0.8
+"""The chances that a cut divides a file's pages into sectors, and that a page which has lost a write loses another."""
 _HEADER = Struct("<QQQQI?")
 
 Range = tuple[int, int]
@@ -35,6 +38,13 @@ class Record(NamedTuple):
     size: int
     saved: int
     shrinks: bool
+
+
+class _Floor(NamedTuple):
+    """Syncs of ranges, the last at this `step`, have made the file at least so long on the disk."""
+
+    step: int = 0
+    size: int = 0
 
 
 class Target:
@@ -60,7 +70,10 @@ class UndoLog:
     """Undoes the changes of one file. `spill` is the file into which it moves its records when memory is short. `since`
     is the time of its first."""
 
-    __slots__ = ("_blocks", "_coarse", "_count", "_spill", "_spilled", "buffer", "since")
+    __slots__ = (
+        *("_blocks", "_coarse", "_count", "_floor", "_has_resized", "_has_shrunk", "_span", "_spill", "_spilled"),
+        *("_synced", "buffer", "since"),
+    )
 
     def __init__(self, spill: bytes, since: float) -> None:
         self.since = since
@@ -70,10 +83,19 @@ class UndoLog:
         """The record that begins the coarse part."""
         self._blocks = bytearray()
         """A bit for each block, which is set once the coarse part has saved it."""
+        self._span: Range = (sys.maxsize, 0)
+        """All writes lie in this range."""
+        self._has_resized = self._has_shrunk = False
+        self._synced: dict[int, int] = {}
+        """By page, the step up to which syncs of ranges have made it durable."""
+        self._floor = _Floor()
 
     def save(self, fd: int, step: int, offset: int, length: int, size: int, shrinks: bool = False) -> int:
         """Notes a change that is about to be made. Returns the bytes by which the buffer has grown."""
         before, replaced = len(self.buffer), max(0, min(length, size - offset))
+        self._span = min(self._span[0], offset), max(self._span[1], offset + length)
+        self._has_resized |= not length
+        self._has_shrunk |= shrinks
         if self._coarse is None:
             if self._count < _MOST_RECORDS and before + self._spilled < _MOST_BYTES and replaced <= _LARGEST_RECORD:
                 if replaced:
@@ -118,48 +140,75 @@ class UndoLog:
     def steps(self) -> list[int]:
         return sorted({record.step for record, _ in self._backwards()})
 
+    def sync_range(self, step: int, start: int, end: int) -> bool:
+        """Lets the pages of a range count as durable up to this step. Returns False if the log cannot keep them apart
+        from the others, or if they are all that it has."""
+        is_everything = start <= self._span[0] and self._span[1] <= end and not self._has_resized
+        if is_everything or self._coarse is not None or self._has_shrunk:
+            return False
+        self._synced.update(dict.fromkeys(_units(start, end, PAGE), step))
+        self._floor = _Floor(step, max(self._floor.size, end))
+        return True
+
     def undo_after(self, file: Target, kept: int, rng: Random | None = None) -> list[Range]:
         """Undoes the changes after step `kept`, and with `rng` tears that one. Returns the ranges that were lost."""
         lost: list[Range] = []
         for record, old in self._backwards():
-            start, final = record.offset, record.size
+            start, final = record.offset, self._size_before(record)
             if record.step <= kept:
                 is_write = record.step == kept and not record.shrinks and not self._is_coarse(record)
                 if rng is None or not is_write or not (start := _tear(record, rng)):
                     break
                 final = max(final, start)
-            lost += [(start, record.offset + record.length), (min(final, file.size), max(final, file.size))]
+            lost.append((min(final, file.size), max(final, file.size)))
             if final < file.size:  # first, or an undo that ends here would leave a sector half old and half new
                 file.resize(final)
-            file.restore(record, old, start, min(record.offset + record.length, final))
+            for part in self._unsynced_parts(record, start):
+                file.restore(record, old, part[0], min(part[1], final))
+                lost.append(part)
             if final > file.size:
                 file.resize(final)
         return lost
 
     def lose_pages(self, file: Target, kept: int, rng: Random, *, in_order: bool) -> list[Range]:
-        """Gives a seeded half of the pages that were changed after step `kept` their old bytes, and tears the last
-        write. The file may keep its new size, with zeros in the gaps unless its data is written `in_order`."""
+        """Takes each page that was changed after step `kept` back by a seeded number of its writes, or at times each
+        sector. The file may keep its new size, with zeros in the gaps unless its data is written `in_order`."""
         if self._coarse is not None and (self._coarse.step <= kept or rng.random() < 0.5):
             return []
         lost = [] if self._coarse is None else self.undo_after(file, self._coarse.step - 1)
-        size = old_size = file.size
-        is_lost: dict[int, bool] = {}
-        torn = None
-        for record, old in (each for each in self._backwards() if not self._is_coarse(each[0])):
+        unit = SECTOR if rng.random() < _TEARING else PAGE
+        sizes = [file.size]
+        is_going_back: dict[int, bool] = {}
+        for record, old in self._backwards():
+            if self._is_coarse(record):
+                continue
             if record.step <= kept or record.shrinks:  # the blocks that a file has given up never come back in part
                 break
-            end, old_size = record.offset + record.length, record.size
-            torn = (_tear(record, rng) or end) if torn is None else end
-            for page in range(record.offset // PAGE, -(-end // PAGE)):
-                start = page * PAGE if is_lost.setdefault(page, rng.random() < 0.5) else max(page * PAGE, torn)
-                if (start := max(start, record.offset)) < (stop := min(end, (page + 1) * PAGE)):
-                    file.restore(record, old, start, stop)
-                    lost.append((start, stop))
-        gaps = (max(start, old_size) for start, stop in lost if stop > old_size and in_order)
-        final = min([rng.choice((size, size, old_size)), *gaps])
-        if final != size:
+            sizes.append(self._size_before(record))
+            for start, end in self._unsynced_parts(record, record.offset):
+                for number in _units(start, end, unit):
+                    is_going_back[number] = _goes_back(is_going_back.get(number), rng)
+                    if is_going_back[number]:
+                        lost.append((max(start, number * unit), min(end, (number + 1) * unit)))
+                        file.restore(record, old, *lost[-1])
+        final = _size_left(sizes, unit, rng)
+        if in_order:
+            gaps = [start // PAGE * PAGE for start, end in lost if end > sizes[-1]]
+            final = max(min([final, *gaps]), sizes[-1])
+        if final != sizes[0]:
             file.resize(final)
-        return [*lost, (final, size)]
+        return [*lost, (final, sizes[0])]
+
+    def _size_before(self, record: Record) -> int:
+        return max(record.size, self._floor.size) if record.step <= self._floor.step else record.size
+
+    def _unsynced_parts(self, record: Record, start: int) -> list[Range]:
+        """Returns the parts of a change, from `start` on, that no sync of a range has made durable."""
+        end = record.offset + record.length
+        if record.step > self._floor.step:
+            return [(start, end)]
+        pages = [page for page in _units(start, end, PAGE) if self._synced.get(page, 0) < record.step]
+        return [(max(start, page * PAGE), min(end, (page + 1) * PAGE)) for page in pages]
 
     def drop_pages(self, fd: int) -> list[Range]:
         """Undoes the writes, and leaves the file its size, as when the disk has refused them."""
@@ -184,6 +233,24 @@ def _read_backwards(read: Callable[[int, int], bytes], end: int) -> Iterator[tup
         record = Record(*_HEADER.unpack(read(end - _HEADER.size, _HEADER.size)))
         end -= _HEADER.size + record.saved
         yield record, read(end, record.saved)
+
+
+def _units(start: int, end: int, unit: int) -> range:
+    """Returns the numbers of the pages or sectors that a range touches."""
+    return range(start // unit, -(-end // unit)) if start < end else range(0)
+
+
+def _goes_back(so_far: bool | None, rng: Random) -> bool:
+    """Decides whether a page loses one more write. `so_far` is None at its newest, and False once it has kept one."""
+    if so_far is None:
+        return rng.random() < 0.5
+    return so_far and rng.random() < _FURTHER
+
+
+def _size_left(sizes: list[int], unit: int, rng: Random) -> int:
+    """Chooses among the sizes that a file has had, the newest first, and the boundaries between them."""
+    boundary = rng.randint(sizes[-1], sizes[0]) // unit * unit
+    return rng.choice((sizes[0], sizes[0], sizes[0], sizes[-1], rng.choice(sizes), max(boundary, sizes[-1])))
 
 
 def _tear(record: Record, rng: Random) -> int:

@@ -7,6 +7,7 @@ import pytest
 
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers.checker import Risk
+from cluster._experiments.checkers.narrow_workloads import narrowings
 from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
 from cluster._experiments.history.run import Contact, LinkCount, TimelineEvent
 from cluster._experiments.report.junit import junit
@@ -180,7 +181,7 @@ def test_a_machine_that_kept_what_was_not_synced_has_not_tested_syncs():
         verdict = judge("set", kept)
         assert (verdict.outcome, verdict.risk.unsynced_bytes) == ("holds", None)
         assert verdict.untested == (f"`{kept.name}` kept what was not synced, which a plain `poweroff` would lose",)
-        assert judge("set", kept, power_cut(10)).untested == ()
+        assert judge("set", kept, power_cut(10, bytes=1)).untested == ()
 
 
 @pytest.mark.parametrize("way", ["wipe", "flip"])
@@ -247,7 +248,7 @@ def cutting(source):
     ("fault", "parts", "clause"),
     [
         (power_cut(), synced(7), "`sync` had made every write durable before `poweroff it`"),
-        (power_cut(), synced(4), ""),
+        (power_cut(bytes=1), synced(4), ""),
         (killing("logs"), with_sidecar(), "`it` left the container db alone"),
         (killing("db"), with_sidecar(), ""),
         (cutting("worker-0"), {}, "`it` hit no connection of a client or a pod"),
@@ -256,7 +257,11 @@ def cutting(source):
         (on("disk", 8, "db-0", name="it", args={"way": "slow"}), {}, ""),
         (on("delete", 8, "db-0", name="it"), {}, "no pod crashed, since `it`"),
         (on("delete", 8, "db-0", name="it", args={"grace": 0}), {}, ""),
-        (power_cut(), {"moments": [TimelineEvent(3, "", "a.yaml:9", role="left out")]}, "chance left out the fault at"),
+        (
+            power_cut(bytes=1),
+            {"moments": [TimelineEvent(3, "", "a.yaml:9", role="left out")]},
+            "chance left out",
+        ),
     ],
 )
 def test_a_fault_that_struck_the_pod_and_missed_its_data_is_named(fault, parts, clause):
@@ -275,7 +280,7 @@ def test_a_fault_that_struck_the_pod_and_missed_its_data_is_named(fault, parts, 
     ],
 )
 def test_a_fault_of_a_disk_says_what_it_left_alone(args, then, clause):
-    later = replace(power_cut(), since=10, until=11) if then == "poweroff" else on("kill", 10, "db-0")
+    later = replace(power_cut(bytes=1), since=10, until=11) if then == "poweroff" else on("kill", 10, "db-0")
     verdict = judge("set", on("disk", 8, "db-0", name="it", args=args), later)
     assert [each.startswith(clause) for each in verdict.untested] == ([True] if clause else [])
 
@@ -284,7 +289,7 @@ def test_the_line_of_risks_names_what_the_clients_and_the_faults_left_out():
     verdict = judge("set", on("kill", 8, "db-0"), contacts=(asks("db-0"), dials("db-0", "db-1")))
     line = at_risk(verdict.risk)
     assert "one client, so no operations overlapped; the clients reached 1 pod of 3" in line
-    assert "and spared 1 that served too; no power was cut" in line
+    assert "and spared 1 that served too; no fault took unsynced" in line
 
 
 @pytest.mark.parametrize(("check", "is_named"), [("linearizable", True), ("lost-writes", False)])
@@ -306,9 +311,47 @@ def test_phantom_writes_judges_the_lists_of_an_own_client(found, outcome):
     assert (result.finding.outcome, result.finding.about) == (outcome, "application")
 
 
+@pytest.mark.parametrize(
+    ("acknowledged", "more", "clause"),
+    [
+        (6.0, {}, "no write was acknowledged in the 2.0 s before a power cut"),
+        (7.9, {}, ""),
+        (7.9, {"args": {"calls": ["sync"]}}, "the power was cut only right after syncs"),
+    ],
+)
+def test_a_cut_that_took_nothing_says_if_it_gave_a_late_sync_its_time(acknowledged, more, clause):
+    case = database("set", replace(power_cut(bytes=0), **more))
+    case = replace(case, operations=(replace(case.operations[0], end=acknowledged), *case.operations[1:]))
+    untested = evaluate(case, [ManualCheckRequest("set")]).untested
+    assert [each.startswith(clause) for each in untested] == ([True] if clause else [])
+
+
+@pytest.mark.parametrize(
+    ("type", "operation", "clause"),
+    [
+        ("set", op("add", 1, 1, 2, outcome="unknown", **OWN), "most writes of db had an unknown outcome"),
+        ("set", op("add", 1, 1, 2, **OWN), ""),
+        ("append", op("txn", (("r", "k", None),), 1, 2, **OWN), "no transaction of db had two steps"),
+        ("append", op("txn", (("r", "k", None),) * 2, 1, 2, **OWN), ""),
+        ("register", write(1, 1, 2, **OWN), "db made no compare-and-set"),
+        ("register", read(None, 1, 2, **OWN), "only 0 of 30 reads of db found a value"),
+        ("register", op("cas", (1, 2), 1, 2, True, **OWN), ""),
+    ],
+)
+def test_a_workload_says_what_its_operations_leave_out(type, operation, clause):
+    case = database("set")
+    found = list(narrowings(replace(case, meta=replace(case.meta, own_clients={"db": type})), [operation] * 30))
+    assert [each.startswith(clause) for each in found[-1:]] == ([True] if clause else [])
+
+
+def test_a_fault_that_may_miss_is_named_if_it_has():
+    missed = on("poweroff", 9, "db-9", name="it", may_miss=True, proof="nothing to hit")
+    assert judge("set", on("kill", 8, "db-0"), missed).untested == ("`it` hit nothing",)
+
+
 def test_a_verdict_says_if_no_check_judges_the_writes_that_were_at_risk():
     counting = [ManualCheckRequest("availability")]
-    assert "no check looks for lost writes of db" in evaluate(database("set", power_cut(bytes=5)), counting).untested
+    assert "no check judges the data of db" in evaluate(database("set", power_cut()), counting).untested
     assert evaluate(database("set", power_cut(bytes=5)), [*counting, ManualCheckRequest("set")]).untested == ()
 
 

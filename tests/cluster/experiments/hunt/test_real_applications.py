@@ -16,9 +16,11 @@ from cluster._experiments.hunt.plan import LEADER, Move
 from cluster._experiments.hunt.pod_faults import FAULTS
 from cluster._experiments.hunt.real_applications import THEMES
 from cluster._experiments.hunt.realizing import faults_of, for_seed, plan_of, realize, scope_of, validate
+from cluster._experiments.hunt.seed_order import order_of
 from cluster._experiments.scenario import reader, writer
 
 DOWNING = ("kill", "pause", "restart", "poweroff", "delete", "drain")
+OF_REPLICAS = set(THEMES) - {"states"}
 ASKED = 'where "db role" prints master'
 
 
@@ -117,7 +119,25 @@ def test_a_move_can_aim_at_a_pod():
 @pytest.mark.parametrize("first", [0, 777, 10**12])
 def test_a_few_seeds_have_every_theme(first):
     scenario = hunt()
-    assert {plan_of(scenario, seed, "proc").theme for seed in range(first, first + 34)} == set(THEMES)
+    assert {plan_of(scenario, seed, "proc").theme for seed in range(first, first + 34)} == OF_REPLICAS
+
+
+def test_a_single_pod_with_a_volume_has_its_states_tried_first():
+    alone = hunt(workload(replicas=1))
+    first = next(iter(order_of(alone, range(10**6), "proc", is_count=True)))
+    [entry] = faults_of(alone, plan_of(alone, first, "proc"))
+    assert entry == {"crashPoint": "pod:db-0", "record": 15, "search": 60, "order": "ext4"}
+    assert for_seed(alone, first, "proc").checks[0].check == "crash-states"
+    assert "recorded" in possible(alone)
+    assert "recorded" not in possible(hunt()) | possible(hunt(workload(replicas=1, volume={"secret": {}})))
+
+
+def test_the_theme_of_states_changes_no_plan_of_another_theme():
+    alone, without = hunt(workload(replicas=1)), hunt(workload(replicas=1), themes=sorted(OF_REPLICAS))
+    plans = [plan_of(alone, seed, "proc") for seed in range(20)]
+    others = [plan for plan in plans if plan.theme != "states"]
+    assert 10 < len(others) < 20
+    assert others == [plan_of(without, plan.seed, "proc") for plan in others]
 
 
 def test_no_operation_takes_data_or_more_pods_than_it_may():

@@ -1,0 +1,85 @@
+"""The check `crash-states`, which reports how a pod has recovered from the states of its recorded volumes.
+
+The states are tried once, at the end of the run (`execution/crash_states`). So judging a run's folder starts nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
+from cluster._experiments.checkers.numbers import counted
+from cluster._experiments.checkers.options import Option, Options
+from cluster._experiments.history.crash_states import CHECK, CrashFinding, Sweep, sweeps_in
+from cluster._experiments.history.run import Run
+
+_ENDINGS = {
+    "states": "more may exist, so raise `states` to go on",
+    "time": "more may exist, so raise `search` to go on",
+    "exhausted": "no further one was found",
+}
+
+
+def where_possible(finding: CrashFinding) -> str:
+    """Returns a clause on the file systems and disks that could leave the state of a finding."""
+    system = "ext4 can leave this state" if finding.ext4 else "POSIX allows this state, and our model of ext4 does not"
+    return system + (", on a disk that writes only a part of a 4 KiB page" if finding.tears_page else "")
+
+
+def _judge(run: Run, options: Options) -> Finding:
+    sweeps = [each for each in sweeps_in(run.finals) if options["workload"] in ("", *each.workloads)]
+    if not sweeps:
+        return nothing_to_check(CHECK, "records; give a `crashPoint` the field `record`")
+    states = sum(each.states for each in sweeps)
+    figures = {"states": float(states), "failed": float(sum(each.failed for each in sweeps))}
+    if failing := [each for each in sweeps if each.findings]:
+        return _violation(failing, states, figures)
+    for sweep in sweeps:
+        if why := sweep.problem or ("" if sweep.ending else "the run was interrupted"):
+            tried = f" after {counted(sweep.states, 'state')}" if sweep.states else ""
+            text = f"the states of pod {sweep.pod} cannot be judged{tried}: {why}"
+            return Finding(CHECK, "unknown", text, states, figures=figures, missing="data")
+    # The sweep has its own rule of what was at risk, since no fault has struck the run itself.
+    return Finding(CHECK, "ok", "; ".join(map(_success, sweeps)), states, figures=figures, judged=())
+
+
+def _violation(sweeps: list[Sweep], states: int, figures: Mapping[str, float]) -> Finding:
+    found = [(sweep, finding) for sweep in sweeps for finding in sweep.findings]
+    sweep, first = found[0]
+    others = f"; and {counted(len(found) - 1, 'other cause')}" if len(found) > 1 else ""
+    summary = f"{first.harm}, if {first.cause}; {where_possible(first)}{others}"
+    because = [_line(sweep, finding, is_first=finding is first) for sweep, finding in found]
+    return Finding(CHECK, "violated", summary, states, because, figures=figures)
+
+
+def _line(sweep: Sweep, finding: CrashFinding, *, is_first: bool) -> str:
+    if sweep.is_replay:
+        return f"the state of {finding.bundle} still does harm"
+    what = "" if is_first else f": {finding.harm}, if {finding.cause}; {where_possible(finding)}"
+    return f"{finding.bundle} stands for {finding.states} of {counted(sweep.states, 'state')}{what}"
+
+
+def _success(sweep: Sweep) -> str:
+    checks = ", ".join(sweep.checks)
+    if sweep.is_replay:
+        return f"pod {sweep.pod} recovered from the bundle's state, as judged by {checks}"
+    states = counted(sweep.states, "state") + (" that ext4 can leave" if sweep.order == "ext4" else "")
+    inner = f", {sweep.in_recovery} of them from a cut in its recovery" if sweep.in_recovery else ""
+    pairs = f"{sweep.pairs_tried} of {counted(sweep.pairs, 'pair')} of call and file in {counted(sweep.calls, 'call')}"
+    return (
+        f"pod {sweep.pod} recovered from {states}{inner}, as judged by {checks}; they cover {pairs}, and "
+        + (_ENDINGS[sweep.ending])
+    )
+
+
+CHECKS: Mapping[str, Check] = {
+    CHECK: Check(
+        "A pod starts on each state that a power cut could leave of its recorded volumes, and keeps its promises.",
+        _judge,
+        ("operations", "finals"),
+        {"workload": Option("text", "judge only the record of the pod that this workload asks", "")},
+        about="store",
+        needs=Needs(time="end", any_workload=True),
+        clusters="together",
+    )
+}

@@ -1,0 +1,175 @@
+"""The folder of one finding, which a maintainer can read without Capstan, and from which its state is replayed.
+
+index.html, README.txt       what happened, with and without a browser
+before.tar.gz, after.tar.gz  the volumes as the program saw them before the cut, and as the cut has left them
+output.log                   what the containers and the client wrote in the recovery
+history.jsonl                the operations up to the cut, and the final reads
+finding.json                 all that the page shows, as data
+replay.yaml                  the scenario that starts the pod on this state again
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import tarfile
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass, replace
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from cluster._base.durable import make_folder, replace_file, replacing
+from cluster._base.errors import UsageError
+from cluster._base.formats import FIELD, check_format
+from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
+from cluster._experiments.checkers.crash_states import where_possible
+from cluster._experiments.execution.crash_states.evidence import Cut
+from cluster._experiments.execution.workloads.own_operations import Request
+from cluster._experiments.history.crash_states import CHECK, CrashFinding
+from cluster._experiments.history.record import FINAL_MODE, Operation, freeze, from_text, to_text
+from cluster._experiments.history.secret_values import ORDINARY, PRIVATE, mode_for
+from cluster._experiments.report.crash_bundle import bundle_page, bundle_text
+from cluster._experiments.scenario import reader, writer
+from cluster._experiments.scenario.model import CheckSpec, Scenario, Step
+from cluster._world.proc.volumes.record import CHUNK
+
+FORMAT = 1
+BEFORE, AFTER, HISTORY, FINDING, REPLAY = (
+    "before.tar.gz",
+    "after.tar.gz",
+    "history.jsonl",
+    "finding.json",
+    "replay.yaml",
+)
+_LAST_WRITES = 10
+_REMEDY = "name a folder that a run has written below crash-states"
+
+
+@dataclass(frozen=True, slots=True)
+class Evidence:
+    """All of a bundle but its files of volumes. `mounts` are by the name of the volume."""
+
+    pod: str
+    finding: CrashFinding
+    cuts: Sequence[Cut]
+    mounts: Mapping[str, str]
+    history: Sequence[Operation]
+    output: Mapping[str, Sequence[str]]
+    requests: Mapping[str, Sequence[Request]]
+
+
+def pack(folder: Path, archive: Path, *, is_private: bool) -> None:
+    """Writes the volumes in a folder as an archive. No link is followed."""
+
+    def anonymous(member: tarfile.TarInfo) -> tarfile.TarInfo:
+        member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
+        return member
+
+    make_folder(archive.parent)
+    with (
+        replacing(archive, PRIVATE if is_private else ORDINARY) as file,
+        tarfile.open(fileobj=file, mode="w:gz", compresslevel=1) as tar,
+    ):
+        for volume in sorted(folder.iterdir()):
+            tar.add(volume, volume.name, filter=anonymous)
+
+
+def write(folder: Path, evidence: Evidence, scenario: Scenario, step: Step, judges: Sequence[CheckSpec]) -> None:
+    writes = list(filter(is_acknowledged_write, evidence.history))
+    finding = evidence.finding
+    data = {
+        FIELD: FORMAT,
+        "pod": evidence.pod,
+        **{name: value for name, value in asdict(finding).items() if name not in ("states", "bundle")},
+        "possible": where_possible(finding),
+        "mounts": evidence.mounts,
+        "cuts": [asdict(cut) for cut in evidence.cuts],
+        "acknowledged": len(writes),
+        "last_acknowledged": [o.sentence() for o in writes[-_LAST_WRITES:]],
+        "output": evidence.output,
+        "final_requests": evidence.requests,
+    }
+    replay = _replay(scenario, step, evidence.pod, judges)
+    log = "".join(f"{name}: {line}\n" for name, lines in evidence.output.items() for line in lines)
+    texts = {FINDING: json.dumps(data, indent=1), HISTORY: to_text(evidence.history), "output.log": log}
+    texts |= {"README.txt": bundle_text(data), "index.html": bundle_page(data)}
+    for name, text in texts.items():
+        replace_file(folder / name, text.encode(errors="backslashreplace"), ORDINARY)
+    replace_file(folder / REPLAY, replay.encode(), mode_for(replay))
+
+
+def _replay(scenario: Scenario, step: Step, pod: str, judges: Sequence[CheckSpec]) -> str:
+    """The checks judge the short run before the state too, so that needs a few operations."""
+    entry: dict[str, Any] = {"crashPoint": f"pod:{pod}", "state": "."}
+    if step.time_limit is not None:
+        entry["within"] = step.time_limit
+    steps = json.dumps({"sequence": [{"await": "operations ok >= 20"}, entry]})
+    timeline = reader.entry(steps, scenario.shape).timeline
+    checks = (CheckSpec("", CHECK), *(replace(each, expect="ok", because="") for each in judges))
+    again = replace(scenario, name="replay", title=f"{scenario.title}: one state again", teaches="", nemesis=None)
+    return writer.dump(replace(again, timeline=timeline[0].steps, seconds=1.0, checks=checks, states_folder=True))
+
+
+# ── the way back ─────────────────────────────────────────────────────────────────────────────────────────────
+
+
+class Stored(NamedTuple):
+    finding: CrashFinding
+    history: list[Operation]
+    requests: dict[str, list[Request]]
+
+
+def read(folder: Path) -> Stored:
+    """Raises UsageError."""
+    file = folder / FINDING
+    try:
+        data = json.loads(file.read_bytes())
+        check_format("the bundle", data.get(FIELD), FORMAT, str(file))
+        finding = CrashFinding(data["harm"], data["cause"], data["ext4"], data["tears_page"], bundle=str(folder))
+        requests = {name: [Request(*freeze(row)) for row in rows] for name, rows in data["final_requests"].items()}
+        history = from_text((folder / HISTORY).read_text(), str(folder / HISTORY))
+    except OSError as error:
+        raise UsageError(f"cannot be read: {error.strerror}", place=f"{error.filename}", remedy=_REMEDY) from None
+    except (ValueError, KeyError, TypeError, AttributeError):
+        raise UsageError("it is damaged", place=str(file), remedy=_REMEDY) from None
+    return Stored(finding, [o for o in history if o.mode != FINAL_MODE], requests)
+
+
+def unpack(archive: Path, folder: Path) -> list[str]:
+    """Unpacks into a new folder, and returns the names of the volumes. Raises UsageError.
+
+    A bundle may come from a stranger, so a member is only ever put into a folder that this function has made."""
+    folder.mkdir(parents=True)
+    folders, files = {""}, set[str]()
+    try:
+        with tarfile.open(archive) as tar:
+            for member in tar:
+                parent, _, name = member.name.rpartition("/")
+                is_placed = parent in folders and name not in ("", ".", "..") and not member.name.startswith("/")
+                if not is_placed or not (parent or member.isdir()) or (member.islnk() and member.linkname not in files):
+                    raise UsageError(f"it has the member {member.name!r}", place=str(archive), remedy=_REMEDY)
+                _unpack_member(tar, member, folder)
+                if member.isdir() or member.isfile():
+                    (folders if member.isdir() else files).add(member.name)
+    except (OSError, tarfile.TarError, EOFError) as error:
+        raise UsageError(f"cannot be unpacked: {error}", place=str(archive), remedy=_REMEDY) from None
+    return sorted(name for name in folders if name and "/" not in name)
+
+
+def _unpack_member(tar: tarfile.TarFile, member: tarfile.TarInfo, folder: Path) -> None:
+    path = folder / member.name
+    if member.issym():
+        path.symlink_to(member.linkname)
+        return
+    if member.isdir():
+        path.mkdir()
+    elif member.islnk():
+        os.link(folder / member.linkname, path)
+    elif member.isfifo():
+        os.mkfifo(path)
+    else:
+        source = tar.extractfile(member) if member.isfile() else None
+        with path.open("xb") as file:
+            while source and (data := source.read(CHUNK)):
+                file.write(data)
+    path.chmod(member.mode & 0o3777 | (0o700 if member.isdir() else 0o400))

@@ -1,0 +1,70 @@
+"""Lets a scenario's checks of data judge the reads after a recovery, by what was acknowledged before its cut."""
+
+from __future__ import annotations
+
+import time  # noqa: TID251  # it only limits a check's search
+from bisect import bisect_left
+from collections.abc import Sequence
+from dataclasses import replace
+
+from cluster._experiments.checkers import own_check
+from cluster._experiments.checkers.checker import Finding
+from cluster._experiments.checkers.registry import CHECKS, judge_history
+from cluster._experiments.execution.own_checks import with_answers
+from cluster._experiments.history.crash_states import CHECK
+from cluster._experiments.history.record import FINAL_MODE, NEVER, Operation
+from cluster._experiments.history.run import Meta, Run
+from cluster._experiments.scenario.model import CheckSpec, Scenario
+from cluster._experiments.scenario.own_client import usual_checks
+
+_SLACK = 0.001
+"""An operation that began so many seconds after a cut still counts as open, since two processes have read the clock."""
+
+
+class History:
+    """The operations of a run without its final reads, from which the history up to any moment is cut."""
+
+    def __init__(self, operations: Sequence[Operation]) -> None:
+        self.operations = [o for o in operations if o.mode != FINAL_MODE]
+        self._ends = sorted(o.end for o in self.operations)
+
+    def ended_by(self, time: float) -> int:
+        return bisect_left(self._ends, time)
+
+    def until(self, time: float) -> list[Operation]:
+        """Returns it as it would be if the power had failed then. What was under way has an unknown outcome."""
+        begun = (o for o in self.operations if o.start <= time + _SLACK)
+        return [o if o.end < time else _cut_off(o) for o in begun]
+
+
+def _cut_off(o: Operation) -> Operation:
+    return replace(o, outcome="unknown", end=NEVER, result=None, error="", failure=None)
+
+
+class Judge:
+    """Judges histories of some `workloads`, each given with its type."""
+
+    def __init__(self, scenario: Scenario, meta: Meta, workloads: dict[str, str]) -> None:
+        self._scenario = scenario
+        self._meta = replace(meta, own_clients=workloads, complete=True)
+        self.checks = [each for each in scenario.checks if _reads(each, workloads)]
+        judged = {name for name, type in workloads.items() for each in self.checks if _reads(each, {name: type})}
+        for name in workloads.keys() - judged:
+            usual = usual_checks(workloads[name], 1)
+            self.checks += [CheckSpec(scenario.place, each, {"workload": name}) for each in usual]
+
+    def findings(self, operations: Sequence[Operation]) -> list[Finding]:
+        """Returns the finding of each of its `checks`."""
+        run = Run(self._meta, "", tuple(operations))
+        if own := tuple(each for each in self.checks if each.check == own_check.NAME):
+            run = with_answers(run, replace(self._scenario, checks=own))
+        return [judge_history(run, each, time.monotonic) for each in self.checks]
+
+
+def _reads(spec: CheckSpec, workloads: dict[str, str]) -> bool:
+    """Returns whether it is a check of these workloads' data that one reader can decide."""
+    needs, only = CHECKS[spec.check].needs, spec.options.get("workload")
+    if spec.check in (CHECK, "replicas-agree") or needs.requests or spec.options.get("objects"):
+        return False
+    chosen = [type for name, type in workloads.items() if only in (None, "", name)]
+    return any(needs.any_workload or type in needs.clients for type in chosen)

@@ -1,0 +1,102 @@
+"""Gives the calls of a record their turns, so that each kind of call on each file has one before any has a second."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator
+from itertools import pairwise
+from pathlib import Path
+from random import Random
+from typing import NamedTuple
+
+from cluster._experiments.execution.crash_states.choices import random_state, usual_states
+from cluster._experiments.execution.crash_states.disk import SYNCS, Disk, numbered_calls
+from cluster._experiments.execution.crash_states.state import State
+from cluster._world.proc.remove_tree import remove_tree
+from cluster._world.proc.volumes.record import Call, Record
+
+_COUNTERS = re.compile(r"[0-9a-fA-F]*[0-9][0-9a-fA-F]*")
+_MOST_PAIRS = 60
+"""Beyond so many pairs of call and file, as with random names, only the kind of call counts."""
+_MOST_POINTS = 1000
+"""So many calls of each kind are drawn."""
+_RANDOM_STATES = 8
+"""So many seeded states are tried after a call when the usual ones have run out."""
+
+
+class Pair(NamedTuple):
+    """A kind of call and a file. The numbers in the file's name are left out, so that a log's segments are one."""
+
+    kind: str
+    volume: str
+    pattern: str
+
+
+def pair_of(call: Call) -> Pair:
+    return Pair(call.kind, call.volume, _COUNTERS.sub("#", call.path))
+
+
+class Plan:
+    """The calls after which states are tried. `pairs` has the pairs of call and file, with the number of each."""
+
+    def __init__(self, record: Record, rng: Random) -> None:
+        self.pairs: Counter[Pair] = Counter()
+        self.calls = 0
+        self._record, self._rng = record, rng
+        self._points: dict[tuple[Pair, bool, bool], list[int]] = {}
+        seen: Counter[tuple[Pair, bool, bool]] = Counter()
+        for (number, call), (_, following) in pairwise(numbered_calls(record)):
+            self.calls = number
+            pair = self.pair_of(call)
+            self.pairs[pair] += 1
+            # Writes in place are the dangerous ones, and before a sync the most is at stake.
+            kind = pair, call.kind == "write" and call.offset < call.size, following.kind in SYNCS
+            seen[kind] += 1
+            _sample(self._points.setdefault(kind, []), number, seen[kind], rng)
+        for points in self._points.values():
+            rng.shuffle(points)
+
+    def pair_of(self, call: Call) -> Pair:
+        pair = pair_of(call)
+        if pair in self.pairs or len(self.pairs) < _MOST_PAIRS:
+            return pair
+        return pair._replace(pattern="*")
+
+    def rounds(self, scratch: Path) -> Iterator[Round]:
+        """Yields rounds for ever. Each is one pass over the record, and has twice the calls of the one before."""
+        longest = max(map(len, self._points.values()), default=0)
+        start = 0
+        while start < longest:
+            end = max(1, 2 * start)
+            points = [point for each in self._points.values() for point in each[start:end]]
+            yield Round(self._record, scratch, sorted(points), self._rng, is_usual=True)
+            start = end
+        everything = sorted(point for each in self._points.values() for point in each)
+        while True:
+            yield Round(self._record, scratch, everything, self._rng, is_usual=False)
+
+
+def _sample(sample: list[int], point: int, seen: int, rng: Random) -> None:
+    if len(sample) < _MOST_POINTS:
+        sample.append(point)
+    elif (at := rng.randrange(seen)) < _MOST_POINTS:
+        sample[at] = point
+
+
+class Round(NamedTuple):
+    record: Record
+    scratch: Path
+    points: list[int]
+    rng: Random
+    is_usual: bool
+
+    def states(self) -> Iterator[tuple[Disk, list[State]]]:
+        """Yields the disk at each point with the states to try there. The disk is valid until the next one."""
+        remove_tree(self.scratch)
+        disk = Disk(self.record, self.scratch)
+        for point in self.points:
+            disk.advance(point)
+            usual = list(usual_states(disk)) if self.is_usual else []
+            drawn = [random_state(disk, self.rng) for _ in range(1 if usual else _RANDOM_STATES)]
+            yield disk, list(dict.fromkeys((*usual, *drawn)))

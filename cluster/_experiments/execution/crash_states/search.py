@@ -1,0 +1,333 @@
+"""Tries the states of one record, and turns those that do harm into findings, one for each cause.
+
+A false finding costs a stranger's time. So a harm counts only if it comes back, and if the pod recovers from an
+undamaged state between the two tries.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import re
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from random import Random
+from typing import NamedTuple
+
+from cluster._experiments.execution.crash_states.disk import Disk
+from cluster._experiments.execution.crash_states.evidence import Cut, cause_of, cut_of
+from cluster._experiments.execution.crash_states.folder import StateFolder
+from cluster._experiments.execution.crash_states.judge import History
+from cluster._experiments.execution.crash_states.plan import Pair, Plan, pair_of
+from cluster._experiments.execution.crash_states.recovery import Attempt, Harm, Place
+from cluster._experiments.execution.crash_states.shrink import shrink
+from cluster._experiments.execution.crash_states.state import (
+    Moment,
+    State,
+    carried_on,
+    damages_of,
+    earliest_moment,
+    fits_ext4,
+    latest_moment,
+    tears_a_page,
+)
+from cluster._experiments.execution.crash_states.trial import Trials, Unjudged
+from cluster._experiments.history.crash_states import CrashFinding, Ending, Sweep
+from cluster._experiments.history.record import Operation
+from cluster._world.proc.remove_tree import remove_tree
+from cluster._world.proc.volumes.record import Record
+
+MOST_FINDINGS, MOST_FAILURES = 5, 30
+"""A sweep ends after so many causes, or so many states that fail."""
+_MOST_SHRINKING = 40
+"""The recoveries that the shrinking of one state may take."""
+_LEAST_PATIENCE, _PATIENCE_FACTOR = 2.0, 8
+"""A first try gets so many seconds, or so many times what an undamaged state has taken."""
+_IN_RECOVERY_SHARE, _IN_ONE_RECOVERY = 0.25, 40
+"""The share of states that are cuts of recoveries, and the most of them in one recovery."""
+_SHORT_RECOVERY, _AT_ONE_CALL = 10, 2
+"""A recovery with more calls than the first number gets only so many states with losses after each."""
+
+
+@dataclass(frozen=True, slots=True)
+class Limits:
+    """The most `states` and `seconds` of a sweep, and the seconds `within` which a pod has to recover."""
+
+    states: int
+    seconds: float
+    within: float
+    only_ext4: bool = False
+
+
+class Case(NamedTuple):
+    """A state of a disk, and the time of the history at which the power fails.
+
+    If the disk is that of a recovery, `first` is the cut before it."""
+
+    disk: Disk
+    state: State
+    time: float
+    first: FirstCut | None = None
+
+
+class FirstCut(NamedTuple):
+    cut: Cut
+    fits_ext4: bool
+    tears_page: bool
+
+
+class Found(NamedTuple):
+    """A shrunk case, with what its last recovery has shown."""
+
+    finding: CrashFinding
+    case: Case
+    cuts: tuple[Cut, ...]
+    history: Sequence[Operation]
+    attempt: Attempt
+
+
+@dataclass(slots=True)
+class _Cause:
+    """States with this `symptom` are taken to have this cause if they damage all its `pairs`, or without any if they
+    end after the same pair."""
+
+    symptom: tuple[str, str, bool]
+    pairs: frozenset[Pair]
+    last: Pair | None
+    finding: CrashFinding = field(compare=False)
+
+
+class Search:
+    """Fills a `sweep`. `offset` leads from the record's clock to the history's. `publish` writes a finding's bundle."""
+
+    def __init__(self, sweep: Sweep, trials: Trials, history: History, limits: Limits, scratch: Path) -> None:
+        self.offset = 0.0
+        self.publish: Callable[[Found], None] = lambda found: None
+        self.on_progress: Callable[[], None] = lambda: None
+        self._sweep, self._trials, self._history, self._limits = sweep, trials, history, limits
+        self._scratch, self._numbers = scratch, itertools.count()
+        self._folder = StateFolder(self._new_place())
+        self._rng = Random(0)
+        self._seen: dict[bytes, int] = {}
+        """By the digest of each state, the most operations that had ended when it was tried."""
+        self._causes: list[_Cause] = []
+        self._cut_recoveries: set[tuple[Pair, bool]] = set()
+        self._patience = limits.within
+        self._undamaged: Case | None = None
+        self._deadline = asyncio.get_running_loop().time() + limits.seconds
+
+    def _new_place(self) -> Path:
+        return self._scratch / str(next(self._numbers))
+
+    async def run(self, record: Record, plan: Plan, rng: Random) -> None:
+        """Raises Unjudged, OSError and StatusError."""
+        self._rng, tried_pairs = rng, set[Pair]()
+        await self._measure(record, plan.calls)
+        for round in plan.rounds(self._new_place()):
+            before = self._sweep.states
+            for disk, states in round.states():
+                for state in states:
+                    if ending := self._ending():
+                        self._sweep.ending = ending
+                        return
+                    await self._try_first(disk, state)
+                tried_pairs.add(plan.pair_of(disk.recent[-1].call))
+                self._sweep.pairs_tried = len(tried_pairs)
+            if not round.is_usual and self._sweep.states == before:
+                self._sweep.ending = "exhausted"
+                return
+
+    def _ending(self) -> Ending:
+        if self._sweep.failed >= MOST_FAILURES or len(self._causes) >= MOST_FINDINGS:
+            return "failures"
+        if self._sweep.states >= self._limits.states:
+            return "states"
+        return "time" if asyncio.get_running_loop().time() >= self._deadline else ""
+
+    async def _measure(self, record: Record, calls: int) -> None:
+        """Finds a state without losses from which the pod recovers. Either end of a record may lie amid an update."""
+        harm = None
+        for point in (calls, 0):
+            disk = Disk(record, self._new_place())
+            disk.advance(point)
+            case = Case(disk, (), earliest_moment(disk).time + self.offset)
+            attempt = await self._recover(case, self._limits.within, is_judged=False)
+            if (harm := attempt.harm) is None:
+                self._undamaged = case
+                self._patience = min(self._limits.within, max(_LEAST_PATIENCE, _PATIENCE_FACTOR * attempt.seconds))
+                return
+        assert harm is not None
+        raise Unjudged(f"even on undamaged files, {harm.text}")
+
+    async def _recover(self, case: Case, within: float = 0.0, *, is_judged: bool = True) -> Attempt:
+        self._folder.write(case.disk, case.state)
+        place, history = Place(self._folder.path, list(case.disk.volumes)), self._history.until(case.time)
+        return await self._trials.recover(place, history, within or self._patience, is_judged=is_judged)
+
+    # ── one state ────────────────────────────────────────────────────────────────────────────────────────────
+
+    def _is_new(self, case: Case) -> bool:
+        if self._limits.only_ext4 and not fits_ext4(case.disk, case.state):
+            return False
+        digest, ended = self._folder.write(case.disk, case.state), self._history.ended_by(case.time)
+        if self._seen.get(digest, -1) >= ended:
+            return False
+        self._sweep.in_recovery += digest not in self._seen and case.first is not None
+        self._seen[digest] = ended
+        self._sweep.states = len(self._seen)
+        return True
+
+    async def _try_first(self, disk: Disk, state: State) -> None:
+        await asyncio.sleep(0)  # a long run of equal states must not keep Ctrl-C waiting
+        moment = latest_moment(disk, state)
+        case = Case(disk, state, moment.time + self.offset)
+        if not self._is_new(case):
+            return
+        attempt = await self._recover(case)
+        if attempt.harm is not None:
+            await self._on_harm(case, attempt.harm, moment)
+        elif self._is_worth_a_cut(case):
+            await self._cut_recovery(case)
+        self.on_progress()
+
+    def _is_worth_a_cut(self, case: Case) -> bool:
+        """Each pair gets a cut of the recovery that follows it, once with losses and once without."""
+        kind = pair_of(case.disk.recent[-1].call), bool(damages_of(case.disk, case.state))
+        if kind in self._cut_recoveries or self._folder.is_untouched():
+            return False
+        if self._sweep.in_recovery > _IN_RECOVERY_SHARE * self._sweep.states:
+            return False
+        self._cut_recoveries.add(kind)
+        return True
+
+    async def _cut_recovery(self, case: Case) -> None:
+        scratch, disk = self._new_place(), case.disk
+        folder = StateFolder(scratch / "volumes")
+        folder.write(disk, case.state)
+        place = Place(folder.path, list(disk.volumes), is_tracked=True)
+        record = await self._trials.record_recovery(place, self._history.until(case.time), self._limits.within)
+        damages = damages_of(disk, case.state)
+        first = FirstCut(cut_of(disk, case.state), fits_ext4(disk, case.state), tears_a_page(damages))
+        most = self._sweep.states + _IN_ONE_RECOVERY
+        for inner, state in self._states_of_recovery(record, scratch / "disk"):
+            if self._ending() or self._sweep.states >= most:
+                break
+            again = Case(inner, state, case.time, first)
+            if self._is_new(again) and (harm := (await self._recover(again)).harm):
+                await self._on_harm(again, harm, None)
+        remove_tree(scratch)
+
+    def _states_of_recovery(self, record: Record, scratch: Path) -> Iterator[tuple[Disk, State]]:
+        plan = Plan(record, self._rng)
+        for round in itertools.takewhile(lambda each: each.is_usual, plan.rounds(scratch)):
+            for disk, states in round.states():
+                whole, *others = states
+                if plan.calls > _SHORT_RECOVERY:
+                    others = self._rng.sample(others, min(len(others), _AT_ONE_CALL))
+                yield from ((disk, state) for state in (whole, *others))
+
+    # ── a state that does harm ───────────────────────────────────────────────────────────────────────────────
+
+    async def _on_harm(self, case: Case, harm: Harm, moment: Moment | None) -> None:
+        symptom = _symptom(harm, case)
+        known = [each for each in self._causes if _explains(each, symptom, case, moment)]
+        # A state of ext4 is worth more than one that only POSIX allows, so it gets its own turn.
+        if known and (known[0].finding.ext4 or not _fits_ext4(case)):
+            known[0].finding.states += 1
+            self._sweep.failed += 1
+            return
+        scratch = self._new_place()
+        try:
+            if found := await self._confirmed(await self._at_its_moment(case, harm, moment, scratch), harm):
+                self._add(found, symptom, known)
+        finally:
+            remove_tree(scratch)
+
+    async def _at_its_moment(self, case: Case, harm: Harm, moment: Moment | None, scratch: Path) -> Case:
+        """Returns the case at its own call if it does its harm there. Otherwise the later calls become its losses."""
+        if moment is None or moment.point == case.disk.point:
+            return case
+        early = case._replace(time=earliest_moment(case.disk).time + self.offset)
+        if await self._does(early, harm):
+            return early
+        later = Disk(case.disk.record, scratch)
+        later.advance(moment.point)
+        return case._replace(disk=later, state=carried_on(later, case.state, case.disk.point))
+
+    async def _does(self, case: Case, harm: Harm) -> bool:
+        found = (await self._recover(case)).harm
+        return found is not None and _symptom(found, case) == _symptom(harm, case)
+
+    async def _confirmed(self, case: Case, harm: Harm) -> Found | None:
+        assert self._undamaged is not None
+        if (control := await self._recover(self._undamaged, self._limits.within, is_judged=False)).harm:
+            raise Unjudged(f"after a while, even on undamaged files, {control.harm.text}")
+        shrunk = case._replace(state=await shrink(case.disk, case.state, self._shrinking(case, harm)))
+        for each in dict.fromkeys((shrunk.state, case.state)):
+            self._folder.forget()
+            attempt = await self._recover(case._replace(state=each), self._limits.within)
+            if attempt.harm is not None:
+                return await self._found(case._replace(state=each), attempt)
+        if not harm.is_timeout:
+            raise Unjudged(f"one state did harm, and did not when it was tried again: {harm.text}")
+        self._patience = min(self._limits.within, 2 * self._patience)
+        return None
+
+    def _shrinking(self, case: Case, harm: Harm) -> Callable[[State], Awaitable[bool]]:
+        is_of_ext4, tried = fits_ext4(case.disk, case.state), dict[bytes, bool]()
+
+        async def does_harm(state: State) -> bool:
+            if len(tried) >= _MOST_SHRINKING or (is_of_ext4 and not fits_ext4(case.disk, state)):
+                return False
+            digest = self._folder.write(case.disk, state)
+            if digest not in tried:
+                tried[digest] = await self._does(case._replace(state=state), harm)
+            return tried[digest]
+
+        return does_harm
+
+    async def _found(self, case: Case, attempt: Attempt) -> Found:
+        assert attempt.harm is not None
+        await self._trials.pod.add_output(attempt)
+        first, cut = case.first, cut_of(case.disk, case.state)
+        cuts = (first.cut, cut) if first else (cut,)
+        tears = tears_a_page(damages_of(case.disk, case.state)) or bool(first and first.tears_page)
+        finding = CrashFinding(attempt.harm.text, cause_of(cuts), _fits_ext4(case), tears)
+        return Found(finding, case, cuts, [*self._history.until(case.time), *attempt.reads], attempt)
+
+    def _add(self, found: Found, symptom: tuple[str, str, bool], known: list[_Cause]) -> None:
+        disk, finding = found.case.disk, found.finding
+        pairs = frozenset(pair_of(each.change.call) for each in damages_of(disk, found.case.state))
+        cause = _Cause(symptom, pairs, None if pairs else pair_of(disk.recent[-1].call), finding)
+        self._sweep.failed += 1
+        same = next((each for each in (*self._causes, *known) if each == cause or each in known), None)
+        if same is None:
+            self._causes.append(cause)
+        elif finding.ext4 and not same.finding.ext4:
+            finding.states, finding.bundle = same.finding.states + 1, same.finding.bundle
+            self._causes[self._causes.index(same)] = cause
+        else:
+            same.finding.states += 1
+            return
+        self.publish(found)
+        self._sweep.findings = sorted((each.finding for each in self._causes), key=lambda each: not each.ext4)
+
+
+def _symptom(harm: Harm, case: Case) -> tuple[str, str, bool]:
+    return harm.kind, re.sub(r"\w*\d\w*", "#", harm.error), case.first is not None
+
+
+def _fits_ext4(case: Case) -> bool:
+    return fits_ext4(case.disk, case.state) and (case.first is None or case.first.fits_ext4)
+
+
+def _explains(cause: _Cause, symptom: tuple[str, str, bool], case: Case, moment: Moment | None) -> bool:
+    if cause.symptom != symptom:
+        return False
+    disk = case.disk
+    if not cause.pairs:
+        return cause.last == pair_of(disk.recent[-1].call)
+    later = itertools.islice(disk.upcoming(), moment.point - disk.point if moment else 0)
+    damaged = [each.change.call for each in damages_of(disk, case.state)]
+    return cause.pairs <= set(map(pair_of, (*damaged, *later)))

@@ -1,0 +1,64 @@
+"""What came of the states of a recorded volume. A run keeps one `Sweep` for each record, among its `finals`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+FINALS = "crashStates"
+CHECK = "crash-states"
+BUNDLES = "crash-states"
+"""The folder in a run's folder that has a folder for each finding."""
+
+Ending = Literal["", "states", "time", "failures", "exhausted"]
+"""The limit that has ended a sweep. It is "exhausted" if no further state was found, and "" if it was interrupted."""
+
+
+@dataclass(slots=True)
+class CrashFinding:
+    """One cause. `harm` says what went wrong, and `cause` what the smallest power cut that does it has lost.
+
+    `ext4` says whether ext4 could leave that state, and `tears_page` whether a page has to arrive in part. `states`
+    counts those that failed in this way. `bundle` is a folder in the run's folder."""
+
+    harm: str
+    cause: str
+    ext4: bool
+    tears_page: bool
+    states: int = 1
+    bundle: str = ""
+
+
+@dataclass(slots=True)
+class Sweep:
+    """The states that were tried for the entry at `place`. With a `problem` they could not all be tried or judged."""
+
+    pod: str
+    place: str
+    workloads: list[str] = field(default_factory=list)
+    checks: list[str] = field(default_factory=list)
+    order: str = "posix"
+    is_replay: bool = False
+    problem: str = ""
+    ending: Ending = ""
+    calls: int = 0
+    pairs: int = 0
+    pairs_tried: int = 0
+    """The record's calls, its distinct pairs of call and file, and those of them that have had their turn."""
+    writes: int = 0
+    """The writes that were acknowledged while the record was made."""
+    states: int = 0
+    in_recovery: int = 0
+    failed: int = 0
+    """The distinct states that were tried, those of them that a second cut has left, and those that failed."""
+    recoveries: int = 0
+    seconds: float = 0.0
+    program_seconds: float = 0.0
+    """How often the pod was started, the time of the whole sweep, and the part of it in starts and final reads."""
+    findings: list[CrashFinding] = field(default_factory=list)
+
+
+def sweeps_in(finals: Mapping[str, Any]) -> list[Sweep]:
+    rows = finals.get(FINALS) or ()
+    return [Sweep(**{**row, "findings": [CrashFinding(**each) for each in row["findings"]]}) for row in rows]

@@ -1,0 +1,38 @@
+"""The rules for a `crashPoint` that records a volume, or that replays the state of a bundle."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+from cluster._experiments.scenario.actions import ACTIONS
+from cluster._experiments.scenario.model import Step
+
+CHECK = "crash-states"
+_OF_LIVE_CUTS = ("n", "upTo", "calls", "volume", "files", "containers", "unsynced", "restart")
+_OF_RECORDS = ("states", "search")
+
+
+def tries_states(step: Step) -> bool:
+    return step.action == "crashPoint" and bool(step.args.get("record") or step.args.get("state"))
+
+
+def bundle_of(step: Step) -> Path:
+    """Returns the folder that `state` names. It is found from the scenario's file, so that a bundle can be moved."""
+    return Path(step.place.rpartition(":")[0]).parent / str(step.args["state"])
+
+
+def problems(step: Step) -> Iterator[tuple[str, str]]:
+    """Yields each field of a crash point that would be ignored, with the remedy."""
+    fields, args = ACTIONS[step.action].fields, step.args
+    given = [name for name in args if args[name] != fields[name].default]
+    if not tries_states(step):
+        for name in given:
+            if name in _OF_RECORDS:
+                yield f"`{name}` without `record`", "add the time for which to record, such as record: 5s"
+        return
+    kind = "state" if args.get("state") else "record"
+    unused = (*_OF_LIVE_CUTS, "record", "order", *_OF_RECORDS) if kind == "state" else _OF_LIVE_CUTS
+    for name in given:
+        if name in unused:
+            yield f"`{name}` has no use beside `{kind}`", "leave it out"
