@@ -69,9 +69,10 @@ proc/volumes/test_real_programs.py only_the_unsafe_setting
 proc/volumes/test_real_programs.py a_sweep_ends_at
 proc/volumes/test_hunt.py a_finding_is_a_scenario
 
-# The states of a record. One finding with its bundle stays, and a client in a pod.
+# The states of a record. One finding with its bundle stays.
 proc/volumes/test_crash_states.py each_bug_is_found
 proc/volumes/test_crash_states.py no_twin_is_blamed
+proc/volumes/test_crash_states.py a_client_in_the_pod
 proc/volumes/test_crash_states.py what_cannot_be_judged
 
 # Experiments on an operator. The webhook that is cut off stays, and the simulator has the holders of Leases.

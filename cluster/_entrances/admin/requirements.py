@@ -42,15 +42,24 @@ def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
         _check_pod_network(spec, scenario.place)
     state = find_images().parent if cluster is None else cluster.absolute().parent
     folder = None if state.parent == Path.cwd() else state.parent
-    images = _missing_images(scenario, cluster, Registry(state / REGISTRY)) if scenario.real_images else []
+    registry = Registry(state / REGISTRY)
+    images = _missing_images(scenario, cluster, registry) if scenario.real_images else []
     needs = [f"the real image{'s' * (len(images) > 1)} {', '.join(images)}"] if images else []
-    commands = [command_line("image", "pull", image, folder=folder) for image in images]
+    commands = [_command_for(image, registry, folder) for image in images]
     if extras := missing_extras(scenario):
         needs.append(f"the extra{'s' * (len(extras) > 1)} {', '.join(extras)} for its clients")
         commands.append(install_command(extras))
     if needs:
         remedy = "\n    ".join(["run this first:", *commands])
         raise UsageError(f"this scenario needs {' and '.join(needs)}", place=scenario.place, remedy=remedy)
+
+
+def _command_for(image: str, registry: Registry, folder: Path | None) -> str:
+    """An image that the user has built on a built-in base is in no registry, so its base has to be pulled."""
+    built = registry.find(Reference.parse(image))
+    if built is None:
+        return command_line("image", "pull", image, folder=folder)
+    return f"{command_line('image', 'pull', built.config.base, folder=folder)}  # and then build {image} again"
 
 
 def _check_pod_network(spec: ClusterSpec, place: str) -> None:

@@ -19,7 +19,7 @@ BUGS = {
     "late-sync": ("set: ", "the write of", True),
     "range-sync": ("header counts a record", "the write of", True),
     "header-first": ("header counts a record", "the write of", True),
-    "commit-mark": ("a committed record is corrupt", "takes the bytes", False),
+    "commit-mark": ("a committed record is corrupt", "of /data/log", False),
     "checkpoint": ("set: ", "of /data/table", True),
     "in-place": ("the checksum of the block is wrong", "takes the bytes", True),
     "truncates": ("set: ", "the resize of /data/db to 0 bytes and loses nothing", True),
@@ -80,7 +80,7 @@ def play(folder, document, status):
 
 
 def test_a_finding_has_a_bundle_whose_state_is_replayed_on_the_mended_program(tmp_path):
-    verdict, sweep = play(tmp_path, scenario("header-first", states=12), 1)
+    verdict, sweep = play(tmp_path, scenario("header-first", order="ext4", states=24), 1)
     assert verdict["reason"].startswith('crash-states: pod default/db no longer starts: "error: the header counts')
     assert "ext4 can leave this state" in verdict["reason"]
     bundle = shutil.move(tmp_path / "run" / sweep.findings[0].bundle, tmp_path / "sent")

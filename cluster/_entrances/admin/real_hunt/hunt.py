@@ -112,8 +112,7 @@ class RealHunt:
         self.spoiled = player.spoiled
         self.on_searched()
         if self.options.shrink_seconds and not statistics.interrupted:
-            # A run has repeated and shrunk the states of its record by itself.
-            for case in [each for each in self.cases.values() if each.kind != crash_states.CHECK][:MOST_SHRUNK]:
+            for case in [each for each in self.cases.values() if not each.is_complete][:MOST_SHRUNK]:
                 self._shrink(player, case)
 
     # ── the search ───────────────────────────────────────────────────────────────────────────────────────────
@@ -171,7 +170,8 @@ class RealHunt:
         if not (place / FOUND).exists():
             text = for_seed(self.scenario, result.seed, "proc").text
             self.folder.publish(name_of(result.seed), text, place / FOUND, place / "found")
-        self.cases[kind] = Case(kind, result, place)
+        # A run repeats and shrinks the states of its record by itself.
+        self.cases[kind] = Case(kind, result, place, is_complete=kind == crash_states.CHECK)
 
     def _save(self) -> None:
         left = None if self._deadline == math.inf else max(0.0, self._deadline - time.monotonic())

@@ -11,11 +11,13 @@ from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, join_names
 from cluster._experiments.execution.recordings import Recording
 from cluster._experiments.execution.workloads.own_process import ask_fork_server
+from cluster._experiments.scenario.actions import CRASH_POINT_TIMEOUT
 from cluster._world.faults import POD
 from cluster._world.proc.supervisor.container_protocol import RecordRequest
 
 _COPY_WITHIN = 300.0
 """Seconds in which a file server has to copy the volumes."""
+_FEWEST_OPERATIONS, _GLANCE = 20, 0.05
 
 
 async def record(act: ActionContext) -> ActionResult:
@@ -29,12 +31,27 @@ async def record(act: ActionContext) -> ActionResult:
     if not act.arg("state"):
         name = f"record the volumes of {targets[0]}"
         problem = await order_record(context, RecordRequest(str(recording.record), pod))
-        await asyncio.sleep(0.0 if problem else act.arg("record"))
+        if not problem:
+            await _let_clients_work(act)
         at_end = await order_record(context, RecordRequest(str(recording.record)))
         problem = problem or at_end
     context.recordings.append(replace(recording, until=context.log.now(), problem=problem))
     hits = [(targets[0], "is to recover from its states after the run", 1, 0)]
     return ActionResult(name, targets, (), act.plain_args(), hits=hits, evidence="done")
+
+
+async def _let_clients_work(act: ActionContext) -> None:
+    """Waits for the time in `record`, and on a slow system until the record has a few operations."""
+    log = act.context.log
+
+    def answered() -> int:
+        return sum(counts.get("ok", 0) for counts in log.operation_counts.values())
+
+    enough = answered() + _FEWEST_OPERATIONS
+    await asyncio.sleep(act.arg("record"))
+    end = log.now() + act.time_limit(CRASH_POINT_TIMEOUT)
+    while act.context.scenario.workloads and answered() < enough and log.now() < end:  # noqa: ASYNC110
+        await asyncio.sleep(_GLANCE)
 
 
 def _new_folder(context: RunContext) -> Path:
