@@ -1,6 +1,6 @@
 """Compares a tracked volume with a plain folder under PostgreSQL, Redis, cached reads and large writes.
 
-One pod runs this machine's programs, and has both on the same disk: its /dev/shm is a folder
+One pod runs this machine's programs, and has both on the same disk: its /tmp is a folder
 that no file server stands before. `--only` takes postgres, redis, read and write.
 """
 
@@ -26,7 +26,7 @@ from cluster._world.proc.volumes.servers import unavailable
 
 _PARTS = ("postgres", "redis", "read", "write")
 _POD = "disk"
-_TRACKED, _PLAIN = "/tracked", "/dev/shm"
+_TRACKED, _PLAIN = "/tracked", "/tmp"
 _READ_MB, _WRITTEN_MB, _REQUESTS = 256, 1024, 20_000
 
 
