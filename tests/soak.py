@@ -67,6 +67,7 @@ proc/test_upstream.py kubernetes_own_scheduler
 # Power cuts on real databases. A short sweep over the program that renames a file stays.
 proc/volumes/test_real_programs.py only_the_unsafe_setting
 proc/volumes/test_real_programs.py a_sweep_ends_at
+proc/volumes/test_real_programs.py a_crash_point_can_end
 proc/volumes/test_hunt.py a_finding_is_a_scenario
 
 # The states of a record. One finding with its bundle stays.
@@ -74,6 +75,10 @@ proc/volumes/test_crash_states.py each_bug_is_found
 proc/volumes/test_crash_states.py no_twin_is_blamed
 proc/volumes/test_crash_states.py a_client_in_the_pod
 proc/volumes/test_crash_states.py what_cannot_be_judged
+
+# Hunts for what replicas have not stored.
+proc/volumes/test_durability_hunt.py a_member_that_forgets
+proc/volumes/test_durability_hunt.py a_right_member
 
 # Experiments on an operator. The webhook that is cut off stays, and the simulator has the holders of Leases.
 proc/test_operator_scenarios.py a_second_replica

@@ -952,6 +952,7 @@ WRITE_ENTRIES = (
     "cluster._entrances.ui.draft",
     "cluster._experiments.campaign.pinned_timeline",
     "cluster._experiments.hunt.clusters",
+    "cluster._experiments.hunt.durability_faults",
     "cluster._experiments.hunt.federations",
     "cluster._experiments.hunt.pod_faults",
 )

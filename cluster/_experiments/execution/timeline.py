@@ -307,7 +307,7 @@ class Timeline:
         if name and not chosen:
             known = ", ".join(dict.fromkeys(fault.entry for fault in self._active_faults if fault.entry)) or "none"
             text = f"heal {name}: no fault of this name is in force (named faults in force: {known})"
-            self._log.add_timeline_event(text, step.place, "unknown")
+            self._log.add_timeline_event(text, step.place, self._outcome_of_miss(step))
         for fault in reversed(chosen):
             await self._undo(fault)
 

@@ -123,6 +123,7 @@ class Theme:
     with_first: float = 0.5
     quiet: float = 1.0
     stands_in: StandIn | None = None
+    cuts_in: CutIn | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,6 +132,15 @@ class StandIn:
     other seeds then name the plans that they would without it."""
 
     theme: str
+    fits: Callable[[Stage], bool]
+
+
+@dataclass(frozen=True, slots=True)
+class CutIn:
+    """Where it `fits`, a theme gets the seeds that are multiples of `every`. All other seeds name the plans that they
+    would without it."""
+
+    every: int
     fits: Callable[[Stage], bool]
 
 

@@ -84,11 +84,17 @@ def preferred_themes(scenario: Scenario, seed: int) -> list[str]:
     if not catalogue.course:
         return themes
     stand_ins = {name: each for name in themes if (each := catalogue.themes[name].stands_in) and each.theme in themes}
-    usual = [name for name in themes if name not in stand_ins]
+    cut_ins = {name: turn for name in themes if (turn := catalogue.themes[name].cuts_in)}
+    usual = [name for name in themes if name not in stand_ins and name not in cut_ins]
+    if not usual:
+        return themes
     ordered = [_theme_in_turn(catalogue, usual, seed), *usual]
     for name, stand_in in stand_ins.items():
         if stand_in.fits(Stage(scenario, "proc")):
             ordered = [name if each == stand_in.theme else each for each in ordered]
+    for name, cut_in in cut_ins.items():
+        if cut_in.fits(Stage(scenario, "proc")):
+            ordered.insert(len(ordered) if seed % cut_in.every else 0, name)
     return ordered
 
 

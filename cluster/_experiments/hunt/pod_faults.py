@@ -71,7 +71,7 @@ def _fault(doc: str, entries: Entries, seconds: tuple[float, float] = _LONG, *, 
     return Fault(doc, drawn)
 
 
-def _downing(doc: str, entries: Entries, seconds: tuple[float, float] = _SHORT, *, pods: int = 1) -> Fault:
+def downing(doc: str, entries: Entries, seconds: tuple[float, float] = _SHORT, *, pods: int = 1) -> Fault:
     """Returns a fault that takes pods down."""
     drawn = _fault(doc, lambda choice: entries(choice) if choice.model.down else (), seconds, pods=pods)
     return Fault(doc, drawn.entries, sum(seconds) / 2 + _RECOVERY)
@@ -117,10 +117,10 @@ def _cut_off_and_killed(c: Choice) -> list[Entry]:
 
 def _power_cut(c: Choice) -> list[Entry]:
     how = {"unsynced": c.rng.choice(("lost", "lost", "prefix", "pages")), "order": c.stage.get("nemesis.order", "ext4")}
-    return c.on_their_nodes(c.lasting(poweroff=c.victims(), **how)) if _can_track(c.stage) else []
+    return c.on_their_nodes(c.lasting(poweroff=c.victims(), **how)) if can_track(c.stage) else []
 
 
-def _can_track(stage: Stage) -> bool:
+def can_track(stage: Stage) -> bool:
     return stage.get("cluster.trackVolumes") is not False
 
 
@@ -129,7 +129,7 @@ def has_own_data(stage: Stage) -> bool:
     model = model_of(stage)
     clients = [each for each in stage.get("workloads", ()) if "client" in each]
     is_read = bool(clients) and all(each["type"] not in ("lock", "custom") for each in clients)
-    return model.size == model.down == 1 and model.groups[0].has_disk and is_read and _can_track(stage)
+    return model.size == model.down == 1 and model.groups[0].has_disk and is_read and can_track(stage)
 
 
 def _recorded(rng: Random, stage: Stage) -> list[Entry]:
@@ -232,22 +232,22 @@ OVERLAPPING: Mapping[str, Fault] = {
 }
 FAULTS: Mapping[str, Fault] = {
     **OVERLAPPING,
-    "killed": _downing("Pods are killed, and stay away for a while.", lambda c: c.lasting(kill=c.victims())),
-    "paused": _downing("Pods are paused.", lambda c: c.lasting(pause=c.victims()), (2.0, 15.0)),
-    "cut-off-and-killed": _downing(
+    "killed": downing("Pods are killed, and stay away for a while.", lambda c: c.lasting(kill=c.victims())),
+    "paused": downing("Pods are paused.", lambda c: c.lasting(pause=c.victims()), (2.0, 15.0)),
+    "cut-off-and-killed": downing(
         "A pod is cut off, and killed before it can pass its last writes on.", _cut_off_and_killed, (4.0, 15.0), pods=2
     ),
-    "power-cut": _downing("The nodes of pods lose power, and what was not synced.", _power_cut, (1.0, 3.0)),
-    "disk-fails": _downing("The volumes of pods are full or fail, and the pods are then restarted.", _disk_fails),
-    "disk-lost": _downing("Pods come back with empty volumes.", _disk_lost),
-    "files-damaged": _downing("Pods restart on damaged files, and later with empty volumes.", _files_damaged, _LONG),
+    "power-cut": downing("The nodes of pods lose power, and what was not synced.", _power_cut, (1.0, 3.0)),
+    "disk-fails": downing("The volumes of pods are full or fail, and the pods are then restarted.", _disk_fails),
+    "disk-lost": downing("Pods come back with empty volumes.", _disk_lost),
+    "files-damaged": downing("Pods restart on damaged files, and later with empty volumes.", _files_damaged, _LONG),
     "clock-jump": _fault("The clocks of some pods jump.", _clock("clockJump"), (3.0, 8.0)),
     "clock-strobe": _fault("The clocks of some pods jump forth and back.", _clock("clockStrobe"), (3.0, 8.0)),
     "clock-drift": _fault("The clocks of some pods run fast or slow.", _clock("clockDrift"), (3.0, 8.0)),
-    "pod-deleted": _downing("Pods are deleted.", lambda c: [{"delete": c.victims()}] * _are_replaceable(c)),
-    "rollout": _downing("A workload is rolled out anew, as with `rollout restart`.", _rollout, _LONG),
-    "drained": _downing("The node of a pod is drained.", _drained, (3.0, 8.0)),
-    "scaled": _downing("A workload has one replica more or less for a while.", _scaled, _LONG),
+    "pod-deleted": downing("Pods are deleted.", lambda c: [{"delete": c.victims()}] * _are_replaceable(c)),
+    "rollout": downing("A workload is rolled out anew, as with `rollout restart`.", _rollout, _LONG),
+    "drained": downing("The node of a pod is drained.", _drained, (3.0, 8.0)),
+    "scaled": downing("A workload has one replica more or less for a while.", _scaled, _LONG),
 }
 RECORDED: Mapping[str, Fault] = {
     "recorded": Fault(

@@ -7,11 +7,13 @@ the steady state holds again, and is left out if that takes too long.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from copy import deepcopy
+from itertools import count
 from random import Random
 from typing import Any
 
-from cluster._experiments.hunt import edits
-from cluster._experiments.hunt.catalogue import Catalogue, Entry, Scope, Stage, StandIn, Theme, walk
+from cluster._experiments.hunt import durability_faults, edits
+from cluster._experiments.hunt.catalogue import Catalogue, CutIn, Entry, Scope, Stage, StandIn, Theme, walk
 from cluster._experiments.hunt.fault_model import all_groups, key_of, model_of, names_of, readiness_of
 from cluster._experiments.hunt.plan import Move
 from cluster._experiments.hunt.pod_faults import FAULTS, OVERLAPPING, RECORDED, has_own_data
@@ -43,6 +45,11 @@ THEMES: Mapping[str, Theme] = {
         "A single pod starts on many states that a power cut could leave.",
         dict.fromkeys(RECORDED, 1.0),
         stands_in=StandIn("partitions", has_own_data),
+    ),
+    "durability": Theme(
+        "Replicas lose power amid writes, votes and acknowledgements, or their syncs fail.",
+        {"voter-cut": 5, "acknowledger-cut": 2, "cut-in-a-write": 2, "sync-dropped": 1},
+        cuts_in=CutIn(5, durability_faults.has_replicas_with_disks),
     ),
 }
 
@@ -90,20 +97,32 @@ def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
 
 def _course(stage: Stage, lanes: Sequence[Sequence[tuple[Move, Sequence[Entry]]]]) -> dict[str, Any]:
     """Returns the timeline and the steady state for the moves of each lane."""
-    calm = stage.seconds("nemesis.calm")
+    calm, numbers = stage.seconds("nemesis.calm"), count(1)
 
     def step(move: Move, entries: Sequence[Entry], *, waits: bool) -> Entry:
         gate = {"when": "steady state holds", "within": _RECOVERY_LIMIT} if waits else {}
         pause = {"wait": round(Random(f"{move.key}/calm").uniform(min(calm, _LEAST_CALM), calm), 1)}
-        return {**gate, "sequence": [pause, *entries], "blocking": True, "mayMiss": True}
+        return {**gate, "sequence": [pause, *_numbered(entries, next(numbers))], "blocking": True, "mayMiss": True}
 
     rows = [[step(*each, waits=not number) for each in lane] for number, lane in enumerate(lanes) if lane]
     if len(rows) > 1:
         rows = [[{"parallel": [{"sequence": each} for each in rows]}]]
     timeline = rows[0] if rows else [{"wait": stage.seconds("nemesis.for")}]
-    if any("poweroff" in each for each in walk(timeline)):  # on a real machine, the set-up would be long ago
+    if any(map(_cuts_power, walk(timeline))):  # on a real machine, the set-up would be long ago
         timeline = [{"sync": None}, *timeline]
     return {"timeline": timeline, "steadyState": {**stage["steadyState"], "conditions": _steady_state(stage)}}
+
+
+def _numbered(entries: Sequence[Entry], number: int) -> list[Entry]:
+    """Returns a move's entries with its number behind their names, since a plan may have the same move twice."""
+    numbered = deepcopy(list(entries))
+    for entry in walk(numbered):
+        entry.update({field: f"{entry[field]}-{number}" for field in ("name", "heal") if field in entry})
+    return numbered
+
+
+def _cuts_power(entry: Entry) -> bool:
+    return "poweroff" in entry or ("crashPoint" in entry and "record" not in entry)
 
 
 def _steady_state(stage: Stage) -> list[str]:
@@ -136,7 +155,7 @@ def _scope(stage: Stage) -> Scope:
 
 CATALOGUE = Catalogue(
     "real application",
-    {**FAULTS, **RECORDED},
+    {**FAULTS, **RECORDED, **durability_faults.FAULTS},
     THEMES,
     _settings,
     _checks,

@@ -9,7 +9,7 @@ from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Step
 
 CHECK = "crash-states"
-_OF_LIVE_CUTS = ("n", "upTo", "calls", "volume", "files", "containers", "unsynced", "restart")
+_OF_LIVE_CUTS = ("n", "upTo", "calls", "volume", "files", "containers", "unsynced", "restart", "untilReady")
 _OF_RECORDS = ("states", "search")
 
 

@@ -19,6 +19,7 @@ from cluster._experiments.campaign.job import TaskResult
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.hunt.drawing import possible_faults
 from cluster._experiments.hunt.real_applications import THEMES
+from cluster._experiments.hunt.realizing import plan_of
 from cluster._experiments.hunt.seed_order import order_of
 from tests.cluster.experiments.hunt.test_real_applications import OF_REPLICAS, hunt, workload
 
@@ -80,11 +81,15 @@ def test_a_hunt_that_is_stopped_twice_keeps_its_finding_and_repeats_no_run(tmp_p
 def test_each_theme_has_a_run_before_any_has_two_also_if_the_hunt_is_stopped(tmp_path):
     parts = Workers(forgets_syncs, 5), Workers(forgets_syncs)
     stopped = carry_out(tmp_path, parts[0], seeds=len(OF_REPLICAS), is_count=True)
-    assert len(stopped.tally.untried_themes) == 2
+    assert len(stopped.tally.untried_themes) == len(OF_REPLICAS) - 5
     assert f"themes not tried: {', '.join(stopped.tally.untried_themes)}" in hunt_real._summary(stopped)
     assert hunt_real._data(stopped)["untriedThemes"] == stopped.tally.untried_themes
     tally = carry_out(tmp_path, parts[1]).tally
-    assert (tally.themes, tally.untried_themes, len(parts[1].done)) == (dict.fromkeys(OF_REPLICAS, 1), [], 2)
+    assert (tally.themes, tally.untried_themes, len(parts[1].done)) == (
+        dict.fromkeys(OF_REPLICAS, 1),
+        [],
+        len(OF_REPLICAS) - 5,
+    )
 
 
 def test_the_folder_of_a_hunt_that_took_its_seeds_in_their_order_goes_on(tmp_path):
@@ -96,6 +101,17 @@ def test_the_folder_of_a_hunt_that_took_its_seeds_in_their_order_goes_on(tmp_pat
             folder.add_result(f"seed-{seed}", replace(HOLDS, seed=seed))
     assert carry_out(tmp_path, workers).tally.statistics.done == 12
     assert sorted(workers.done) == sorted(f"seed-{seed}" for seed in range(5, 12))
+
+
+def test_a_hunt_of_a_release_with_fewer_themes_keeps_the_plans_of_its_seeds(tmp_path):
+    folder = HuntFolder(tmp_path / "hunt")
+    earlier = {"format": 1, "scenario": "", "first": 0, "stop": 1, "next": 1, "seconds": None, "findings": {}}
+    with folder.in_use():
+        (folder.path / "hunt.json").write_text(json.dumps(earlier))
+        folder.add_result("seed-0", LOST)
+    [case] = carry_out(tmp_path, Workers(forgets_syncs)).cases.values()
+    assert (case.first.theme, plan_of(hunt(), 0, "proc").theme) == ("partitions", "durability")
+    assert "(theme partitions)" in (case.place / "found.yaml").read_text()
 
 
 def test_a_theme_that_does_not_fit_is_not_missed():

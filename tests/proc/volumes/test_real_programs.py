@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from cluster._experiments.checkers.crashes import crashes_in
 from cluster._experiments.execution import run_directory
 from cluster._experiments.scenario import files
 from cluster._world.proc.volumes.servers import unavailable
@@ -55,7 +56,8 @@ def test_a_short_sweep_finds_the_missing_syncs_and_names_the_call(tmp_path):
     assert [each.args["n"] for each in run.strikes if "worker-1" in each.targets] == [1, 2, 3, 4]
 
 
-def test_a_sweep_ends_at_a_program_that_no_longer_starts(tmp_path):
+def play_fragile(folder, **entry):
+    """Returns the verdict and the run of a crash point after which the program no longer starts."""
     if why := unavailable():
         pytest.skip(f"volumes cannot be tracked here: {why}")
     container = {"name": "db", "image": "python:3.12-slim", "command": ["python3", "-c", FRAGILE]}
@@ -65,13 +67,22 @@ def test_a_sweep_ends_at_a_program_that_no_longer_starts(tmp_path):
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "db", "labels": {"app": "db"}}, "spec": spec}
     scenario = {"capstan": 1, "worlds": ["proc"], "cluster": {"masters": 1, "workers": 1, "objects": [pod]}}
     scenario["steadyState"] = {"conditions": ["pods app=db ready = 1"], "within": "20s"}
-    scenario["timeline"] = [{"crashPoint": "pod:db", "n": 1, "upTo": 9, "within": "20s"}]
-    (tmp_path / "fragile.yaml").write_text(json.dumps(scenario | {"checks": ["steady-state"]}))
-    verdict = run_real(tmp_path, "fragile.yaml", status=1)
+    scenario["timeline"] = [{"crashPoint": "pod:db", "n": 1, "within": "20s", **entry}]
+    (folder / "fragile.yaml").write_text(json.dumps(scenario | {"checks": ["steady-state"]}))
+    return run_real(folder, "fragile.yaml", status=1), run_directory.load(folder / "run")[0]
+
+
+def test_a_crash_point_can_end_before_its_pod_has_started_again(tmp_path):
+    _, run = play_fragile(tmp_path, untilReady=False)
+    [fault] = run.strikes
+    assert fault.until < min(crashes_in(run.events)[0].times)
+
+
+def test_a_sweep_ends_at_a_program_that_no_longer_starts(tmp_path):
+    verdict, run = play_fragile(tmp_path, upTo=9)
     assert re.match(
         r"pod default/db no longer starts after `.* crash point 1, .*the file is corrupt", verdict["reason"]
     )
-    run, _ = run_directory.load(tmp_path / "run")
     assert [each.args["n"] for each in run.strikes] == [1]
     assert any("the crash points after 1 were left out" in each.text for each in run.moments)
 

@@ -30,6 +30,7 @@ from cluster._world.proc.remove_tree import remove_tree
 
 FORMAT = 1
 _STATE = "hunt.json"
+_FIRST_THEMES = ("partitions", "crashes", "power", "disks", "clocks", "operations", "everything")
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +39,7 @@ class Progress:
 
     It takes one seed of each theme ahead of its turn. If the seeds are only a count, that one may lie beyond `stop`.
     `seconds` are left for it, or None if there is no limit. `findings` has the first seed of each kind, in the order of
-    their folders."""
+    their folders. `themes` are those of the release that began the hunt, among which its seeds keep their plans."""
 
     scenario: str
     first: int
@@ -47,6 +48,7 @@ class Progress:
     seconds: float | None
     findings: Mapping[str, int] = field(default_factory=dict)
     is_count: bool = False
+    themes: tuple[str, ...] = _FIRST_THEMES
 
 
 class HuntFolder:

@@ -23,6 +23,7 @@ from cluster._experiments.history import crash_states
 from cluster._experiments.hunt.catalogue import Stage
 from cluster._experiments.hunt.fault_model import model_of
 from cluster._experiments.hunt.plan import LEADER, Plan
+from cluster._experiments.hunt.real_applications import THEMES
 from cluster._experiments.hunt.realizing import faults_of, for_seed, plan_of, realize, scope_of, validate
 from cluster._experiments.hunt.seed_order import order_of
 from cluster._experiments.scenario import writer
@@ -68,13 +69,22 @@ def check_possible(scenario: Scenario, seed: int) -> None:
 def begin(scenario: Scenario, seeds: range, seconds: float, *, is_count: bool = False) -> Progress:
     text = writer.dump(replace(scenario, states_folder=True))
     limit = None if seconds == math.inf else seconds
-    return Progress(text, seeds.start, seeds.stop, seeds.start, limit, is_count=is_count)
+    return Progress(text, seeds.start, seeds.stop, seeds.start, limit, is_count=is_count, themes=tuple(THEMES))
+
+
+def _among_themes(scenario: Scenario, themes: Sequence[str]) -> Scenario:
+    """Returns the scenario with only these themes, unless it names its own."""
+    if scenario.nemesis is None or set(themes) == set(THEMES):
+        return scenario
+    fields = {"themes": themes, **scenario.nemesis.fields}
+    return replace(scenario, nemesis=replace(scenario.nemesis, fields=fields))
 
 
 class RealHunt:
     """Carries a hunt on from its `progress`. `tally` and `cases` have at any moment what it has found."""
 
     def __init__(self, scenario: Scenario, progress: Progress, folder: HuntFolder, options: RealOptions) -> None:
+        scenario = _among_themes(scenario, progress.themes)
         self.scenario, self.folder, self.options = replace(scenario, states_folder=True), folder, options
         self.model = model_of(Stage(scenario, "proc"))
         seeds = range(progress.first, progress.stop)

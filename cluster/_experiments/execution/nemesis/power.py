@@ -116,7 +116,8 @@ async def crash_point(act: ActionContext) -> ActionResult:
     assert off.undo is not None
     await off.undo()
     act.half_done = None
-    await _wait_until_back(act, pod)
+    if act.arg("untilReady"):
+        await _wait_until_back(act, pod)
     name = f"{off.name} at crash point {n}, after {progress.call} of {progress.path} by {pod}"
     return replace(off, name=name, undo=None, names_its_moment=True)
 

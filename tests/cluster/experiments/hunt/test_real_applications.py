@@ -9,7 +9,7 @@ import pytest
 from cluster._base.errors import UsageError
 from cluster._experiments.checkers.registry import CHECKS, evaluate
 from cluster._experiments.execution.runner import simulate
-from cluster._experiments.hunt.catalogue import Stage, action_of
+from cluster._experiments.hunt.catalogue import Stage, action_of, walk
 from cluster._experiments.hunt.drawing import catalogue_of, possible_faults
 from cluster._experiments.hunt.fault_model import all_groups
 from cluster._experiments.hunt.plan import LEADER, Move
@@ -63,10 +63,11 @@ def possible(scenario):
 
 @pytest.mark.parametrize(("down", "most"), [("minority", 2), (1, 1), ("all", 5), (0, 0)])
 def test_as_many_pods_go_down_as_the_model_allows_and_no_more(down, most):
-    entries = [each for plan in drawn(hunt(down=down)) for each in plan]
+    entries = [each for plan in drawn(hunt(down=down)) for each in walk(plan)]
     assert max((len(pods_of(each)) for each in entries if takes_down(each)), default=0) == most
     assert not any(loses_disk(each) or "scale" in each for each in entries)
-    of_nodes = [each for each in entries if action_of(each) in ("poweroff", "drain") and most < 5]
+    moves = [each for plan in drawn(hunt(down=down)) for each in plan if most < 5]
+    of_nodes = [each for each in moves if {"poweroff", "drain", "crashPoint"} & set(map(action_of, walk([each])))]
     assert all(each["when"] == "pods default/app=db nodes >= 5" for each in of_nodes)
 
 
@@ -101,8 +102,10 @@ def test_every_fault_gives_a_valid_scenario(kind, aim):
     obj["metadata"]["namespace"] = "kube-public"
     scenario = hunt(obj, leader=ASKED, scaling=True, lostDisks=int(kind == "StatefulSet"))
     names = sorted(possible(scenario))
-    assert set(FAULTS) - set(names) == ({"disk-lost", "files-damaged"} if kind == "Deployment" else set())
-    moves = tuple(Move(name, key, 0, aim) for name in names for key in range(3))
+    assert {*FAULTS, *THEMES["durability"].faults} - set(names) == (
+        {"disk-lost", "files-damaged"} if kind == "Deployment" else set()
+    )
+    moves = tuple(Move(name, key, 0, aim) for name in names for key in (0, 1, 2, 2))
     fixed = realize(scenario, replace(plan_of(scenario, 0, "proc"), lanes=(moves,)))
     assert [step.action for step in fixed.timeline] == ["sync", *["sequence"] * len(moves)]
     ready, led = (each.text for each in fixed.steady.conditions[-2:])
@@ -138,6 +141,28 @@ def test_the_theme_of_states_changes_no_plan_of_another_theme():
     others = [plan for plan in plans if plan.theme != "states"]
     assert 10 < len(others) < 20
     assert others == [plan_of(without, plan.seed, "proc") for plan in others]
+
+
+def test_the_theme_of_durability_takes_every_fifth_seed_of_replicas_with_disks():
+    without = hunt(themes=sorted(OF_REPLICAS - {"durability"}))
+    plans = [plan_of(hunt(), seed, "proc") for seed in range(20)]
+    assert [plan.seed for plan in plans if plan.theme == "durability"] == [0, 5, 10, 15]
+    others = [plan for plan in plans if plan.theme != "durability"]
+    assert others == [plan_of(without, plan.seed, "proc") for plan in others]
+    assert possible(hunt(workload(replicas=2))) >= {"cut-in-a-write", "sync-dropped"}
+    assert possible(hunt(workload(replicas=3))) - possible(hunt(workload(replicas=2))) >= {"voter-cut"}
+    for unfit in (hunt(down=0), hunt(workload(replicas=1)), hunt(workload(volume={"secret": {}}))):
+        assert possible(unfit).isdisjoint(THEMES["durability"].faults)
+
+
+def test_a_voter_loses_power_only_when_the_old_leader_is_back():
+    scenario = hunt(workload(replicas=3), leader=ASKED)
+    [move] = faults_of(scenario, replace(plan_of(scenario, 0, "proc"), lanes=((Move("voter-cut", 1, 0),),)))
+    assert move["when"] == "pods default/app=db nodes >= 3"
+    [guarded] = [each for each in move["sequence"] if "crashPoint" in str(each)]
+    assert guarded["when"] == "pods default/app=db ready >= 3"
+    named = {each["name"] for each in walk([move]) if "name" in each}
+    assert named == {each["heal"] for each in walk([move]) if "heal" in each} != set()
 
 
 def test_no_operation_takes_data_or_more_pods_than_it_may():
