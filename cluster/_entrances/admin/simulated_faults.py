@@ -15,7 +15,7 @@ from cluster._world.interface import World
 from cluster._world.proc.world import by_fault
 
 _HOST_STATES = {"down": "down", "off": "down", "paused": "paused"}
-"""By `ActionSpec.holds`, the state of the hosts. A fault is over once none is in it, whatever brought them back."""
+"""Maps `ActionSpec.holds` to the state of the hosts. A fault is over once none is in it, whatever brought them back."""
 
 
 def _is_overruled(fault: FaultInForce, states: Mapping[str, str]) -> bool:

@@ -27,7 +27,7 @@ from cluster._world.proc.world import STATES, ProcWorld, faults_in
 
 OWN = "this page"
 _COMMAND_THAT_ENDS = {spec.ends: name for name, spec in ACTIONS.items() if spec.ends}
-"""By the state of a host or a machine."""
+"""Maps the state of a host or a machine to the command that ends it."""
 
 Status = Mapping[str, Any]
 """`ProcWorld.status`."""
@@ -112,7 +112,7 @@ class Strikes:
         return [("restart" if what == "down" else "resume", name)]
 
     async def heal_each(self, ids: Sequence[str]) -> list[Command]:
-        """Those that need the API come last. One that fails does not keep the others in force; its error is raised."""
+        """Heals the faults, and those that need the API last. An error is raised when all have been tried."""
         commands, errors = [], []
         for id in sorted(ids, key=self._needs_api):
             try:

@@ -251,7 +251,7 @@ class Needs:
     stake: Stake = "operations"
     """If it reads data, a fault must have put this at risk."""
     pods_read: int = 0
-    """It compares replicas, so the final reads must have reached this many pods."""
+    """The number of pods that the final reads must have reached, if the check compares replicas."""
     sees_losses: bool = True
     """If it reads data, it can fail because acknowledged writes have gone from every replica."""
 

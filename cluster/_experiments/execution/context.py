@@ -175,7 +175,7 @@ class RunContext:
     record_numbers: Iterator[int] = field(default_factory=lambda: itertools.count(1))
     bundle_numbers: Iterator[int] = field(default_factory=lambda: itertools.count(1))
     custody: Custody | None = None
-    """In a cluster that was up already, it keeps the faults of this context apart from those of others."""
+    """Keeps the faults of this context apart from those of others, in a cluster that was up already."""
 
     @property
     def is_shared(self) -> bool:

@@ -84,7 +84,7 @@ class Trial:
         self._start_at: float | None = 0.0
         """When the operator is to be started, or None while it runs."""
         self._patient_until = 0.0
-        """Until then a terminating pod puts off that start."""
+        """The time until which a terminating pod puts off that start."""
         self._hosts: list[int] = []
         """The processes of the cluster."""
         self._uids: set[str] = set()

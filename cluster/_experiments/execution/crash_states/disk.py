@@ -24,7 +24,7 @@ _FARTHEST = 2000
 """The most calls that `upcoming` looks ahead."""
 
 Tree = dict[int, dict[bytes, int]]
-"""By folder, the file that each of its names leads to."""
+"""Maps each folder to its names, and each of these to its file."""
 
 
 class Change(NamedTuple):
@@ -63,12 +63,12 @@ class File:
     version: int = 0
     changes: list[Change] = field(default_factory=list)
     dirty: Counter[int] = field(default_factory=Counter)
-    """By page, the number of its `changes`."""
+    """Counts the `changes` of each page."""
     has_shrunk: bool = False
     replaced_at: int = 0
     """The last call by which it has replaced another file."""
     references: int = 0
-    """Its durable names, and the unsynced calls that name it. Without any, no state can have it."""
+    """Counts its durable names and the unsynced calls that name it. Without any, no state can have it."""
     parent: int = 0
 
     @property

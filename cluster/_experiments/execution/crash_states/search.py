@@ -110,7 +110,7 @@ class Search:
         self._folder = StateFolder(self._new_place())
         self._rng = Random(0)
         self._seen: dict[bytes, int] = {}
-        """By the digest of each state, the most operations that had ended when it was tried."""
+        """Maps the digest of each state to the most operations that had ended when it was tried."""
         self._causes: list[_Cause] = []
         self._cut_recoveries: set[tuple[Pair, bool]] = set()
         self._patience = limits.within

@@ -131,7 +131,7 @@ class FaultRegistry:
         self.wholes: dict[str, str] = {}
         """By rule, the ID of its fault, if one action has installed several rules."""
         self.senders: dict[str, Sender] = {}
-        """By rule, the sender of the request that installed it."""
+        """Maps each rule to the sender of the request that installed it."""
         self._aside: dict[str, tuple[Rule, Borrower]] = {}
         """The rules that another fault or a run has replaced for its own time. They can still be healed, and expire."""
         self._drifting = drifting

@@ -15,7 +15,7 @@ class Owner:
     borrows: bool = False
     """The faults of others that its `restart`, `resume`, `poweron` and `heal` overrule come back at its end."""
     exposed: dict[str, set[str]] = field(default_factory=dict)
-    """By the key of a fault, the hosts that ran when it began and may end of it, as they do of a broken disk."""
+    """Maps the key of a fault to the hosts that ran when it began and may end of it, as of a broken disk."""
 
 
 Borrower = Owner | str

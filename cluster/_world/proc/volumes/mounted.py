@@ -27,7 +27,7 @@ class MountedVolume:
     machine: str = ""
     in_memory: bool = False
     name: str = ""
-    """Its name in the pod."""
+    """The name that the pod gives the volume."""
 
     @property
     def label(self) -> str:

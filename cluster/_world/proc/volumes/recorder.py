@@ -34,7 +34,7 @@ class Recorder:
         self.problem = ""
         self._volumes = volumes
         self._known: dict[int, _Known] = {}
-        """By the number of the real inode."""
+        """The keys are the numbers of the real inodes."""
         self._numbers = itertools.count(first + 1)
         self._count = self._bytes = 0
         self._has_begun = False

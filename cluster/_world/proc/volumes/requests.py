@@ -59,7 +59,7 @@ class Requests:
         self._files, self._faults, self._wake = files, faults, wake
         self._held: list[_Held] = []
         self._to_sync: dict[tuple[int, int], tuple[int, int]] = {}
-        """By thread and node, the range of a synchronous write for which the kernel is about to send an FSYNC."""
+        """Maps a thread and a node to the range of a synchronous write, whose FSYNC the kernel is about to send."""
 
     def serve(self) -> None:
         """Returns when the last mount has gone."""

@@ -238,7 +238,7 @@ class VolumeServers:
         return [each for disk in disks for each in disk.volumes() if each.pod == pod and not each.in_memory]
 
     def end_record(self, folder: str, done: Callable[[str], None]) -> None:
-        """`done` gets the reason why the record is not whole, or ""."""
+        """Ends a record. `done` gets the reason why it is not whole, or ""."""
         disks = self._recorded.pop(folder, [])
 
         def ended(answers: list[Message | None]) -> None:

@@ -29,7 +29,7 @@ class Space:
         self.is_counted = False
         """While this is set, it knows its files, and each call has to note their changes."""
         self._blocks: dict[int, int] = {}
-        """By the number of each real file, so that hard links count once."""
+        """The keys are the numbers of the real files, so that hard links count once."""
         self._total = 0
         self._meanwhile: dict[int, int] | None = None
         """What was noted since a recount began, or None if none is under way that can be trusted."""

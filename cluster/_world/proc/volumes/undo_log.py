@@ -87,7 +87,7 @@ class UndoLog:
         """All writes lie in this range."""
         self._has_resized = self._has_shrunk = False
         self._synced: dict[int, int] = {}
-        """By page, the step up to which syncs of ranges have made it durable."""
+        """Maps each page to the step up to which syncs of ranges have made it durable."""
         self._floor = _Floor()
 
     def save(self, fd: int, step: int, offset: int, length: int, size: int, shrinks: bool = False) -> int:
