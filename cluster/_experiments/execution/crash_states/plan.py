@@ -12,11 +12,12 @@ from typing import NamedTuple
 
 from cluster._experiments.execution.crash_states.choices import random_state, usual_states
 from cluster._experiments.execution.crash_states.disk import SYNCS, Disk, numbered_calls
-from cluster._experiments.execution.crash_states.state import State
+from cluster._experiments.execution.crash_states.state import State, damages_of, names_kept
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.volumes.record import Call, Record
 
-_COUNTERS = re.compile(r"[0-9a-fA-F]*[0-9][0-9a-fA-F]*")
+_VARYING = re.compile(r"(?<=tmp)\w{6,}|(?<=/)[a-f]{2}(?=/|$)|[0-9a-fA-F]*[0-9][0-9a-fA-F]*")
+"""Matches the random end of a temporary file's name, a folder that is named after a hash, and a number."""
 _MOST_PAIRS = 60
 """Beyond so many pairs of call and file, as with random names, only the kind of call counts."""
 _MOST_POINTS = 1000
@@ -26,7 +27,7 @@ _RANDOM_STATES = 8
 
 
 class Pair(NamedTuple):
-    """A kind of call and a file. The numbers in the file's name are left out, so that a log's segments are one."""
+    """A kind of call and a file. What varies in the file's name is left out, so that a log's segments are one."""
 
     kind: str
     volume: str
@@ -34,7 +35,18 @@ class Pair(NamedTuple):
 
 
 def pair_of(call: Call) -> Pair:
-    return Pair(call.kind, call.volume, _COUNTERS.sub("#", call.path))
+    return Pair(call.kind, call.volume, _VARYING.sub("#", call.path))
+
+
+def pairs_at_fault(disk: Disk, state: State) -> frozenset[Pair]:
+    """Returns the pairs that a shrunk state has damaged. Names arrive in their order, so of those only the first that
+    is lost does the harm, and the others merely follow it."""
+    following = {
+        change.number
+        for name, volume in disk.volumes.items()
+        for change in volume.names[len(names_kept(disk, name, state)) + 1 :]
+    }
+    return frozenset(pair_of(change.call) for change, _ in damages_of(disk, state) if change.number not in following)
 
 
 class Plan:

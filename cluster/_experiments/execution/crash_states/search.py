@@ -19,7 +19,7 @@ from cluster._experiments.execution.crash_states.disk import Disk
 from cluster._experiments.execution.crash_states.evidence import Cut, cause_of, cut_of
 from cluster._experiments.execution.crash_states.folder import StateFolder
 from cluster._experiments.execution.crash_states.judge import History
-from cluster._experiments.execution.crash_states.plan import Pair, Plan, pair_of
+from cluster._experiments.execution.crash_states.plan import Pair, Plan, pair_of, pairs_at_fault
 from cluster._experiments.execution.crash_states.recovery import Attempt, Harm, Place
 from cluster._experiments.execution.crash_states.shrink import shrink
 from cluster._experiments.execution.crash_states.state import (
@@ -298,7 +298,7 @@ class Search:
 
     def _add(self, found: Found, symptom: tuple[str, str, bool], known: list[_Cause]) -> None:
         disk, finding = found.case.disk, found.finding
-        pairs = frozenset(pair_of(each.change.call) for each in damages_of(disk, found.case.state))
+        pairs = pairs_at_fault(disk, found.case.state)
         cause = _Cause(symptom, pairs, None if pairs else pair_of(disk.recent[-1].call), finding)
         self._sweep.failed += 1
         same = next((each for each in (*self._causes, *known) if each == cause or each in known), None)

@@ -19,7 +19,7 @@ from cluster._experiments.execution.crash_states.choices import random_state, us
 from cluster._experiments.execution.crash_states.disk import Disk
 from cluster._experiments.execution.crash_states.evidence import cause_of, cut_of
 from cluster._experiments.execution.crash_states.folder import StateFolder
-from cluster._experiments.execution.crash_states.plan import Plan
+from cluster._experiments.execution.crash_states.plan import Plan, pairs_at_fault
 from cluster._experiments.execution.crash_states.shrink import shrink
 from cluster._experiments.execution.crash_states.state import (
     LostGrowth,
@@ -250,6 +250,13 @@ def test_each_pair_of_call_and_file_has_its_turn_in_the_first_round(tmp_path):
     first = next(plan.rounds(tmp_path / "durable"))
     calls = [disk.recent[-1].call.kind for disk, _ in first.states()]
     assert sorted(calls) == ["create", "rename", "sync", "write"]
+
+
+def test_names_that_are_lost_only_because_an_earlier_one_is_are_not_at_fault(tmp_path):
+    script = Script(tmp_path).create("tmp_obj_SkvpXQ").begin().rename("tmp_obj_SkvpXQ", "ref-12")
+    disk = script.create("tmpWmvnIO").create("tmpZnsFYM").disk()
+    assert pairs_at_fault(disk, (LostNames("data", 1),)) == {("rename", "data", "ref-#")}
+    assert pairs_at_fault(disk, (LostNames("data", 2),)) == pairs_at_fault(disk, (LostNames("data", 3),))
 
 
 def test_a_state_is_shrunk_to_the_page_that_matters(tmp_path):
