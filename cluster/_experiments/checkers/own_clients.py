@@ -48,8 +48,10 @@ def never_done(run: Run, workload: str, *, each_kind: bool) -> str:
     for o in run.operations:
         if o.workload == workload and o.mode != FINAL_MODE and (o.outcome == "ok" or o.error):
             tried.setdefault(_kind(o) if each_kind else "operation", []).append(o)
+    last = (o for o in run.operations if o.workload == workload and o.mode == FINAL_MODE)
+    answered_at_last = {_kind(o) for o in last if o.outcome == "ok"}
     for kind, found in tried.items():
-        if all(o.outcome != "ok" for o in found):
+        if kind not in answered_at_last and all(o.outcome != "ok" for o in found):
             [(error, count)] = Counter(o.error for o in found).most_common(1)
             return f"the client of the workload {workload} answered no {kind} with ok ({count} x {error})"
     return "" if tried else f"the client of the workload {workload} ended no operation"

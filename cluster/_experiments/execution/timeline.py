@@ -14,6 +14,7 @@ from typing import Any, Literal
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution import injector
+from cluster._experiments.execution.answers import answers_so_far, await_answers
 from cluster._experiments.execution.conditions import ConditionEvaluator
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.evidence import describe_changes, directions_of, link_of, proof_of
@@ -22,12 +23,14 @@ from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.patience import dead_programs
 from cluster._experiments.execution.targets import Drawn, TargetResolver
 from cluster._experiments.history.run import AT_ONCE, InjectedFault
-from cluster._experiments.scenario.actions import ACTIONS, NON_FAULT_GROUPS
+from cluster._experiments.scenario.actions import ACTIONS, NON_FAULT_GROUPS, PAUSE_BETWEEN_POINTS
 from cluster._experiments.scenario.model import Condition, Step
 from cluster._experiments.scenario.semantics import walk_steps
 
 BACKGROUND_ACTIONS = tuple(name for name, action in ACTIONS.items() if action.is_slow)
 """Slow actions: the next entry begins while they are still going on."""
+_BETWEEN_POINTS = 5
+"""The answers for which a sweep waits before its next crash point."""
 
 
 @dataclass(slots=True)
@@ -195,6 +198,9 @@ class Timeline:
                 text = f"the crash points after {n} were left out, because pod {dead[0]} no longer starts"
                 self._log.add_timeline_event(text, step.place, self._outcome_of_miss(step))
                 return
+            if self.context.scenario.workloads and n < step.args["upTo"]:
+                # Or each point would strike the first operation after the restart, and none would be acknowledged.
+                await await_answers(self._log, answers_so_far(self._log) + _BETWEEN_POINTS, PAUSE_BETWEEN_POINTS)
 
     async def _run_parallel(self, steps: Sequence[Step], path: str) -> None:
         # A drawn fault is known by its time, so that it keeps its random targets when another one is taken away.

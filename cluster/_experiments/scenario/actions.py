@@ -138,6 +138,8 @@ VOLUME_CALLS = ("open", "read", "write", "sync", "stat", "list", "mkdir", "remov
 CRASH_CALLS = ("write", "sync", "rename")
 CRASH_POINT_TIMEOUT = 30.0
 """Seconds for which a crash point waits for its call, and then for its pod, unless its entry has `within`."""
+PAUSE_BETWEEN_POINTS = 3.0
+"""The longest time for which a sweep lets the workloads work before its next crash point."""
 _POWER_CUT = {
     "unsynced": FieldSpec(
         "word", "what becomes of the writes to volumes that were not synced", "lost", choices=UNSYNCED

@@ -23,7 +23,13 @@ from cluster._experiments.scenario import (
     target_semantics,
     tcp_options,
 )
-from cluster._experiments.scenario.actions import ACTIONS, CRASH_POINT_TIMEOUT, LONGEST, RAFT_GROUPS
+from cluster._experiments.scenario.actions import (
+    ACTIONS,
+    CRASH_POINT_TIMEOUT,
+    LONGEST,
+    PAUSE_BETWEEN_POINTS,
+    RAFT_GROUPS,
+)
 from cluster._experiments.scenario.condition_subjects import CLUSTER_ONLY
 from cluster._experiments.scenario.model import Condition, Scenario, Step, Target, Workload, WorldName
 from cluster._experiments.scenario.parse_context import ParseContext
@@ -142,7 +148,7 @@ def crash_point_waits(step: Step) -> float:
     if crash_states.tries_states(step):  # confirming and shrinking its findings takes some recoveries more
         return float(step.args["record"] + step.args["search"] + 20 * (step.time_limit or CRASH_POINT_TIMEOUT))
     points = max(1, step.args["upTo"] - step.args["n"] + 1) * max(1, step.repeat)
-    return float(points * (2 * (step.time_limit or CRASH_POINT_TIMEOUT) + step.args["restart"]))
+    return float(points * (2 * (step.time_limit or CRASH_POINT_TIMEOUT) + step.args["restart"] + PAUSE_BETWEEN_POINTS))
 
 
 def minimum_duration(steps: Sequence[Step], start: float = 0.0) -> float:

@@ -2,6 +2,7 @@
 
 import json
 import re
+from itertools import pairwise
 
 import pytest
 
@@ -54,6 +55,9 @@ def test_a_short_sweep_finds_the_missing_syncs_and_names_the_call(tmp_path):
     assert re.search(f"a write vanished at {point}$", found["no-sync"]["summary"])
     run, _ = run_directory.load(tmp_path / "run")
     assert [each.args["n"] for each in run.strikes if "worker-1" in each.targets] == [1, 2, 3, 4]
+    points = [each for each in run.strikes if "worker-1" in each.targets]
+    for point, following in pairwise(points):
+        assert any(point.until < o.end < following.since for o in run.operations if o.outcome == "ok")
 
 
 def play_fragile(folder, **entry):

@@ -7,6 +7,7 @@ import os
 from dataclasses import replace
 from pathlib import Path
 
+from cluster._experiments.execution.answers import answers_so_far, await_answers
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, join_names
 from cluster._experiments.execution.recordings import Recording
@@ -17,7 +18,7 @@ from cluster._world.proc.supervisor.container_protocol import RecordRequest
 
 _COPY_WITHIN = 300.0
 """Seconds in which a file server has to copy the volumes."""
-_FEWEST_OPERATIONS, _GLANCE = 20, 0.05
+_FEWEST_OPERATIONS = 20
 
 
 async def record(act: ActionContext) -> ActionResult:
@@ -43,15 +44,10 @@ async def record(act: ActionContext) -> ActionResult:
 async def _let_clients_work(act: ActionContext) -> None:
     """Waits for the time in `record`, and on a slow system until the record has a few operations."""
     log = act.context.log
-
-    def answered() -> int:
-        return sum(counts.get("ok", 0) for counts in log.operation_counts.values())
-
-    enough = answered() + _FEWEST_OPERATIONS
+    enough = answers_so_far(log) + _FEWEST_OPERATIONS
     await asyncio.sleep(act.arg("record"))
-    end = log.now() + act.time_limit(CRASH_POINT_TIMEOUT)
-    while act.context.scenario.workloads and answered() < enough and log.now() < end:  # noqa: ASYNC110
-        await asyncio.sleep(_GLANCE)
+    if act.context.scenario.workloads:
+        await await_answers(log, enough, act.time_limit(CRASH_POINT_TIMEOUT))
 
 
 def _new_folder(context: RunContext) -> Path:

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from cluster._experiments.checkers.own_clients import never_done
 from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
 from cluster._experiments.execution.conditions import as_asked
 from cluster._experiments.history.run import ContainerLog, ObjectEvent, TimelineEvent
@@ -39,6 +40,13 @@ def test_lost_appends_are_counted_and_bounded(most, outcome):
     assert finding.outcome == outcome
     assert finding.summary.startswith("2 of 4 acknowledged writes were lost, acknowledged from 2.5 s to 3.5 s")
     assert finding.figures == {"lost": 2, "acknowledged": 4, "lostFrom": 2.5, "lostUntil": 3.5, "lostSpan": 1}
+
+
+def test_a_final_read_counts_as_an_answered_read():
+    starved = (write(1, 1, 2, **OWN), read(None, 3, 4, outcome="fail", error="refused", **OWN))
+    assert "answered no read with ok" in never_done(own("register", *starved), "db", each_kind=True)
+    assert never_done(own("register", *starved, read(1, 9, 10, **FINAL)), "db", each_kind=True) == ""
+    assert never_done(own("register", starved[1], read(1, 9, 10, **FINAL)), "db", each_kind=False)
 
 
 def test_a_stale_read_is_no_lost_write():
