@@ -18,10 +18,16 @@ _ENDINGS = {
     "time": "more may exist, so raise `search` to go on",
     "exhausted": "no further one was found",
 }
+_WITHOUT_LOSS = (
+    "so either a mere kill does this harm, or the program keeps data outside of its volumes, "
+    "or in a mapping that it has not synced"
+)
 
 
 def where_possible(finding: CrashFinding) -> str:
     """Returns a clause on the file systems and disks that could leave the state of a finding."""
+    if not finding.loses_calls:
+        return _WITHOUT_LOSS
     system = "ext4 can leave this state" if finding.ext4 else "POSIX allows this state, and our model of ext4 does not"
     return system + (", on a disk that writes only a part of a 4 KiB page" if finding.tears_page else "")
 
@@ -29,7 +35,7 @@ def where_possible(finding: CrashFinding) -> str:
 def _judge(run: Run, options: Options) -> Finding:
     sweeps = [each for each in sweeps_in(run.finals) if options["workload"] in ("", *each.workloads)]
     if not sweeps:
-        return nothing_to_check(CHECK, "records; give a `crashPoint` the field `record`")
+        return nothing_to_check(CHECK, "records, since no `crashPoint` with `record` or `state` was carried out")
     states = sum(each.states for each in sweeps)
     figures = {"states": float(states), "failed": float(sum(each.failed for each in sweeps))}
     if failing := [each for each in sweeps if each.findings]:

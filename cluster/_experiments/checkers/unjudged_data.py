@@ -7,7 +7,10 @@ from collections.abc import Iterator, Sequence
 from cluster._experiments.checkers.application import Application
 from cluster._experiments.checkers.checker import Check, Needs
 from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
+from cluster._experiments.history.crash_states import sweeps_in
 from cluster._experiments.history.run import Run
+
+_BLIND = "no check looks for lost writes"
 
 
 def unjudged_data(run: Run, applications: Sequence[Application], checks: Sequence[Check]) -> Iterator[str]:
@@ -19,6 +22,9 @@ def unjudged_data(run: Run, applications: Sequence[Application], checks: Sequenc
     for workload in writing:
         if gap := _gap(run, workload, needs):
             gaps.setdefault(gap, []).append(workload)
+    for sweep in sweeps_in(run.finals):
+        if not sweep.sees_losses:
+            gaps.setdefault(_BLIND, []).extend(sweep.workloads)
     return (f"{gap} of {', '.join(workloads)}" for gap, workloads in gaps.items())
 
 
@@ -35,7 +41,7 @@ def _gap(run: Run, workload: str, needs: Sequence[Needs]) -> str:
     seeing = [each for each in reading if each.sees_losses]
     if type == "register" and _is_overwritten_unread(run, workload):
         seeing = [each for each in seeing if each.stake == "writes"]
-    return "" if seeing or has_own_check else "no check looks for lost writes"
+    return "" if seeing or has_own_check else _BLIND
 
 
 def _has_taken_data(run: Run) -> bool:

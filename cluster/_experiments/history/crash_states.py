@@ -20,7 +20,8 @@ class CrashFinding:
     """One cause. `harm` says what went wrong, and `cause` what the smallest power cut that does it has lost.
 
     `ext4` says whether ext4 could leave that state, and `tears_page` whether a page has to arrive in part. `states`
-    counts those that failed in this way. `bundle` is a folder in the run's folder."""
+    counts those that failed in this way. `bundle` is a folder in the run's folder. Unless it `loses_calls`, the harm
+    needs no more than that the program ends at that moment."""
 
     harm: str
     cause: str
@@ -28,6 +29,7 @@ class CrashFinding:
     tears_page: bool
     states: int = 1
     bundle: str = ""
+    loses_calls: bool = True
 
 
 @dataclass(slots=True)
@@ -38,6 +40,8 @@ class Sweep:
     place: str
     workloads: list[str] = field(default_factory=list)
     checks: list[str] = field(default_factory=list)
+    sees_losses: bool = True
+    """Whether some check of each workload would notice that acknowledged writes have gone."""
     order: str = "posix"
     is_replay: bool = False
     problem: str = ""

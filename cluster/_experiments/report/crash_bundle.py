@@ -11,17 +11,18 @@ from cluster._experiments.report.printable import printable
 
 Data = Mapping[str, Any]
 _FILES = {
-    "before.tar.gz": "the files as the program saw them just before the power failed",
+    "before.tar.gz": "the files just before the power failed, without what was only stored into a mapping",
     "after.tar.gz": "the files that the power cut has left; start the program on these to see the harm",
     "output.log": "what the program and its client wrote when it was started on them",
     "history.jsonl": "each operation of the clients up to the cut, and the reads after it",
     "finding.json": "this report as data",
-    "replay.yaml": "with Capstan, `capstan run replay.yaml` tries this state again, for instance on a mended image",
+    "replay.yaml": "`capstan run replay.yaml` tries this state again, given the image and the client that it names",
 }
 _MODEL = (
     "No real power was cut. The calls were recorded below the program, and the files were built from them: what "
     "was synced stays, and any other 512-byte sector may have reached the disk or not. Changes of names reach it in "
-    "their order, unless a folder is synced. The kernel may have passed one write on in several parts."
+    "their order, unless a folder is synced. Lost bytes before the end of a file read as they did before, or as zeros. "
+    "The kernel may have passed one write on in several parts."
 )
 
 
@@ -48,7 +49,17 @@ def _range(call: Data) -> str:
 
 
 def _lost(call: Data) -> str:
-    return ", ".join(f"{start} to {end - 1}" for start, end in call["lost"])
+    """Returns a clause on what is left of a write. Within the file's size, lost bytes read as before, or as zeros."""
+    if call["size_left"] is None:
+        return ""
+    ranges = ", ".join(f"{start} to {end - 1}" for start, end in call["lost"])
+    size = f"the file ends at {call['size_left']}"
+    return f"the bytes {ranges} are lost, and {size}" if ranges else size
+
+
+def _mounts(data: Data) -> list[str]:
+    in_parts = "was mounted only in parts, by `subPath`; the calls name its files by their paths in the volume"
+    return [f"{name} was mounted at {at}" if at else f"{name} {in_parts}" for name, at in data["mounts"].items()]
 
 
 def bundle_text(data: Data) -> str:
@@ -56,12 +67,12 @@ def bundle_text(data: Data) -> str:
     for title, cut in zip(_titles(data), data["cuts"], strict=True):
         lines += ["", f"{title}:"]
         for call in cut["calls"]:
-            lost = f" (lost: the bytes {_lost(call)})" if call["lost"] else ""
+            lost = f" ({_lost(call)})" if _lost(call) else ""
             lines.append(f"  {call['number']:>6}  {call['fate']}  {call['call']} {call['path']} {_range(call)}{lost}")
     lines += ["", f"{data['acknowledged']} writes had been acknowledged. The last were:"]
     lines += [f"  {each}" for each in data["last_acknowledged"]]
     lines += ["", "The archives have a folder for each volume:"]
-    lines += [f"  {name} was mounted at {mount or 'its subPaths'}" for name, mount in data["mounts"].items()]
+    lines += [f"  {each}" for each in _mounts(data)]
     lines += ["", *(f"{name:<15}{meaning}" for name, meaning in _FILES.items())]
     return "".join(f"{printable(line).rstrip()}\n" for line in lines)
 
@@ -91,6 +102,7 @@ def _rows(cut: Data) -> list[dict[str, Any]]:
 def bundle_page(data: Data) -> str:
     cuts = [{"title": title, "rows": _rows(cut)} for title, cut in zip(_titles(data), data["cuts"], strict=True)]
     values = {"harm": _sentence(data["harm"]), "lead": _lead(data), "model": _MODEL, "files": _FILES}
+    values["mounts"] = _mounts(data)
     return templates.render(
         "crash_bundle.html.j2", {"data": data, "cuts": cuts[::-1], "css": templates.style(), **values}
     )

@@ -21,9 +21,9 @@ BUGS = {
     "header-first": ("header counts a record", "the write of", True),
     "commit-mark": ("a committed record is corrupt", "of /data/log", False),
     "checkpoint": ("set: ", "of /data/table", True),
-    "in-place": ("the checksum of the block is wrong", "takes the bytes", True),
-    "truncates": ("set: ", "the resize of /data/db to 0 bytes and loses nothing", True),
-    "two-renames": ("set: ", "loses nothing", True),
+    "in-place": ("the checksum of the block is wrong", "loses the bytes", True),
+    "truncates": ("set: ", "the resize of /data/db to 0 bytes and no call is lost", True),
+    "two-renames": ("set: ", "no call is lost", True),
     "no-folder-sync": ("set: ", "the rename of /data/new to /data/db", True),
     "segments": ("set: ", "the creation of /data/segment-", False),
     "rewrites": ("set: ", "again in the recovery", True),
@@ -62,7 +62,7 @@ def scenario(*words, in_pod=False, command=None, **entry):
         "workload": {"type": "set", "clients": 1, "keys": 1, "rate": 40, "timeout": "10s", "client": client},
         "timeline": [
             {"await": "operations ok >= 20"},
-            {"crashPoint": "pod:db", "record": "1s", "within": "10s", "states": 150, **entry},
+            {"crashPoint": "pods:a=db", "record": "1s", "within": "10s", "states": 150, **entry},
         ],
         "duration": "0s",
         "settle": "0s",
@@ -90,12 +90,13 @@ def test_a_finding_has_a_bundle_whose_state_is_replayed_on_the_mended_program(tm
     with tarfile.open(bundle / "before.tar.gz") as before, tarfile.open(bundle / "after.tar.gz") as after:
         whole, damaged = (each.extractfile("data/db").read() for each in (before, after))
     assert len(whole) == harmed["offset"] + harmed["length"]
-    assert whole != damaged
+    assert (whole != damaged, harmed["size_left"]) == (True, len(damaged))
     assert whole[: harmed["offset"]] == damaged[: harmed["offset"]]
     for name in ("output.log", "README.txt", "index.html"):
         assert "the header counts a record that is not there" in (bundle / name).read_text()
 
     shell, replay = Shell(tmp_path), bundle / "replay.yaml"
+    assert "pods:a=db" in replay.read_text()
     assert "no longer starts" in shell.run("run", "sent/replay.yaml", "--no-report", status=1)
     replay.write_text(replay.read_text().replace('sys.exit("error: the header counts', 'print("', 1))
     assert "recovered from the bundle's state" in shell.run("run", "sent/replay.yaml", "--no-report")

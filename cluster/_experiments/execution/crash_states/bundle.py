@@ -89,7 +89,7 @@ def write(folder: Path, evidence: Evidence, scenario: Scenario, step: Step, judg
         "output": evidence.output,
         "final_requests": evidence.requests,
     }
-    replay = _replay(scenario, step, evidence.pod, judges)
+    replay = _replay(scenario, step, judges)
     log = "".join(f"{name}: {line}\n" for name, lines in evidence.output.items() for line in lines)
     texts = {FINDING: json.dumps(data, indent=1), HISTORY: to_text(evidence.history), "output.log": log}
     texts |= {"README.txt": bundle_text(data), "index.html": bundle_page(data)}
@@ -98,9 +98,10 @@ def write(folder: Path, evidence: Evidence, scenario: Scenario, step: Step, judg
     replace_file(folder / REPLAY, replay.encode(), mode_for(replay))
 
 
-def _replay(scenario: Scenario, step: Step, pod: str, judges: Sequence[CheckSpec]) -> str:
-    """The checks judge the short run before the state too, so that needs a few operations."""
-    entry: dict[str, Any] = {"crashPoint": f"pod:{pod}", "state": "."}
+def _replay(scenario: Scenario, step: Step, judges: Sequence[CheckSpec]) -> str:
+    """The checks judge the short run before the state too, so that needs a few operations. The entry keeps its target,
+    since the pod of a Deployment has another name in each run."""
+    entry: dict[str, Any] = {"crashPoint": [each.text for each in step.args["targets"]], "state": "."}
     if step.time_limit is not None:
         entry["within"] = step.time_limit
     steps = json.dumps({"sequence": [{"await": "operations ok >= 20"}, entry]})
@@ -126,6 +127,7 @@ def read(folder: Path) -> Stored:
         data = json.loads(file.read_bytes())
         check_format("the bundle", data.get(FIELD), FORMAT, str(file))
         finding = CrashFinding(data["harm"], data["cause"], data["ext4"], data["tears_page"], bundle=str(folder))
+        finding.loses_calls = data["loses_calls"]
         requests = {name: [Request(*freeze(row)) for row in rows] for name, rows in data["final_requests"].items()}
         history = from_text((folder / HISTORY).read_text(), str(folder / HISTORY))
     except OSError as error:

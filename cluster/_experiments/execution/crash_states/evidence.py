@@ -8,7 +8,7 @@ from typing import Literal
 
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.execution.crash_states.disk import Change, Disk
-from cluster._experiments.execution.crash_states.state import Range, State, damages_of
+from cluster._experiments.execution.crash_states.state import Range, State, damages_of, remains_of
 from cluster._world.proc.volumes.mounted import as_text
 
 Fate = Literal["kept", "torn", "lost"]
@@ -20,7 +20,8 @@ _NOUNS = {"create": "creation", "remove": "removal", "sync all": "sync of the wh
 
 @dataclass(frozen=True, slots=True)
 class CallFate:
-    """One call of a record. A resize has the new size as its `offset`. `lost` has the ranges of a torn write."""
+    """One call of a record. A resize has the new size as its `offset`. `lost` has the ranges of a torn write.
+    `size_left` is what the cut has left of the file of a write that is not kept."""
 
     number: int
     call: str
@@ -30,6 +31,7 @@ class CallFate:
     old_path: str
     fate: Fate
     lost: tuple[Range, ...] = ()
+    size_left: int | None = None
 
     @property
     def words(self) -> str:
@@ -59,21 +61,22 @@ def cut_of(disk: Disk, state: State) -> Cut:
         lost[change.number] = (*lost.get(change.number, ()), *ranges)
         if len(lost) <= _MOST_DAMAGED:
             changes.setdefault(change.number, change)
-    return Cut(tuple(_fate(disk, changes[number], lost.get(number)) for number in sorted(changes)), len(lost))
+    return Cut(tuple(_fate(disk, state, changes[number], lost.get(number)) for number in sorted(changes)), len(lost))
 
 
-def _fate(disk: Disk, change: Change, lost: tuple[Range, ...] | None) -> CallFate:
+def _fate(disk: Disk, state: State, change: Change, lost: tuple[Range, ...] | None) -> CallFate:
     call = change.call
     old_path = disk.shown_path(call._replace(path=as_text(call.text))) if call.kind == "rename" else ""
     facts = change.number, call.kind, disk.shown_path(call), call.offset, call.length, old_path
     if lost is None:
         return CallFate(*facts, "kept")
     is_whole = sum(end - start for start, end in lost) == call.length
-    return CallFate(*facts, "lost") if is_whole else CallFate(*facts, "torn", lost)
+    size = remains_of(disk.unsynced[call.file], state).size if call.kind == "write" else None
+    return CallFate(*facts, "lost", (), size) if is_whole else CallFate(*facts, "torn", lost, size)
 
 
 def cause_of(cuts: Sequence[Cut]) -> str:
-    """Returns a clause such as "the power fails after the sync of /data/a and takes the rename of ..."."""
+    """Returns a clause such as "the power fails after the sync of /data/a and loses the rename of ..."."""
     first, *in_recovery = map(_when_and_what, cuts)
     return f"the power fails {first}" + "".join(f", and again in the recovery {each}" for each in in_recovery)
 
@@ -81,13 +84,13 @@ def cause_of(cuts: Sequence[Cut]) -> str:
 def _when_and_what(cut: Cut) -> str:
     last, damaged = cut.calls[-1], [each for each in cut.calls if each.fate != "kept"]
     if not damaged:
-        return f"after {last.words} and loses nothing"
+        return f"after {last.words} and no call is lost"
     if damaged == [last]:
-        return f"during {last.words} and takes {_part(last) if last.lost else 'all'} of it"
+        return f"during {last.words} and loses {_part(last) if last.lost else 'all'} of it"
     named = [f"{_part(each)} of {each.words}" if each.lost else each.words for each in damaged[:_MOST_NAMED]]
     if cut.damaged > len(named):
         named.append(counted(cut.damaged - len(named), "more call"))
-    return f"after {last.words} and takes {' and '.join(named)}"
+    return f"after {last.words} and loses {' and '.join(named)}"
 
 
 def _part(call: CallFate) -> str:

@@ -52,6 +52,8 @@ class Judge:
         for name in workloads.keys() - judged:
             usual = usual_checks(workloads[name], 1)
             self.checks += [CheckSpec(scenario.place, each, {"workload": name}) for each in usual]
+        seeing = [each for each in self.checks if CHECKS[each.check].needs.sees_losses]
+        self.sees_losses = all(any(_reads(each, {name: type}) for each in seeing) for name, type in workloads.items())
 
     def findings(self, operations: Sequence[Operation]) -> list[Finding]:
         """Returns the finding of each of its `checks`."""

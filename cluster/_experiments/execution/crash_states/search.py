@@ -48,6 +48,7 @@ _IN_RECOVERY_SHARE, _IN_ONE_RECOVERY = 0.25, 40
 """The share of states that are cuts of recoveries, and the most of them in one recovery."""
 _SHORT_RECOVERY, _AT_ONE_CALL = 10, 2
 """A recovery with more calls than the first number gets only so many states with losses after each."""
+_EXCEPTION = re.compile(r"[\w.]+(Error|Exception)(?=:)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -294,6 +295,7 @@ class Search:
         cuts = (first.cut, cut) if first else (cut,)
         tears = tears_a_page(damages_of(case.disk, case.state)) or bool(first and first.tears_page)
         finding = CrashFinding(attempt.harm.text, cause_of(cuts), _fits_ext4(case), tears)
+        finding.loses_calls = any(each.damaged for each in cuts)
         return Found(finding, case, cuts, [*self._history.until(case.time), *attempt.reads], attempt)
 
     def _add(self, found: Found, symptom: tuple[str, str, bool], known: list[_Cause]) -> None:
@@ -315,7 +317,10 @@ class Search:
 
 
 def _symptom(harm: Harm, case: Case) -> tuple[str, str, bool]:
-    return harm.kind, re.sub(r"\w*\d\w*", "#", harm.error), case.first is not None
+    """Of an exception only the type counts, because its text often depends on the damaged bytes."""
+    exception = _EXCEPTION.match(harm.error)
+    error = exception[0] if exception else re.sub(r"\w*\d\w*", "#", harm.error)
+    return harm.kind, error, case.first is not None
 
 
 def _fits_ext4(case: Case) -> bool:

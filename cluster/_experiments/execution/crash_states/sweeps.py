@@ -126,6 +126,7 @@ class _Sweeper:
         if not findings:
             raise Unjudged("no check judges its data; add one, such as `own`")
         self._sweep.checks = list(dict.fromkeys(each.check for each in judge.checks))
+        self._sweep.sees_losses = judge.sees_losses
 
     # ── a record ─────────────────────────────────────────────────────────────────────────────────────────────
 

@@ -272,7 +272,7 @@ def test_a_state_is_shrunk_to_the_page_that_matters(tmp_path):
     with pytest.raises(StopIteration) as done:
         shrink(disk, lost, does_harm).send(None)
     assert cause_of([cut_of(disk, done.value.value)]) == (
-        "the power fails after the creation of /data/x and takes the bytes 20480 to 24575 of the write of 65536 bytes "
+        "the power fails after the creation of /data/x and loses the bytes 20480 to 24575 of the write of 65536 bytes "
         "at offset 0 of /data/db"
     )
 

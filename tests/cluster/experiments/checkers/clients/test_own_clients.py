@@ -1,14 +1,19 @@
 """The checks of data on the operations of own clients, which have final reads but no revisions."""
 
-from dataclasses import replace
+import json
+from dataclasses import asdict, replace
 
 import pytest
 
 from cluster._experiments.checkers.own_clients import never_done
-from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
+from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
+from cluster._experiments.checkers.unjudged_data import unjudged_data
 from cluster._experiments.execution.conditions import as_asked
+from cluster._experiments.execution.crash_states.judge import Judge
+from cluster._experiments.history.crash_states import FINALS, Sweep
 from cluster._experiments.history.run import ContainerLog, ObjectEvent, TimelineEvent
 from cluster._experiments.report.explanation import explanation_lines
+from cluster._experiments.scenario import reader
 from cluster._experiments.scenario.condition import parse
 from tests.cluster.experiments.checkers.runs import op, read, run, run_check, strike, write
 
@@ -47,6 +52,19 @@ def test_a_final_read_counts_as_an_answered_read():
     assert "answered no read with ok" in never_done(own("register", *starved), "db", each_kind=True)
     assert never_done(own("register", *starved, read(1, 9, 10, **FINAL)), "db", each_kind=True) == ""
     assert never_done(own("register", starved[1], read(1, 9, 10, **FINAL)), "db", each_kind=False)
+
+
+@pytest.mark.parametrize(
+    ("check", "gaps"), [("phantom-writes", ["no check looks for lost writes of db"]), ("lost-writes", [])]
+)
+def test_states_that_no_check_judges_for_losses_say_so(check, gaps):
+    workload = {"name": "db", "type": "append", "client": {"command": ["./client"]}}
+    scenario = reader.read(
+        json.dumps({"capstan": 1, "workloads": [workload], "checks": [check]}), "s.yaml", None, CHECKS
+    )
+    judge = Judge(scenario, run().meta, {"db": "append"})
+    sweep = Sweep("default/db-0", "", ["db"], sees_losses=judge.sees_losses)
+    assert list(unjudged_data(run(finals={FINALS: [asdict(sweep)]}), [], [])) == gaps
 
 
 def test_a_stale_read_is_no_lost_write():
