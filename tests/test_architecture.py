@@ -502,7 +502,7 @@ SHELLS_BY_FOLDER = {
     "cluster/_kubernetes/controllers": "manager plan_executor",
     "cluster/_kubernetes/controllers/federation": "manager probe runner watches",
     "cluster/_kubernetes/controllers/cloud": "manager",
-    "cluster/_experiments/execution": "container_logs federation injector membership pod_answers cluster_setup "
+    "cluster/_experiments/execution": "answers container_logs federation injector membership pod_answers cluster_setup "
     "cluster_hosts conditions context cordons final_state followed_object host_names known_secrets observer register "
     "runner timeline",
     "cluster/_experiments/execution/cap": "clients experiment pacelc",

@@ -20,6 +20,7 @@ from cluster._entrances.admin.doctor.examine import examine
 from cluster._entrances.admin.session import load_spec, save_spec
 from cluster._entrances.gym import state as gym
 from cluster._entrances.gym.round import Round
+from cluster._experiments.execution.crash_states import bundle
 from cluster._world.proc.layout import Layout
 from nodes._runtime.programs.look_alike import StartError
 from nodes._runtime.programs.redis_file import NAME, KeyFile
@@ -44,6 +45,7 @@ MODULES = {
     "answer of survive": "cluster._experiments.survival.records",
     "`survive.yaml`": "cluster._experiments.survival.settings",
     "hunt on real containers": "cluster._entrances.admin.real_hunt.folder",
+    "bundle of a crash state": "cluster._experiments.execution.crash_states.bundle",
     "history in JSON lines": "cluster._experiments.history.record",
     "history in msgpack": "cluster._experiments.history.msgpack_format",
     "scenario": "cluster._experiments.scenario.sections",
@@ -131,6 +133,11 @@ def test_the_data_of_an_sql_server(tmp_path, monkeypatch):
     assert_refused(tmp_path, lambda: open_folder(product, "/data", first), StartError)
     (tmp_path / "data" / FORMAT_FILE).unlink()
     assert open_folder(product, "/data", Setup("other", {}))[1] == first
+
+
+def test_the_bundle_of_a_crash_state(tmp_path):
+    (tmp_path / bundle.FINDING).write_text('{"format": 2}')
+    assert_refused(tmp_path, lambda: bundle.read(tmp_path))
 
 
 def test_a_round_of_the_gym(tmp_path):

@@ -1,12 +1,13 @@
 """For every check a run that violates it, and one that cannot be judged. A new check fails here until it has both."""
 
-from dataclasses import replace
+from dataclasses import asdict, replace
 
 import pytest
 
 from bench._harness.model_systems import SYSTEMS, history_of
 from cluster._experiments.checkers import inspection, own_check
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
+from cluster._experiments.history.crash_states import FINALS, CrashFinding, Sweep
 from cluster._experiments.history.record import NEVER
 from cluster._experiments.history.run import Eviction, LinkCount, MemberRecord, TimelineEvent
 from tests.cluster.experiments.checkers import test_federation, test_raft
@@ -75,6 +76,7 @@ OPTIONS = {
     "autoscaler-shrinks-late": {"window": "60s"},
 }
 KILL = strike("kill", 6, None, "store-0", proof="confirmed")
+SWEEP = Sweep("default/db", "f:1", findings=[CrashFinding("it no longer starts", "the power fails early", True, False)])
 VIOLATIONS = {
     "own": (run(finals={own_check.ANSWERS: {own_check.question(OPTIONS["own"]): OWN_ANSWER}}), "a seat was lost"),
     **test_checks.WRONG,
@@ -177,6 +179,7 @@ VIOLATIONS = {
         "to worker-1 and then to worker-2",
     ),
     "observer-never-goes-back": (added(pod("p", 2), pod("p", 1)), "resourceVersion 1 at 3.000 s, after 2 at 0.000 s"),
+    "crash-states": (run(finals={FINALS: [asdict(SWEEP)]}), "it no longer starts, if the power fails early"),
 }
 """By check: a run that violates it, and words of the finding."""
 

@@ -19,6 +19,8 @@ from tests.cluster.experiments.checkers.runs import MACHINES, obj, read, run, se
 CLAIM = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data-db-0"}}]}
 SETTINGS = {"volumes": [{"name": "settings", "configMap": {"name": "settings"}}]}
 AVAILABLE, LINEARIZABLE = ManualCheckRequest("availability", {"atLeast": "99%"}), ManualCheckRequest("linearizable")
+NO_CRASH = "no pod crashed, since `{} it` lets a program save its data first"
+NO_DATA = "no check judges the data of shop"
 
 
 def pod(name, node, owner="", namespace="default", placeholder=False, **spec):
@@ -105,8 +107,13 @@ FAULTS = {
     "a dependency": (fault("kill", "pod/default/db-0"), True, "holds", ()),
     "its connection": (cut(("pod/default/web-0", "tcp:pod/default/db-0", 1, 0)), True, "holds", ()),
     "its lookups": (fault("dns", "pod/default/web-0"), True, "holds", ()),
-    "a drain": (fault("drain", "worker-0"), True, "holds", ()),
-    "its ConfigMap": (fault("delete", objects=(("ConfigMap", "default/settings"),)), True, "holds", ()),
+    "a drain": (fault("drain", "worker-0"), True, "holds", (NO_CRASH.format("drain"),)),
+    "its ConfigMap": (
+        fault("delete", objects=(("ConfigMap", "default/settings"),)),
+        True,
+        "holds",
+        (NO_CRASH.format("delete"),),
+    ),
     "its kubelet": (fault("kill", "kubelet-0"), True, "holds", ("no pod was touched",)),
     "the store's leader": (fault("kill", "store-1"), False, "holds", ("no pod was touched",)),
     "halves of the masters": (replace(HALVES, args={"shape": "halves", "of": ["masters"]}), False, "holds", None),
@@ -142,12 +149,12 @@ def test_an_ok_needs_a_fault_that_touched_the_application_or_named_the_control_p
 def test_a_run_without_a_fault_is_a_measurement_and_a_rollout_is_an_experiment(changed, untested):
     moments = [TimelineEvent(3, "it", "f:1", role="change", objects=(changed,))] if changed else []
     verdict = evaluate(shop(moments=moments), [AVAILABLE])
-    assert (verdict.outcome, verdict.untested) == ("holds", untested)
+    assert (verdict.outcome, verdict.untested) == ("holds", (*untested, NO_DATA))
 
 
 def test_a_fault_that_missed_is_named_beside_one_that_touched():
     verdict = evaluate(shop(fault("kill", "pod/default/db-0"), fault("pause", "pod/other/agent-0")), [AVAILABLE])
-    assert (verdict.outcome, verdict.untested) == ("holds", ("`pause it` touched no pod of the application",))
+    assert (verdict.outcome, verdict.untested) == ("holds", ("`pause it` touched no pod of the application", NO_DATA))
 
 
 def test_a_fault_that_may_miss_is_not_named_beside_one_that_touched():
@@ -159,7 +166,8 @@ def test_a_fault_that_may_miss_is_not_named_beside_one_that_touched():
 def untested(case, check=AVAILABLE):
     verdict = evaluate(case, [check])
     assert verdict.outcome == "holds"
-    return verdict.untested
+    assert (NO_DATA in verdict.untested) == bool(check is AVAILABLE and case.meta.own_clients)
+    return tuple(each for each in verdict.untested if each != NO_DATA)
 
 
 def change(kind, name, time=3, revision=0):
@@ -331,7 +339,7 @@ def test_with_real_images_a_built_in_one_in_the_application_is_a_stand_in(name, 
 def test_any_pod_may_be_the_application_of_a_run_without_contacts(struck, outcome):
     verdict = evaluate(shop(struck, contacts=(), traced=False), [AVAILABLE])
     assert verdict.outcome == outcome
-    assert verdict.untested[-1].startswith("it is not known which pods the clients used")
+    assert verdict.untested[-2].startswith("it is not known which pods the clients used")
 
 
 def test_every_line_of_a_verdict_names_its_subject():
@@ -339,7 +347,9 @@ def test_every_line_of_a_verdict_names_its_subject():
     case = shop(fault("kill", "kubelet-0"), finals={"store": replicas})
     verdict = evaluate(case, [AVAILABLE, ManualCheckRequest("converged"), ManualCheckRequest("faults-hit")])
     first, *lines = summary(case, verdict).splitlines()
-    assert first.endswith("[application web]; not tested: no pod was touched; no fault touched Capstan's store")
+    assert first.endswith(
+        f"[application web]; not tested: no pod was touched; no fault touched Capstan's store; {NO_DATA}"
+    )
     for subject, line in zip(("application web", "Capstan's store", "the cluster"), lines[1:], strict=False):
         assert f"  {subject}: " in line
         assert f"ok: {subject}: " in junit(case, verdict)
