@@ -18,7 +18,7 @@ _LONG, _SHORT = (4.0, 20.0), (1.0, 6.0)
 """Seconds of a fault. A long one often outlasts the usual timeouts of elections, which are 1 to 12 s."""
 _RECOVERY = 4.0
 """Seconds that a restart is expected to take, so that a plan has about as many faults as fit into its time."""
-_RECORD, _SEARCH = 15, 60
+_RECORD, _SEARCH = 15, 90
 """Seconds for which a volume is recorded, and for which its states are tried."""
 
 

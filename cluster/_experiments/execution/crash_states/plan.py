@@ -15,6 +15,7 @@ from cluster._experiments.execution.crash_states.disk import SYNCS, Disk, number
 from cluster._experiments.execution.crash_states.state import State, damages_of, names_kept
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.volumes.record import Call, Record
+from cluster._world.proc.volumes.undo_log import PAGE
 
 _VARYING = re.compile(r"(?<=tmp)\w{6,}|(?<=/)[a-f]{2}(?=/|$)|[0-9a-fA-F]*[0-9][0-9a-fA-F]*")
 """Matches the random end of a temporary file's name, a folder that is named after a hash, and a number."""
@@ -49,6 +50,16 @@ def pairs_at_fault(disk: Disk, state: State) -> frozenset[Pair]:
     return frozenset(pair_of(change.call) for change, _ in damages_of(disk, state) if change.number not in following)
 
 
+class _Kind(NamedTuple):
+    """Calls that take turns. Writes in place are the dangerous ones, above all those that can be torn between their
+    pages, and before a sync the most is at stake."""
+
+    pair: Pair
+    is_in_place: bool
+    spans_pages: bool
+    precedes_sync: bool
+
+
 class Plan:
     """The calls after which states are tried. `pairs` has the pairs of call and file, with the number of each."""
 
@@ -56,14 +67,14 @@ class Plan:
         self.pairs: Counter[Pair] = Counter()
         self.calls = 0
         self._record, self._rng = record, rng
-        self._points: dict[tuple[Pair, bool, bool], list[int]] = {}
-        seen: Counter[tuple[Pair, bool, bool]] = Counter()
+        self._points: dict[_Kind, list[int]] = {}
+        seen: Counter[_Kind] = Counter()
         for (number, call), (_, following) in pairwise(numbered_calls(record)):
             self.calls = number
             pair = self.pair_of(call)
             self.pairs[pair] += 1
-            # Writes in place are the dangerous ones, and before a sync the most is at stake.
-            kind = pair, call.kind == "write" and call.offset < call.size, following.kind in SYNCS
+            is_in_place = call.kind == "write" and call.offset < call.size
+            kind = _Kind(pair, is_in_place, is_in_place and call.length > PAGE, following.kind in SYNCS)
             seen[kind] += 1
             _sample(self._points.setdefault(kind, []), number, seen[kind], rng)
         for points in self._points.values():

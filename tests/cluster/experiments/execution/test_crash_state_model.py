@@ -252,6 +252,14 @@ def test_each_pair_of_call_and_file_has_its_turn_in_the_first_round(tmp_path):
     assert sorted(calls) == ["create", "rename", "sync", "write"]
 
 
+def test_a_rare_write_over_several_pages_has_its_turn_in_the_first_round(tmp_path):
+    script = Script(tmp_path).create("db").write("db", 0, b"o" * 4 * PAGE).begin()
+    for number in range(100):
+        script.write("db", 0, b"n" * (4 * PAGE if number == 50 else PAGE)).sync("db")
+    first = next(Plan(script.record(), Random(0)).rounds(tmp_path / "durable"))
+    assert 4 * PAGE in [disk.recent[-1].call.length for disk, _ in first.states()]
+
+
 def test_names_that_are_lost_only_because_an_earlier_one_is_are_not_at_fault(tmp_path):
     script = Script(tmp_path).create("tmp_obj_SkvpXQ").begin().rename("tmp_obj_SkvpXQ", "ref-12")
     disk = script.create("tmpWmvnIO").create("tmpZnsFYM").disk()

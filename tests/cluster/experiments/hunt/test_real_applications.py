@@ -129,7 +129,7 @@ def test_a_single_pod_with_a_volume_has_its_states_tried_first():
     alone = hunt(workload(replicas=1))
     first = next(iter(order_of(alone, range(10**6), "proc", is_count=True)))
     [entry] = faults_of(alone, plan_of(alone, first, "proc"))
-    assert entry == {"crashPoint": "pod:db-0", "record": 15, "search": 60, "order": "ext4"}
+    assert entry == {"crashPoint": "pod:db-0", "record": 15, "search": 90, "order": "ext4"}
     assert for_seed(alone, first, "proc").checks[0].check == "crash-states"
     assert "recorded" in possible(alone)
     assert "recorded" not in possible(hunt()) | possible(hunt(workload(replicas=1, volume={"secret": {}})))
