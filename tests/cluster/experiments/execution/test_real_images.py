@@ -94,7 +94,7 @@ def test_an_image_on_a_built_in_base_is_not_real():
     scenario = write(pod("redis:7"))
     Path("Dockerfile").write_text("FROM redis")
     assert main(["image", "build", "-t", "redis:7", "."]) == 0
-    with pytest.raises(UsageError, match="image pull redis:7"):
+    with pytest.raises(UsageError, match="image pull redis  # and then build redis:7 again"):
         check_requirements(scenario)
     load("redis:7")
     check_requirements(scenario)

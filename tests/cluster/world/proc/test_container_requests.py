@@ -30,6 +30,7 @@ REQUESTS = [
     protocol.SignalRequest("u/main/0", 15),
     protocol.LimitRequest("u/main/0", 9),
     protocol.ResizeRequest("/disks/a", 1 << 30),
+    protocol.RecordRequest("/records/1", "default/db", "/states/1"),
     protocol.ForgetRequest("u/main/0"),
     protocol.FlushRequest("u/main/0"),
     protocol.ListRequest("worker-0", processes=True),
