@@ -113,10 +113,8 @@ def _args(draw: st.DrawFn, action: str) -> dict[str, Any]:
         name: draw(_value(action, name, spec)) if spec.required or draw(st.booleans()) else spec.default
         for name, spec in table.items()
     }
-    if action == "crashPoint":  # a live cut and a record share no other fields
-        of_records = {"record", "states", "search"}
-        kept = {"targets", "order", *of_records} if args["record"] else table.keys() - of_records - {"state"}
-        args = {name: value if name in kept else table[name].default for name, value in args.items()}
+    if action == "crashPoint":  # a record gets a check when it is read, so it has a test of its own
+        args |= {name: table[name].default for name in ("record", "states", "search", "state")}
     if action == "partition":
         shape = draw(st.sampled_from(["", *MIN_SHAPE_SIZES]))
         args |= {"shape": shape, "between": () if shape else draw(GROUPS), "of": (target("members"),) if shape else ()}

@@ -50,6 +50,13 @@ def test_writing_twice_writes_the_same(scenario: Scenario) -> None:
     assert writer.dump(read(text, "f.yaml")) == text
 
 
+def test_a_record_keeps_its_fields_and_gets_its_check_once() -> None:
+    entry = "{crashPoint: 'pod:db-0', record: 5s, states: 7, search: 9s, order: ext4}"
+    first = read(f"capstan: 1\nworlds: [proc]\ntimeline: [{entry}]\nchecks: [faults-hit]", "f.yaml")
+    assert [each.check for each in first.checks] == ["crash-states", "faults-hit"]
+    assert placeless(read(writer.dump(first), "f.yaml")) == placeless(first)
+
+
 def test_a_duration_is_written_as_people_write_it() -> None:
     assert [units.format_duration(seconds) for seconds in (5.6, 0.25, 0.0005)] == ["5.6s", "250ms", "500us"]
 
