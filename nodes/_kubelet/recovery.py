@@ -165,7 +165,8 @@ class _RecoveringPod:
     async def _passes(self, key: ContainerKey, container: Object, purposes: tuple[Purpose, ...], end: float) -> bool:
         now, probes = asyncio.get_running_loop().time, parse_probes(container)
         began = now()
-        for probe in [probes[each] for each in purposes if each in probes]:
+        chosen = [probes[each] for each in purposes if each in probes]
+        for probe in chosen:
             action = with_address(probe.action, container, self._ip)
             while not (result := await self._runtime.probe(key, action, probe.timeout)).ok:
                 self._waiting = f"its {probe.purpose} probe fails: {result.message}"

@@ -30,7 +30,9 @@ _Election = tuple[float, str]
 
 @dataclass(slots=True)
 class _FailoverReport:
-    """`late`: sentences about steps that took too long or did not happen. `excuses`: why a loss needed no failover."""
+    """What was seen of the failovers of one run.
+
+    `late` names the steps that took too long or did not happen, and `excuses` say why a loss needed no failover."""
 
     looked_at: int = 0
     sentences: list[str] = field(default_factory=list)

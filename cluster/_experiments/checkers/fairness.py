@@ -174,7 +174,8 @@ def _unrevealed_lies(run: Run) -> Iterator[str]:
     """A volume that lies about its syncs behaves like any other until its machine loses power."""
     faults = hitting(run)
     cuts = [each for each in faults if each.losses and each.did("unsynced lost")]
-    for lie in (each for each in faults if each.did("disk lying") and not each.did("unsynced lost")):
+    lies = [each for each in faults if each.did("disk lying") and not each.did("unsynced lost")]
+    for lie in lies:
         pods = {name.removeprefix(POD) for name in lie.targets if name.startswith(POD)}
         later = (cut for cut in cuts if cut.effects_of("unsynced lost")[0].since >= lie.since)
         reveals = (

@@ -9,7 +9,7 @@ from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import Run
 
 _ENOUGH = 20
-"""With fewer operations of a kind, chance would explain what they lack."""
+"""The least number of operations whose gaps cannot be explained by chance."""
 _FEW_READS = 0.1
 
 

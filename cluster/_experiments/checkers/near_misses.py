@@ -61,7 +61,9 @@ def _gentle_cuts(application: Application, cuts: Sequence[InjectedFault], writes
         yield "the power was cut only right after syncs, so an answer before its sync would not show"
         return
     moments = [effect.since for cut in cuts for effect in cut.effects_of("unsynced lost")]
-    gaps = [moment - write.end for moment in moments for write in writes if write.end <= moment + _DYING]
+    gaps: list[float] = []
+    for moment in moments:
+        gaps += [moment - write.end for write in writes if write.end <= moment + _DYING]
     if gaps and min(gaps) > _QUIET:
         yield f"no write was acknowledged in the {min(gaps):.1f} s before a power cut, so a late sync would not show"
 

@@ -133,7 +133,8 @@ def _check_removed_members(run: Run, options: Options) -> Finding:
     removed: dict[str, float] = {}
     for fault in run.strikes:
         for effect in fault.effects_of("removed"):
-            for name in (name for name in effect.targets if name.startswith(STORE_PREFIX)):
+            members = [name for name in effect.targets if name.startswith(STORE_PREFIX)]
+            for name in members:
                 removed.setdefault(name, effect.since + options["within"])
     if not removed:
         return nothing_to_check("removed-never-leads", "members that were removed")

@@ -228,7 +228,8 @@ class Exposure:
         members = self._application.members if self._application else ()
         pods = {in_world(pod.cluster, key_of(pod.object)) for pod in members}
         cuts = [fault for fault in self._struck if fault.did("unsynced lost")]
-        losses = [loss for fault in cuts for loss in fault.losses or () if loss.pod in pods]
+        everywhere = [loss for fault in cuts for loss in fault.losses or ()]
+        losses = [loss for loss in everywhere if loss.pod in pods]
         taken = [loss.bytes for loss in losses if loss.bytes or not loss.spared]
         return sum(taken) if taken else None
 

@@ -64,20 +64,20 @@ class FaultRecord:
     healing: float = 0.0
     """Seconds after `since` and before `until` in which its rules were in force in some processes only."""
     may_miss: bool = False
-    """Its entry has `mayMiss`, so that a miss leaves the run unknown only if no fault has hit."""
+    """Whether the entry has `mayMiss`, so that a miss leaves the run unknown only if no fault has hit."""
     evictions: tuple[Eviction, ...] = ()
     """The pods that a `drain` or an `evict` has tried to evict."""
     objects: tuple[tuple[str, str], ...] = ()
     """The kind and the name, with its namespace, of each object that a `delete` has deleted."""
     healed_at_once: bool = False
-    """It was undone the moment it was in force."""
+    """Whether the fault was undone the moment it was in force."""
     planned: float = 0.0
     """The seconds of its entry's `for`."""
     losses: tuple[VolumeLoss, ...] | None = None
     """What each volume lost when the fault ended the real containers of machines. It is None if it ended none, and in
     the runs of earlier releases."""
     on_containers: bool = False
-    """It is a fault of machines, and has been applied to their containers too."""
+    """Whether this is a fault of machines that has been applied to their containers too."""
     directions: tuple[Direction, ...] | None = None
     """The links that its rules have named. It is None in the runs of earlier releases."""
     absences: tuple[Absence, ...] | None = None

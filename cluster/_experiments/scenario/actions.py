@@ -96,15 +96,15 @@ class ActionSpec:
     """The next entry begins while it is still going on."""
     needs_workers: bool = False
     reshapes: bool = False
-    """It changes which members or workers the cluster has."""
+    """Whether the action changes which members or workers the cluster has."""
     deletes: bool = False
-    """It counts as a fault, unlike the other writes of objects."""
+    """Whether the action deletes objects. That counts as a fault, unlike the other writes of objects."""
     holds: Held = ""
     """The state in which it keeps its targets, unless they are pods."""
     ends: Held = ""
-    """It takes its targets out of this state, whichever faults hold them."""
+    """The state out of which the action takes its targets, whichever faults hold them."""
     drifts: bool = False
-    """It needs processes whose monotonic clocks can run at another rate."""
+    """Whether the action needs processes whose monotonic clocks can run at another rate."""
 
     @property
     def is_stored(self) -> bool:

@@ -122,7 +122,8 @@ class RealHunt:
         self.spoiled = player.spoiled
         self.on_searched()
         if self.options.shrink_seconds and not statistics.interrupted:
-            for case in [each for each in self.cases.values() if not each.is_complete][:MOST_SHRUNK]:
+            unshrunk = [each for each in self.cases.values() if not each.is_complete]
+            for case in unshrunk[:MOST_SHRUNK]:
                 self._shrink(player, case)
 
     # ── the search ───────────────────────────────────────────────────────────────────────────────────────────
@@ -145,7 +146,9 @@ class RealHunt:
                 return
 
     def _orders(self, done: set[int]) -> Iterator[Order]:
-        for seed in (each for each in self.tally.order if each not in done):
+        for seed in self.tally.order:
+            if seed in done:
+                continue
             if time.monotonic() >= self._deadline:
                 return
             if seed not in self.tally.order.leading:

@@ -145,7 +145,10 @@ def _with_resources(faults: Sequence[str], reference: Reference) -> list[str]:
     """Returns the faults with one for each resource in the place of REORDERED."""
     resources = sorted(set().union(*reference.runs[0].eventful))
     each = [f"{REORDERED}:{resource}" for resource in resources] or [REORDERED]
-    return list(dict.fromkeys(one for given in faults for one in (each if given == REORDERED else [given])))
+    spelt_out: list[str] = []
+    for given in faults:
+        spelt_out += each if given == REORDERED else [given]
+    return list(dict.fromkeys(spelt_out))
 
 
 def _measure(runs: _Runs) -> tuple[Reference, Finding]:

@@ -78,7 +78,9 @@ class File:
 
 @dataclass(slots=True)
 class Volume:
-    """`top` is its folder. `names` are the calls on its folders that are not durable, and `last_sync` is a number."""
+    """A volume of a record, whose outermost folder is the file `top`.
+
+    `names` are the calls on its folders that are not durable, and `last_sync` is the number of a call."""
 
     top: int
     mount: str
@@ -214,7 +216,8 @@ class Disk:
         file.version = self.point
 
     def _sync_all(self, volume: str) -> None:
-        for file in [each for each in self.unsynced.values() if each.volume == volume]:
+        files = [each for each in self.unsynced.values() if each.volume == volume]
+        for file in files:
             self._sync_file(file)
         names, self.volumes[volume].names = self.volumes[volume].names, []
         self._commit(names)

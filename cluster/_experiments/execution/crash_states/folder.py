@@ -109,7 +109,7 @@ def _entries(disk: Disk, state: State, top: bytes) -> Iterator[tuple[bytes, _Wan
 
 
 def _mode(file: File) -> int:
-    """Without a user namespace this process could not read what it has made, unless its owner may."""
+    """Returns its mode with the owner's access added, which this process needs if it has no user namespace."""
     return stat.S_IMODE(file.mode) | (0o700 if file.is_folder else 0o400)
 
 

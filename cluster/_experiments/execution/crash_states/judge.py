@@ -48,10 +48,9 @@ class Judge:
         self._scenario = scenario
         self._meta = replace(meta, own_clients=workloads, complete=True)
         self.checks = [each for each in scenario.checks if _reads(each, workloads)]
-        judged = {name for name, type in workloads.items() for each in self.checks if _reads(each, {name: type})}
-        for name in workloads.keys() - judged:
-            usual = usual_checks(workloads[name], 1)
-            self.checks += [CheckSpec(scenario.place, each, {"workload": name}) for each in usual]
+        for name, type in workloads.items():
+            if not any(_reads(each, {name: type}) for each in self.checks):
+                self.checks += [CheckSpec(scenario.place, each, {"workload": name}) for each in usual_checks(type, 1)]
         seeing = [each for each in self.checks if CHECKS[each.check].needs.sees_losses]
         self.sees_losses = all(any(_reads(each, {name: type}) for each in seeing) for name, type in workloads.items())
 

@@ -42,9 +42,9 @@ NO_START, NO_ANSWER = "start", "answer"
 
 
 class Harm(NamedTuple):
-    """`kind` is NO_START, NO_ANSWER or the name of a check. `error` is what the program or its client said.
+    """What went wrong in a recovery. `kind` is NO_START, NO_ANSWER or the name of a check.
 
-    With `is_timeout`, more time might have helped."""
+    `error` is what the program or its client said. With `is_timeout`, more time might have helped."""
 
     kind: str
     text: str

@@ -317,7 +317,8 @@ class Search:
 
 
 def _symptom(harm: Harm, case: Case) -> tuple[str, str, bool]:
-    """Of an exception only the type counts, because its text often depends on the damaged bytes."""
+    """Returns what harms of one cause have in common."""
+    # The text of an exception often depends on the damaged bytes, so only its type counts.
     exception = _EXCEPTION.match(harm.error)
     error = exception[0] if exception else re.sub(r"\w*\d\w*", "#", harm.error)
     return harm.kind, error, case.first is not None

@@ -116,7 +116,8 @@ def damages_of(disk: Disk, state: State) -> list[Damage]:
     found: list[Damage] = []
     for name, volume in disk.volumes.items():
         found += map(Damage, volume.names[len(names_kept(disk, name, state)) :])
-    for number in dict.fromkeys(loss.file for loss in state if not isinstance(loss, LostNames)):
+    files = dict.fromkeys(loss.file for loss in state if not isinstance(loss, LostNames))
+    for number in files:
         if number in disk.unsynced:
             found += _damages_in(disk.unsynced[number], state)
     return sorted(found, key=lambda damage: damage.change.number)

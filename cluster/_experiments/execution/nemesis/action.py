@@ -52,15 +52,15 @@ class ActionResult:
     holder: str = ""
     """The word under which it keeps nodes cordoned, so that another program can end it."""
     spends_rules: bool = False
-    """It removes each rule that has struck, and goes on without it."""
+    """Whether the action removes each rule that has struck, and goes on without it."""
     names_its_moment: bool = False
     """The name says after which call it struck, so the name of its entry must not replace it."""
     is_stored: bool = False
-    """It has written to the cluster's store what only a client of the cluster can undo."""
+    """Whether the action has written to the cluster's store what only a client of the cluster can undo."""
     is_loop: bool = False
     """This process keeps it going."""
     wipes: bool = False
-    """Its hosts come back with empty disks."""
+    """Whether the hosts come back with empty disks."""
     installed: dict[str, Rule] = field(default_factory=dict, init=False, repr=False, compare=False)
     id: str = field(default="", init=False, compare=False)
     """The ID under which a running cluster lists a fault that is more than its rules."""

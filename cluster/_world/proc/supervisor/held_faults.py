@@ -50,7 +50,7 @@ class _Fault:
     type: str
     since: float
     owner: Owner | None
-    """It is None for a fault that an earlier supervisor has left."""
+    """The owner is None for a fault that an earlier supervisor has left."""
     down: set[str] = field(default_factory=set)
     paused: set[str] = field(default_factory=set)
     lent: dict[str, _Loan] = field(default_factory=dict)
@@ -61,9 +61,9 @@ class _Fault:
     """The rules by which it reaches containers. They begin and end with it."""
     wipes: bool = False
     is_loop: bool = False
-    """Its client keeps it going, and it ends with that client."""
+    """Whether a client keeps the fault going, so that it ends with that client."""
     is_stored: bool = False
-    """It is in the cluster's store, so that only a client of the cluster can undo it."""
+    """Whether the fault is in the cluster's store, so that only a client of the cluster can undo it."""
     holder: str = ""
     """The word under which it keeps nodes cordoned. Any client can end the cordon with it."""
     expires: float = 0.0
@@ -371,7 +371,8 @@ class HeldFaults:
     async def _give_back(self, borrower: Borrower) -> None:
         """Puts the holds and rules in force again that were lent to a fault or an owner."""
         for fault in list(self._faults.values()):
-            for name in [name for name, loan in fault.lent.items() if loan.borrower == borrower]:
+            lent = [name for name, loan in fault.lent.items() if loan.borrower == borrower]
+            for name in lent:
                 # A fault's time can be over here while its client is still booting the host. A pause now would either
                 # find no process yet, or stop one that the client then waits for in vain.
                 if boot := self._reviving.get(name):

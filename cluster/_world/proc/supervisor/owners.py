@@ -11,7 +11,7 @@ class Owner:
 
     client: object
     is_tied: bool = False
-    """Its faults end with its connection."""
+    """Whether the owner's faults end with its connection."""
     borrows: bool = False
     """The faults of others that its `restart`, `resume`, `poweron` and `heal` overrule come back at its end."""
     exposed: dict[str, set[str]] = field(default_factory=dict)

@@ -85,7 +85,7 @@ class _Disk:
     idle_since: float = 0.0
     has_forgotten: bool = False
     is_stand_in: bool = False
-    """It has the state of a power cut in the place of a pod's volumes, and its server ends with its record."""
+    """Whether the disk has a crash state in the place of a pod's volumes. Then its server ends with its record."""
 
     def volumes(self) -> Iterator[MountedVolume]:
         return (each for some in self.mounts.values() for each in some)
@@ -191,7 +191,7 @@ class VolumeServers:
         if not at_once and now < self._tidied + 10.0:
             return
         self._tidied = now
-        for disk in [each for each in self._disks.values() if not each.is_stand_in]:
+        for disk in self._real_disks():
             for source in [each for each in disk.mounts if not os.path.lexists(each)]:
                 self._set_mounts(disk, source, [])
             if not disk.users and (not disk.mounts or now > disk.idle_since + _IDLE):
@@ -233,17 +233,21 @@ class VolumeServers:
         self._recorded[folder] = disks
         return self._ask_each(disks, orders, lambda answers: done(_problem_in(answers)))
 
+    def _real_disks(self) -> list[_Disk]:
+        return [disk for disk in self._disks.values() if not disk.is_stand_in]
+
     def _volumes_of(self, pod: str) -> list[MountedVolume]:
-        disks = [disk for disk in self._disks.values() if not disk.is_stand_in]
-        return [each for disk in disks for each in disk.volumes() if each.pod == pod and not each.in_memory]
+        volumes = [each for disk in self._real_disks() for each in disk.volumes()]
+        return [each for each in volumes if each.pod == pod and not each.in_memory]
 
     def end_record(self, folder: str, done: Callable[[str], None]) -> None:
         """Ends a record. `done` gets the reason why it is not whole, or ""."""
         disks = self._recorded.pop(folder, [])
 
         def ended(answers: list[Message | None]) -> None:
-            for disk in [each for each in disks if each.is_stand_in]:
-                self._retire(self._disks.pop(disk.path))
+            for disk in disks:
+                if disk.is_stand_in:
+                    self._retire(self._disks.pop(disk.path))
             done(_problem_in(answers))
 
         orders = [{"op": "end-record", "folder": f"{folder}/{number}"} for number in range(len(disks))]
