@@ -41,6 +41,8 @@ from cluster._experiments.history.run import InjectedFault, Run, TimelineEvent
 from cluster._kubernetes.api.meta import key_of
 
 _ENDING: tuple[EffectKind, ...] = ("ended", "containers ended", "powered off", "removed", "evicted", "deleted")
+_BESIDE_PODS = {"ConfigMap", "Secret", "Service", "Ingress", "NetworkPolicy", "PersistentVolumeClaim"}
+"""The kinds of objects whose deletion leaves a pod running."""
 
 Idleness = Literal["unused", "too early", "too late"]
 """Why a hazard has put nothing at risk."""
@@ -258,7 +260,10 @@ class Exposure:
         until = fault_end(fault, self._run) - fault.healing
         if fault.effects and fault.effects == tuple(fault.effects_of(*fairness.BEYOND_HEALING)):
             until = min(until, fault.since + fault.installing)  # it damages what is there, and nothing later
-        return Hazard(fault.name, fault.since, until, self._pods_of(fault), fault.did(*_ENDING), fault.may_miss)
+        kinds = {kind for kind, _ in fault.objects}
+        spares_processes = bool(kinds) and kinds <= _BESIDE_PODS
+        ends = fault.did(*_ENDING) and not spares_processes
+        return Hazard(fault.name, fault.since, until, self._pods_of(fault), ends, fault.may_miss)
 
     def _of_change(self, change: TimelineEvent, application: Application) -> Hazard:
         """A change lasts until the last pod has gone. One that ends no pod, such as a NetworkPolicy, goes on."""

@@ -108,12 +108,7 @@ FAULTS = {
     "its connection": (cut(("pod/default/web-0", "tcp:pod/default/db-0", 1, 0)), True, "holds", ()),
     "its lookups": (fault("dns", "pod/default/web-0"), True, "holds", ()),
     "a drain": (fault("drain", "worker-0"), True, "holds", (NO_CRASH.format("drain"),)),
-    "its ConfigMap": (
-        fault("delete", objects=(("ConfigMap", "default/settings"),)),
-        True,
-        "holds",
-        (NO_CRASH.format("delete"),),
-    ),
+    "its ConfigMap": (fault("delete", objects=(("ConfigMap", "default/settings"),)), True, "holds", ()),
     "its kubelet": (fault("kill", "kubelet-0"), True, "holds", ("no pod was touched",)),
     "the store's leader": (fault("kill", "store-1"), False, "holds", ("no pod was touched",)),
     "halves of the masters": (replace(HALVES, args={"shape": "halves", "of": ["masters"]}), False, "holds", None),
