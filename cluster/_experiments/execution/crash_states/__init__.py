@@ -5,6 +5,8 @@
     state       what one power cut has lost, and whether ext4 could lose that
     choices     the states that are worth a try after one call
     plan        the order in which calls get their turn
+    entries     the files of a state
+    digests     says whether two states have equal files
     folder      writes a state into a folder
     recovery    starts the pod on that folder, and makes the final reads
     judge       lets the checks judge these reads

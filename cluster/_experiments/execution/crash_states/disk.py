@@ -22,6 +22,7 @@ RECENT = 40
 """So many of the last calls are kept for the evidence."""
 _FARTHEST = 2000
 """The most calls that `upcoming` looks ahead."""
+_ZEROS = bytes(CHUNK)
 
 Tree = dict[int, dict[bytes, int]]
 """Maps each folder to its names, and each of these to its file."""
@@ -293,7 +294,15 @@ def apply(record: Record, changes: Iterable[Change], fd: int) -> None:
         if change.call.kind == "resize" and (change.shrinks or change.size_after > os.fstat(fd).st_size):
             os.ftruncate(fd, change.size_after)
         for start in range(change.start, change.end, CHUNK):
-            write_all(fd, record.read(change.call, start, min(start + CHUNK, change.end)), start)
+            _write_sparsely(fd, record.read(change.call, start, min(start + CHUNK, change.end)), start)
+
+
+def _write_sparsely(fd: int, data: bytes, offset: int) -> None:
+    """Appends zeros as a hole. Databases fill their logs with zeros, which each state would have to copy."""
+    if _ZEROS.startswith(data) and offset >= os.fstat(fd).st_size:
+        os.ftruncate(fd, offset + len(data))
+    else:
+        write_all(fd, data, offset)
 
 
 def write_all(fd: int, data: bytes, offset: int) -> None:

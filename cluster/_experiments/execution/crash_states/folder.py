@@ -5,40 +5,22 @@ A program may have left anything in that folder, so no link in it is ever follow
 
 from __future__ import annotations
 
-import hashlib
 import os
 import stat
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable
 from pathlib import Path
 from typing import NamedTuple
 
 from cluster._experiments.execution.crash_states.disk import Disk, File, apply, write_all
-from cluster._experiments.execution.crash_states.state import Remains, State, remains_of, tree_of
+from cluster._experiments.execution.crash_states.entries import Entry, entries_of
+from cluster._experiments.execution.crash_states.state import State
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.volumes.record import Record, chunks_of
-from cluster._world.proc.volumes.undo_log import PAGE
-
-_EMPTY_PAGE = bytes(PAGE)
-
-
-class _Wanted(NamedTuple):
-    """A file of a state. If it has several names, `first` is the path of another one."""
-
-    file: File
-    remains: Remains
-    first: bytes = b""
-
-    @property
-    def identity(self) -> Hashable:
-        """Returns what is equal only for equal contents."""
-        parts = tuple((each.number, each.start, each.end) for each in self.remains.arrived)
-        return self.file.number, self.file.mode, self.file.version, parts, self.remains.size
 
 
 class _Made(NamedTuple):
     identity: Hashable
     stamp: tuple[int, ...]
-    digest: bytes
 
 
 class StateFolder:
@@ -55,27 +37,23 @@ class StateFolder:
         """Lets the next state be written whole."""
         self._made = {}
 
-    def write(self, disk: Disk, state: State) -> bytes:
-        """Makes it have this state, and returns a digest of its names, modes and contents."""
+    def write(self, disk: Disk, state: State) -> None:
         if disk.record is not self._record:  # each record has its own numbers of files and calls
             self._record = disk.record
             self.forget()
-        wanted = dict(_entries(disk, state, self._top))
+        wanted = dict(entries_of(disk, state, self._top))
         for each in wanted.values():
             self._made.pop(each.first, None)  # a new link changes the stamp of the first name too
         self._clear(wanted)
-        whole = hashlib.sha1(usedforsecurity=False)
         for path, each in wanted.items():
             if path not in self._made:
                 self._made[path] = _make(disk, path, each)
-            whole.update(b"%s\0%o\0%s" % (path[len(self._top) :], each.file.mode, self._made[path].digest))
-        return whole.digest()
 
     def is_untouched(self) -> bool:
         """Returns whether no file has been changed or removed since `write`."""
         return all(_stamp(path) == made.stamp for path, made in self._made.items())
 
-    def _clear(self, wanted: dict[bytes, _Wanted]) -> None:
+    def _clear(self, wanted: dict[bytes, Entry]) -> None:
         """Removes all that cannot stay as it is."""
         staying, folders = {}, [self._top]
         while folders:
@@ -90,22 +68,9 @@ class StateFolder:
                     raise errors[0]
         self._made = staying
 
-    def _is_as_made(self, path: bytes, wanted: _Wanted) -> bool:
+    def _is_as_made(self, path: bytes, wanted: Entry) -> bool:
         made = self._made.get(path)
         return made is not None and made.identity == wanted.identity and made.stamp == _stamp(path)
-
-
-def _entries(disk: Disk, state: State, top: bytes) -> Iterator[tuple[bytes, _Wanted]]:
-    """Yields the paths of a state, each folder before its contents."""
-    tree, first = tree_of(disk, state), dict[int, bytes]()
-    waiting = [(b"%s/%s" % (top, name.encode()), volume.top) for name, volume in disk.volumes.items()]
-    while waiting:
-        path, number = waiting.pop()
-        file = disk.files[number]
-        remains = remains_of(file, state) if file.changes else Remains((), file.size)
-        yield path, _Wanted(file, remains, first.get(number, b""))
-        if first.setdefault(number, path) == path:
-            waiting += [(b"%s/%s" % (path, name), inner) for name, inner in sorted(tree.get(number, {}).items())]
 
 
 def _mode(file: File) -> int:
@@ -113,8 +78,8 @@ def _mode(file: File) -> int:
     return stat.S_IMODE(file.mode) | (0o700 if file.is_folder else 0o400)
 
 
-def _make(disk: Disk, path: bytes, wanted: _Wanted) -> _Made:
-    file, digest = wanted.file, wanted.file.text
+def _make(disk: Disk, path: bytes, wanted: Entry) -> _Made:
+    file = wanted.file
     if file.is_folder:
         os.makedirs(path, exist_ok=True)
     elif wanted.first:
@@ -122,15 +87,15 @@ def _make(disk: Disk, path: bytes, wanted: _Wanted) -> _Made:
     elif stat.S_ISLNK(file.mode):
         os.symlink(file.text, path)
     elif stat.S_ISREG(file.mode):
-        digest = _fill(disk, path, wanted)
+        _fill(disk, path, wanted)
     else:
         os.mknod(path, file.mode)
     if not stat.S_ISLNK(file.mode):
         os.chmod(path, _mode(file))
-    return _Made(wanted.identity, _stamp(path), digest)
+    return _Made(wanted.identity, _stamp(path))
 
 
-def _fill(disk: Disk, path: bytes, wanted: _Wanted) -> bytes:
+def _fill(disk: Disk, path: bytes, wanted: Entry) -> None:
     fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_EXCL, 0o600)
     try:
         if wanted.file.size:
@@ -140,20 +105,8 @@ def _fill(disk: Disk, path: bytes, wanted: _Wanted) -> bytes:
             os.ftruncate(fd, wanted.file.size)
         apply(disk.record, wanted.remains.arrived, fd)
         os.ftruncate(fd, wanted.remains.size)
-        return _digest(fd, wanted.remains.size)
     finally:
         os.close(fd)
-
-
-def _digest(fd: int, size: int) -> bytes:
-    """A page of zeros counts as a hole, since a program cannot tell them apart."""
-    digest = hashlib.sha1(b"%d" % size, usedforsecurity=False)
-    for offset, data in chunks_of(fd):
-        for at in range(0, len(data), PAGE):
-            page = data[at : at + PAGE]
-            if not _EMPTY_PAGE.startswith(page):
-                digest.update(b"%d\0%s" % (offset + at, page))
-    return digest.digest()
 
 
 def _stamp(path: bytes) -> tuple[int, ...]:

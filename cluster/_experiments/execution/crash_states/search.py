@@ -15,6 +15,7 @@ from pathlib import Path
 from random import Random
 from typing import NamedTuple
 
+from cluster._experiments.execution.crash_states.digests import Digests
 from cluster._experiments.execution.crash_states.disk import Disk
 from cluster._experiments.execution.crash_states.evidence import Cut, cause_of, cut_of
 from cluster._experiments.execution.crash_states.folder import StateFolder
@@ -42,6 +43,8 @@ MOST_FINDINGS, MOST_FAILURES = 5, 30
 """A sweep ends after so many causes, or so many states that fail."""
 _MOST_SHRINKING = 40
 """The recoveries that the shrinking of one state may take."""
+_MOST_FIRST_CUTS, _AFTER_ONE_FIRST_CUT = 4, 10
+"""So many smaller first cuts are tried before a second one that does harm, each with so many second cuts."""
 _LEAST_PATIENCE, _PATIENCE_FACTOR = 2.0, 8
 """A first try gets so many seconds, or so many times what an undamaged state has taken."""
 _IN_RECOVERY_SHARE, _IN_ONE_RECOVERY = 0.25, 40
@@ -69,13 +72,19 @@ class Case(NamedTuple):
     disk: Disk
     state: State
     time: float
-    first: FirstCut | None = None
+    first: Case | None = None
 
+    @property
+    def in_order(self) -> tuple[Case, ...]:
+        return (self,) if self.first is None else (self.first, self)
 
-class FirstCut(NamedTuple):
-    cut: Cut
-    fits_ext4: bool
-    tears_page: bool
+    @property
+    def fits_ext4(self) -> bool:
+        return all(fits_ext4(each.disk, each.state) for each in self.in_order)
+
+    @property
+    def last_pair(self) -> Pair:
+        return pair_of(self.disk.recent[-1].call)
 
 
 class Found(NamedTuple):
@@ -95,7 +104,7 @@ class _Cause:
 
     symptom: tuple[str, str, bool]
     pairs: frozenset[Pair]
-    last: Pair | None
+    last: Pair = field(compare=False)
     finding: CrashFinding = field(compare=False)
 
 
@@ -109,6 +118,7 @@ class Search:
         self._sweep, self._trials, self._history, self._limits = sweep, trials, history, limits
         self._scratch, self._numbers = scratch, itertools.count()
         self._folder = StateFolder(self._new_place())
+        self._digests = Digests(scratch)
         self._rng = Random(0)
         self._seen: dict[bytes, int] = {}
         """Maps the digest of each state to the most operations that had ended when it was tried."""
@@ -171,7 +181,7 @@ class Search:
     def _is_new(self, case: Case) -> bool:
         if self._limits.only_ext4 and not fits_ext4(case.disk, case.state):
             return False
-        digest, ended = self._folder.write(case.disk, case.state), self._history.ended_by(case.time)
+        digest, ended = self._digests.of(case.disk, case.state), self._history.ended_by(case.time)
         if self._seen.get(digest, -1) >= ended:
             return False
         self._sweep.in_recovery += digest not in self._seen and case.first is not None
@@ -194,7 +204,7 @@ class Search:
 
     def _is_worth_a_cut(self, case: Case) -> bool:
         """Each pair gets a cut of the recovery that follows it, once with losses and once without."""
-        kind = pair_of(case.disk.recent[-1].call), bool(damages_of(case.disk, case.state))
+        kind = case.last_pair, bool(damages_of(case.disk, case.state))
         if kind in self._cut_recoveries or self._folder.is_untouched():
             return False
         if self._sweep.in_recovery > _IN_RECOVERY_SHARE * self._sweep.states:
@@ -203,28 +213,33 @@ class Search:
         return True
 
     async def _cut_recovery(self, case: Case) -> None:
-        scratch, disk = self._new_place(), case.disk
-        folder = StateFolder(scratch / "volumes")
-        folder.write(disk, case.state)
-        place = Place(folder.path, list(disk.volumes), is_tracked=True)
-        record = await self._trials.record_recovery(place, self._history.until(case.time), self._limits.within)
-        damages = damages_of(disk, case.state)
-        first = FirstCut(cut_of(disk, case.state), fits_ext4(disk, case.state), tears_a_page(damages))
-        most = self._sweep.states + _IN_ONE_RECOVERY
-        for inner, state in self._states_of_recovery(record, scratch / "disk"):
+        scratch, most = self._new_place(), self._sweep.states + _IN_ONE_RECOVERY
+        for again in await self._second_cuts(case, scratch):
             if self._ending() or self._sweep.states >= most:
                 break
-            again = Case(inner, state, case.time, first)
             if self._is_new(again) and (harm := (await self._recover(again)).harm):
                 await self._on_harm(again, harm, None)
         remove_tree(scratch)
 
-    def _states_of_recovery(self, record: Record, scratch: Path) -> Iterator[tuple[Disk, State]]:
+    async def _second_cuts(self, first: Case, scratch: Path, only_after: Pair | None = None) -> Iterator[Case]:
+        """Records the recovery from a case, and returns the cuts of that record. Each is valid until the next one."""
+        folder = StateFolder(scratch / "volumes")
+        folder.write(first.disk, first.state)
+        place = Place(folder.path, list(first.disk.volumes), is_tracked=True)
+        record = await self._trials.record_recovery(place, self._history.until(first.time), self._limits.within)
+        states = self._states_of_recovery(record, scratch / "disk", only_after)
+        return (Case(disk, state, first.time, first) for disk, state in states)
+
+    def _states_of_recovery(
+        self, record: Record, scratch: Path, only_after: Pair | None
+    ) -> Iterator[tuple[Disk, State]]:
         plan = Plan(record, self._rng)
         for round in itertools.takewhile(lambda each: each.is_usual, plan.rounds(scratch)):
             for disk, states in round.states():
+                if only_after not in (None, pair_of(disk.recent[-1].call)):
+                    continue
                 whole, *others = states
-                if plan.calls > _SHORT_RECOVERY:
+                if only_after is None and plan.calls > _SHORT_RECOVERY:
                     others = self._rng.sample(others, min(len(others), _AT_ONE_CALL))
                 yield from ((disk, state) for state in (whole, *others))
 
@@ -234,20 +249,24 @@ class Search:
         symptom = _symptom(harm, case)
         known = [each for each in self._causes if _explains(each, symptom, case, moment)]
         # A state of ext4 is worth more than one that only POSIX allows, so it gets its own turn.
-        if known and (known[0].finding.ext4 or not _fits_ext4(case)):
+        if known and (known[0].finding.ext4 or not case.fits_ext4):
             known[0].finding.states += 1
             self._sweep.failed += 1
             return
         scratch = self._new_place()
         try:
-            if found := await self._confirmed(await self._at_its_moment(case, harm, moment, scratch), harm):
+            if moment is None:
+                case = await self._after_least_first_cut(case, harm, scratch)
+            else:
+                case = await self._at_its_moment(case, harm, moment, scratch)
+            if found := await self._confirmed(case, harm):
                 self._add(found, symptom, known)
         finally:
             remove_tree(scratch)
 
-    async def _at_its_moment(self, case: Case, harm: Harm, moment: Moment | None, scratch: Path) -> Case:
+    async def _at_its_moment(self, case: Case, harm: Harm, moment: Moment, scratch: Path) -> Case:
         """Returns the case at its own call if it does its harm there. Otherwise the later calls become its losses."""
-        if moment is None or moment.point == case.disk.point:
+        if moment.point == case.disk.point:
             return case
         early = case._replace(time=earliest_moment(case.disk).time + self.offset)
         if await self._does(early, harm):
@@ -255,6 +274,33 @@ class Search:
         later = Disk(case.disk.record, scratch)
         later.advance(moment.point)
         return case._replace(disk=later, state=carried_on(later, case.state, case.disk.point))
+
+    async def _after_least_first_cut(self, case: Case, harm: Harm, scratch: Path) -> Case:
+        """Returns a second cut with this harm whose first cut has lost the least. Each try needs a record."""
+        first, least, tries = case.first, case, itertools.count()
+        assert first is not None
+
+        async def does_harm(state: State) -> bool:
+            nonlocal least
+            smaller, number = first._replace(state=state), next(tries)
+            if number >= _MOST_FIRST_CUTS or (await self._recover(smaller)).harm:
+                return False
+            cases = await self._second_cuts(smaller, scratch / str(number), only_after=case.last_pair)
+            tried: set[bytes] = set()
+            for each in cases:
+                digest = self._digests.of(each.disk, each.state)
+                if digest in tried or (case.fits_ext4 and not each.fits_ext4):
+                    continue
+                if await self._does(each, harm):
+                    least = each
+                    return True
+                tried.add(digest)
+                if len(tried) == _AFTER_ONE_FIRST_CUT:
+                    break
+            return False
+
+        await shrink(first.disk, first.state, does_harm)
+        return least
 
     async def _does(self, case: Case, harm: Harm) -> bool:
         found = (await self._recover(case)).harm
@@ -281,7 +327,7 @@ class Search:
         async def does_harm(state: State) -> bool:
             if len(tried) >= _MOST_SHRINKING or (is_of_ext4 and not fits_ext4(case.disk, state)):
                 return False
-            digest = self._folder.write(case.disk, state)
+            digest = self._digests.of(case.disk, state)
             if digest not in tried:
                 tried[digest] = await self._does(case._replace(state=state), harm)
             return tried[digest]
@@ -291,17 +337,15 @@ class Search:
     async def _found(self, case: Case, attempt: Attempt) -> Found:
         assert attempt.harm is not None
         await self._trials.pod.add_output(attempt)
-        first, cut = case.first, cut_of(case.disk, case.state)
-        cuts = (first.cut, cut) if first else (cut,)
-        tears = tears_a_page(damages_of(case.disk, case.state)) or bool(first and first.tears_page)
-        finding = CrashFinding(attempt.harm.text, cause_of(cuts), _fits_ext4(case), tears)
+        cuts = tuple(cut_of(each.disk, each.state) for each in case.in_order)
+        tears = any(tears_a_page(damages_of(each.disk, each.state)) for each in case.in_order)
+        finding = CrashFinding(attempt.harm.text, cause_of(cuts), case.fits_ext4, tears)
         finding.loses_calls = any(each.damaged for each in cuts)
         return Found(finding, case, cuts, [*self._history.until(case.time), *attempt.reads], attempt)
 
     def _add(self, found: Found, symptom: tuple[str, str, bool], known: list[_Cause]) -> None:
-        disk, finding = found.case.disk, found.finding
-        pairs = pairs_at_fault(disk, found.case.state)
-        cause = _Cause(symptom, pairs, None if pairs else pair_of(disk.recent[-1].call), finding)
+        case, finding = found.case, found.finding
+        cause = _Cause(symptom, pairs_at_fault(case.disk, case.state), case.last_pair, finding)
         self._sweep.failed += 1
         same = next((each for each in (*self._causes, *known) if each == cause or each in known), None)
         if same is None:
@@ -324,16 +368,12 @@ def _symptom(harm: Harm, case: Case) -> tuple[str, str, bool]:
     return harm.kind, error, case.first is not None
 
 
-def _fits_ext4(case: Case) -> bool:
-    return fits_ext4(case.disk, case.state) and (case.first is None or case.first.fits_ext4)
-
-
 def _explains(cause: _Cause, symptom: tuple[str, str, bool], case: Case, moment: Moment | None) -> bool:
     if cause.symptom != symptom:
         return False
     disk = case.disk
     if not cause.pairs:
-        return cause.last == pair_of(disk.recent[-1].call)
+        return cause.last == case.last_pair
     later = itertools.islice(disk.upcoming(), moment.point - disk.point if moment else 0)
     damaged = [each.change.call for each in damages_of(disk, case.state)]
     return cause.pairs <= set(map(pair_of, (*damaged, *later)))

@@ -82,9 +82,8 @@ class Record:
             return os.pread(file.fileno(), end - start, call.position + start - call.offset)
 
 
-def chunks_of(fd: int) -> Iterator[tuple[int, bytes]]:
+def chunks_of(fd: int, offset: int = 0) -> Iterator[tuple[int, bytes]]:
     """Yields the contents of a file in parts, each after its offset. It leaves out the holes of a sparse file."""
-    offset = 0
     while True:
         try:
             offset = os.lseek(fd, offset, os.SEEK_DATA)

@@ -10,13 +10,12 @@ import stat
 import tarfile
 from random import Random
 
-import msgpack
 import pytest
 
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.crash_states import bundle
 from cluster._experiments.execution.crash_states.choices import random_state, usual_states
-from cluster._experiments.execution.crash_states.disk import Disk
+from cluster._experiments.execution.crash_states.digests import Digests
 from cluster._experiments.execution.crash_states.evidence import cause_of, cut_of
 from cluster._experiments.execution.crash_states.folder import StateFolder
 from cluster._experiments.execution.crash_states.plan import Plan, pairs_at_fault
@@ -30,67 +29,10 @@ from cluster._experiments.execution.crash_states.state import (
     fits_ext4,
     latest_moment,
 )
-from cluster._world.proc.volumes.record import CALLS, DATA, Call, Record
 from cluster._world.proc.volumes.undo_log import Target, UndoLog
+from tests.cluster.experiments.execution.scripted_records import Script
 
-PAGE, SECTOR, TOP = 4096, 512, 1
-
-
-class Script:
-    """Writes a record by hand. All before `begin` is durable, and files are known by their names."""
-
-    def __init__(self, folder):
-        self.folder, self.calls, self.data = folder, [Call(0.0, "volume", "data", "/data", TOP, mode=0o40755)], b""
-        self.numbers, self.sizes, self.time = {"": TOP}, {}, 0.0
-
-    def begin(self):
-        self.time = 1.0
-        return self
-
-    def _add(self, kind, name, **fields):
-        self.time += bool(self.time)
-        self.calls.append(Call(self.time, kind, "data", name, self.numbers.get(name, 0), **fields))
-        return self
-
-    def _name(self, path, number):
-        folder, _, name = path.rpartition("/")
-        return self.numbers[folder], name.encode(), number
-
-    def create(self, name, kind=stat.S_IFREG, text=b""):
-        number = self.numbers[name] = len(self.calls) + 1
-        self.sizes[number] = 0
-        return self._add("create", name, mode=kind | 0o700, names=(self._name(name, number),), text=text)
-
-    def rename(self, old, new):
-        number = self.numbers[new] = self.numbers.pop(old)
-        return self._add("rename", new, names=(self._name(new, number), self._name(old, 0)), text=old.encode())
-
-    def write(self, name, offset, data):
-        size = self.sizes[self.numbers[name]]
-        self.sizes[self.numbers[name]] = max(size, offset + len(data))
-        position, self.data = len(self.data), self.data + data
-        return self._add("write", name, offset=offset, length=len(data), size=size, position=position)
-
-    def resize(self, name, size):
-        old, self.sizes[self.numbers[name]] = self.sizes[self.numbers[name]], size
-        return self._add("resize", name, offset=size, size=old)
-
-    def sync(self, name, start=None, end=None):
-        return (
-            self._add("sync", name) if end is None else self._add("sync range", name, offset=start, length=end - start)
-        )
-
-    def record(self):
-        (self.folder / "record/0").mkdir(parents=True)
-        rows = [*self.calls, Call(self.time + 1, "end")]
-        (self.folder / "record/0" / CALLS).write_bytes(b"".join(msgpack.packb(tuple(row)) for row in rows))
-        (self.folder / "record/0" / DATA).write_bytes(self.data)
-        return Record(self.folder / "record")
-
-    def disk(self, point=10**6):
-        disk = Disk(self.record(), self.folder / "durable")
-        disk.advance(point)
-        return disk
+PAGE, SECTOR = 4096, 512
 
 
 def files_in(folder):
@@ -234,10 +176,26 @@ def test_a_state_lasts_until_a_sync_forces_something_that_it_lacks(tmp_path):
     disk = script.write("a", 0, b"1").sync("c").write("b", 0, b"2").sync("a").sync("b").disk(point=1)
     lost = (LostTail(script.numbers["a"], 1),)
     assert (latest_moment(disk, lost).point, latest_moment(disk, ()).point) == (3, 4)
-    built = StateFolder(tmp_path / "state")
-    digest = built.write(disk, ())
+    digests = Digests(tmp_path)
+    digest = digests.of(disk, ())
     disk.advance(4)
-    assert built.write(disk, carried_on(disk, (), 1)) == digest
+    assert digests.of(disk, carried_on(disk, (), 1)) == digest != digests.of(disk, ())
+
+
+def test_two_states_have_one_digest_exactly_if_their_files_are_equal(tmp_path, seed):
+    rng, script = Random(seed), Script(tmp_path).create("a").write("a", 0, b"x" * 9000).create("b").begin()
+    for _ in range(25):
+        name, offset = rng.choice("aab"), rng.choice((0, 10, PAGE, 9000, 3 * PAGE))
+        kind = rng.choice(("write", "write", "resize", "sync"))
+        data = rng.choice((b"x", b"y", b"\0")) * rng.choice((10, PAGE, 5000))
+        getattr(script, kind)(name, *{"write": (offset, data), "resize": (offset,), "sync": ()}[kind])
+    disk, built, digests, seen = script.disk(point=0), StateFolder(tmp_path / "state"), Digests(tmp_path), set()
+    for point in range(1, 26):
+        disk.advance(point)
+        for state in {*usual_states(disk), random_state(disk, rng)}:
+            built.write(disk, state)
+            seen.add((digests.of(disk, state), tuple(sorted(files_in(built).items()))))
+    assert len({digest for digest, _ in seen}) == len({files for _, files in seen}) == len(seen) > 20
 
 
 def test_each_pair_of_call_and_file_has_its_turn_in_the_first_round(tmp_path):
@@ -293,7 +251,8 @@ def test_the_next_state_undoes_a_recovery_and_follows_none_of_its_links(tmp_path
     (users / "f").write_bytes(b"the user's")
     script = Script(tmp_path).create("d", stat.S_IFDIR).create("d/f").write("d/f", 0, b"f").create("g").begin()
     disk, built = script.create("h").disk(), StateFolder(tmp_path / "state")
-    digest, top = built.write(disk, ()), built.path / "data"
+    built.write(disk, ())
+    top = built.path / "data"
     assert built.is_untouched()
     (top / "d").rename(top / "moved")
     (top / "d").symlink_to(users)
@@ -301,7 +260,7 @@ def test_the_next_state_undoes_a_recovery_and_follows_none_of_its_links(tmp_path
     (top / "g").symlink_to(users / "f")
     (top / "h").write_bytes(b"changed")
     assert not built.is_untouched()
-    assert built.write(disk, ()) == digest
+    built.write(disk, ())
     assert files_in(built) == {"d/f": b"f", "g": b"", "h": b""}
     assert [(path.name, path.read_bytes()) for path in users.iterdir()] == [("f", b"the user's")]
 
