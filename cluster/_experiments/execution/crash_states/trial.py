@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from cluster._experiments.checkers.checker import Finding
 from cluster._experiments.checkers.clients.final_readers import READ_BY_ALL
 from cluster._experiments.execution.crash_states.judge import Judge
 from cluster._experiments.execution.crash_states.recording import order_record
@@ -16,6 +17,14 @@ from cluster._world.proc.volumes.record import Record
 
 class Unjudged(Exception):
     """The states of a record cannot be judged, for the reason that is its argument."""
+
+
+def _in_words(finding: Finding) -> str:
+    """Returns a violation as a clause. The checks of transactions only name anomalies, so an example follows."""
+    text = f"{finding.check}: {finding.summary}"
+    if finding.check in ("list-append", "rw-register") and finding.because:
+        return f"{text} ({finding.because[0].rstrip('.')})"
+    return text
 
 
 class Trials:
@@ -32,7 +41,7 @@ class Trials:
             return attempt
         findings = self._judge.findings([*history, *attempt.reads])
         if wrong := next((each for each in findings if each.outcome == "violated"), None):
-            attempt.harm = Harm(wrong.check, f"{wrong.check}: {wrong.summary}")
+            attempt.harm = Harm(wrong.check, _in_words(wrong))
         elif any(each.outcome == "ok" for each in findings):
             self.decided += 1
         else:
