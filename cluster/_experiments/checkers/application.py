@@ -116,7 +116,7 @@ def without_addons(application: Application) -> Application:
 def why_unseen(run: Run, pods: Iterable[SeenPod]) -> str:
     """Returns why the run's contacts may lack connections of these pods, or "" if they have all."""
     if not (run.meta.traced or run.contacts):
-        return NOT_RECORDED
+        return NOT_RECORDED if run.meta.complete else "the run has not reached its end"
     shared = next((pod.name for pod in pods if pod.object["spec"].get("hostNetwork") and run.meta.runtime), "")
     return run.meta.untraced or (shared and f"pod {shared} has the address of its node")
 

@@ -168,6 +168,12 @@ class Risk:
     """The own clients that ran side by side."""
     states: int | None = None
     """The states of power cuts from which pods have recovered after the run."""
+    longest_fault_ms: int | None = None
+    """The milliseconds of the longest fault that was in force for a while."""
+    ext4_cuts: int | None = None
+    """The power cuts and records with `order: ext4`, if the run has no others."""
+    simulated_starts: int | None = None
+    """The simulated pods without a readiness probe that were started after the first fault had begun."""
 
 
 @dataclass(frozen=True, slots=True)

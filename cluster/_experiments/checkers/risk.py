@@ -32,12 +32,13 @@ from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_w
 from cluster._experiments.checkers.clients.final_readers import some_names
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.fault_windows import fault_end
+from cluster._experiments.checkers.inventory import SeenPod
 from cluster._experiments.checkers.narrow_workloads import narrowings
 from cluster._experiments.checkers.near_misses import near_misses
 from cluster._experiments.history.crash_states import sweeps_in
 from cluster._experiments.history.effects import EffectKind
 from cluster._experiments.history.record import FINAL_MODE, Operation
-from cluster._experiments.history.run import InjectedFault, Run, TimelineEvent
+from cluster._experiments.history.run import AT_ONCE, InjectedFault, Run, TimelineEvent
 from cluster._kubernetes.api.meta import key_of
 
 _ENDING: tuple[EffectKind, ...] = ("ended", "containers ended", "powered off", "removed", "evicted", "deleted")
@@ -201,6 +202,9 @@ class Exposure:
         if not self._knows_pods:
             return Risk(taken, later, unsynced_bytes=self._unsynced_bytes())
         struck = {name for hazard in self.hazards for name in hazard.pods}
+        members = self._application.members if self._application else ()
+        last_began = max(hazard.since for hazard in self.hazards)
+        could_be_struck = self._serving.intersection(pod.name for pod in members if pod.since < last_began)
         return Risk(
             taken,
             later,
@@ -210,10 +214,29 @@ class Exposure:
             struck_idle=len(struck - self._serving),
             unsynced_bytes=self._unsynced_bytes(),
             pods=len(self._application.pods) if self._application else None,
-            spared_serving=len(self._serving - struck),
+            spared_serving=len(could_be_struck - struck),
             clients=self._own_clients(operations),
             states=sum(each.states for each in sweeps_in(self._run.finals)) or None,
+            longest_fault_ms=self._longest_fault_ms(),
+            ext4_cuts=self._ext4_cuts(),
+            simulated_starts=self._simulated_starts(members, since),
         )
+
+    def _longest_fault_ms(self) -> int | None:
+        lasting = [fault for fault in self._struck if not fault.healed_at_once]
+        longest = max((fault_end(fault, self._run) - fault.since for fault in lasting), default=0.0)
+        return round(1000 * longest) if longest > AT_ONCE else None
+
+    def _ext4_cuts(self) -> int | None:
+        orders = [fault.args.get("order") for fault in self._struck if fault.did("unsynced lost") and fault.losses]
+        orders += [sweep.order for sweep in sweeps_in(self._run.finals)]
+        return len(orders) if set(orders) == {"ext4"} else None
+
+    def _simulated_starts(self, pods: Iterable[SeenPod], since: float) -> int | None:
+        if self._run.meta.runtime:
+            return None
+        new = [pod for pod in pods if pod.since >= since and pod.name in self._serving]
+        return sum(not _has_probe(pod) for pod in new) or None
 
     def _own_clients(self, operations: Iterable[Operation]) -> int | None:
         own = self._run.meta.own_clients
@@ -328,6 +351,10 @@ class Exposure:
             found |= new
             waiting += new
         return frozenset(found)
+
+
+def _has_probe(pod: SeenPod) -> bool:
+    return any(each.get("readinessProbe") or each.get("startupProbe") for each in pod.object["spec"]["containers"])
 
 
 def _pods(names: Collection[str]) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict
 from dataclasses import fields as fields_of
 from pathlib import Path
@@ -108,7 +108,8 @@ def at_risk(risk: Risk | None) -> str:
         parts.append("there was one client, so no operations overlapped")
     if risk.pods_read is not None:
         of = f" of {risk.pods}" if risk.pods and risk.pods > risk.pods_read else ""
-        parts.append(f"the clients reached {counted(risk.pods_read, 'pod')}{of}")
+        doubt = ", and it is not known which of them served the reads" if risk.clients and risk.pods_read > 1 else ""
+        parts.append(f"the clients reached {counted(risk.pods_read, 'pod')}{of}{doubt}")
     served = {
         "clients": risk.struck_serving_clients,
         "peers": risk.struck_serving_peers,
@@ -117,13 +118,23 @@ def at_risk(risk: Risk | None) -> str:
     if struck := [f"{counted(count, 'pod')} that served {users}" for users, count in served.items() if count]:
         spared = f", and spared {risk.spared_serving} that served too" if risk.spared_serving else ""
         parts.append(f"the faults struck {' and '.join(struck)}{spared}")
+    if risk.longest_fault_ms:
+        parts.append(f"the longest fault lasted {risk.longest_fault_ms / 1000:.1f} s")
+    if risk.simulated_starts:
+        started = counted(risk.simulated_starts, "pod")
+        parts.append(f"{started} without a readiness probe started, in no simulated time unless `startup` is set")
+    return "; ".join([*parts, *_of_power_cuts(risk)])
+
+
+def _of_power_cuts(risk: Risk) -> Iterator[str]:
     if risk.states:
-        parts.append(f"{counted(risk.states, 'state')} of a power cut were tried")
+        yield f"{counted(risk.states, 'state')} of a power cut were tried"
+    if risk.ext4_cuts:
+        yield "with `order: ext4` a missing sync of a folder may not show"
     if risk.unsynced_bytes is not None:
-        parts.append(f"power cuts took {counted(risk.unsynced_bytes, 'unsynced byte')}")
+        yield f"power cuts took {counted(risk.unsynced_bytes, 'unsynced byte')}"
     elif risk.writes is not None and risk.pods_read is not None and not risk.states:
-        parts.append("no fault took unsynced data, so a missing fsync would not show")
-    return "; ".join(parts)
+        yield "no fault took unsynced data, so a missing fsync would not show"
 
 
 def headline(verdict: Verdict) -> str:
