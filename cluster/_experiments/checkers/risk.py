@@ -203,8 +203,6 @@ class Exposure:
             return Risk(taken, later, unsynced_bytes=self._unsynced_bytes())
         struck = {name for hazard in self.hazards for name in hazard.pods}
         members = self._application.members if self._application else ()
-        last_began = max(hazard.since for hazard in self.hazards)
-        could_be_struck = self._serving.intersection(pod.name for pod in members if pod.since < last_began)
         return Risk(
             taken,
             later,
@@ -214,13 +212,18 @@ class Exposure:
             struck_idle=len(struck - self._serving),
             unsynced_bytes=self._unsynced_bytes(),
             pods=len(self._application.pods) if self._application else None,
-            spared_serving=len(could_be_struck - struck),
+            spared_serving=len(self._served_before_last_hazard(members) - struck),
             clients=self._own_clients(operations),
             states=sum(each.states for each in sweeps_in(self._run.finals)) or None,
             longest_fault_ms=self._longest_fault_ms(),
             ext4_cuts=self._ext4_cuts(),
             simulated_starts=self._simulated_starts(members, since),
         )
+
+    def _served_before_last_hazard(self, pods: Iterable[SeenPod]) -> frozenset[str]:
+        """Returns the serving pods that a hazard could have struck. A later replacement was not spared."""
+        last_began = max(hazard.since for hazard in self.hazards)
+        return self._serving.intersection(pod.name for pod in pods if pod.since < last_began)
 
     def _longest_fault_ms(self) -> int | None:
         lasting = [fault for fault in self._struck if not fault.healed_at_once]
