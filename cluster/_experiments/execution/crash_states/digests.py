@@ -1,7 +1,7 @@
 """Finds out whether two states have equal files, without writing them.
 
-Most states equal an earlier one. The digest of a file is the exclusive or of those of its pages, so a state costs only
-the pages in which it differs from the durable data.
+Most states equal an earlier one. A digest is the exclusive or of those of the files, and of their pages. So a state costs
+only the pages in which it differs from the durable data.
 """
 
 from __future__ import annotations
@@ -11,14 +11,22 @@ import os
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 from cluster._experiments.execution.crash_states.disk import Disk, File, apply, write_all
-from cluster._experiments.execution.crash_states.entries import entries_of
-from cluster._experiments.execution.crash_states.state import Remains, State
+from cluster._experiments.execution.crash_states.entries import Entry, entries_of
+from cluster._experiments.execution.crash_states.state import LostNames, Remains, State, remains_of
 from cluster._world.proc.volumes.record import Record, chunks_of
 from cluster._world.proc.volumes.undo_log import PAGE
 
 _EMPTY_PAGE = bytes(PAGE)
+
+
+class _Tree(NamedTuple):
+    """The names of a state, with one digest for all synced files, and with the path of each other file."""
+
+    digest: int
+    unsynced: list[tuple[bytes, Entry]]
 
 
 class Digests:
@@ -29,16 +37,37 @@ class Digests:
         self._record: Record | None = None
         self._durable: dict[int, tuple[int, int]] = {}
         """Maps the number of a file to a version of its durable data, and the digest of that."""
+        self._moment: tuple[Disk, int] | None = None
+        self._trees: dict[State, _Tree] = {}
+        """The trees of that moment, by the names that they have lost."""
 
-    def of(self, disk: Disk, state: State) -> bytes:
+    def of(self, disk: Disk, state: State) -> int:
         """Returns a digest of the state's names, modes and contents. Raises OSError."""
         if disk.record is not self._record:  # each record has its own numbers of files and calls
             self._record, self._durable = disk.record, {}
-        whole = hashlib.sha1(usedforsecurity=False)
-        for path, (file, remains, first) in entries_of(disk, state):
-            pages = self._of_durable(disk, file) ^ self._of_difference(disk, file, remains)
-            whole.update(b"%s\0%s\0%s\0%o %d %x\0" % (path, first, file.text, file.mode, remains.size, pages))
-        return whole.digest()
+        if self._moment != (disk, disk.point):
+            self._moment, self._trees = (disk, disk.point), {}
+        names = tuple(loss for loss in state if isinstance(loss, LostNames))
+        if names not in self._trees:
+            self._trees[names] = self._tree(disk, names)
+        digest, unsynced = self._trees[names]
+        for path, entry in unsynced:
+            digest ^= self._of_entry(disk, path, entry._replace(remains=remains_of(entry.file, state)))
+        return digest
+
+    def _tree(self, disk: Disk, names: State) -> _Tree:
+        digest, unsynced = 0, []
+        for path, entry in entries_of(disk, names):
+            if entry.file.changes:
+                unsynced.append((path, entry))
+            else:
+                digest ^= self._of_entry(disk, path, entry)
+        return _Tree(digest, unsynced)
+
+    def _of_entry(self, disk: Disk, path: bytes, entry: Entry) -> int:
+        file, remains, first = entry
+        pages = self._of_durable(disk, file) ^ self._of_difference(disk, file, remains)
+        return _hash(b"%s\0%s\0%s\0%o %d %x" % (path, first, file.text, file.mode, remains.size, pages))
 
     def _of_durable(self, disk: Disk, file: File) -> int:
         if not file.size:
@@ -82,5 +111,9 @@ def _of_pages(fd: int) -> int:
         for at in range(0, len(data), PAGE):
             page = data[at : at + PAGE].ljust(PAGE, b"\0")
             if page != _EMPTY_PAGE:
-                digest ^= int.from_bytes(hashlib.sha1(b"%d\0%s" % (offset + at, page), usedforsecurity=False).digest())
+                digest ^= _hash(b"%d\0%s" % (offset + at, page))
     return digest
+
+
+def _hash(data: bytes) -> int:
+    return int.from_bytes(hashlib.sha1(data, usedforsecurity=False).digest())

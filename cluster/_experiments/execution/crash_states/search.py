@@ -120,7 +120,7 @@ class Search:
         self._folder = StateFolder(self._new_place())
         self._digests = Digests(scratch)
         self._rng = Random(0)
-        self._seen: dict[bytes, int] = {}
+        self._seen: dict[int, int] = {}
         """Maps the digest of each state to the most operations that had ended when it was tried."""
         self._causes: list[_Cause] = []
         self._cut_recoveries: set[tuple[Pair, bool]] = set()
@@ -286,7 +286,7 @@ class Search:
             if number >= _MOST_FIRST_CUTS or (await self._recover(smaller)).harm:
                 return False
             cases = await self._second_cuts(smaller, scratch / str(number), only_after=case.last_pair)
-            tried: set[bytes] = set()
+            tried: set[int] = set()
             for each in cases:
                 digest = self._digests.of(each.disk, each.state)
                 if digest in tried or (case.fits_ext4 and not each.fits_ext4):
@@ -322,7 +322,7 @@ class Search:
         return None
 
     def _shrinking(self, case: Case, harm: Harm) -> Callable[[State], Awaitable[bool]]:
-        is_of_ext4, tried = fits_ext4(case.disk, case.state), dict[bytes, bool]()
+        is_of_ext4, tried = fits_ext4(case.disk, case.state), dict[int, bool]()
 
         async def does_harm(state: State) -> bool:
             if len(tried) >= _MOST_SHRINKING or (is_of_ext4 and not fits_ext4(case.disk, state)):
