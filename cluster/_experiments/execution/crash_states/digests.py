@@ -1,7 +1,7 @@
 """Finds out whether two states have equal files, without writing them.
 
-Most states equal an earlier one. A digest is the exclusive or of those of the files, and of their pages. So a state costs
-only the pages in which it differs from the durable data.
+Most states equal an earlier one. A digest is the exclusive or of those of the files, and of their pages. So a state
+costs only the pages in which it differs from the durable data.
 """
 
 from __future__ import annotations
