@@ -174,6 +174,10 @@ class Risk:
     """The power cuts and records with `order: ext4`, if the run has no others."""
     simulated_starts: int | None = None
     """The simulated pods without a readiness probe that were started after the first fault had begun."""
+    writes_during: int | None = None
+    """The writes that began and were acknowledged while one fault was in force."""
+    ended_pods: int | None = None
+    """The pods whose processes a fault or a change has ended."""
 
 
 @dataclass(frozen=True, slots=True)

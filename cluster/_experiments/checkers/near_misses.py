@@ -35,22 +35,37 @@ def near_misses(
         yield f"`sync` had made every write durable before `{cuts[0].name}`"
     elif cuts:
         yield from _gentle_cuts(application, cuts, writes)
+    moves = [fault for fault in faults if fault.did("clock moved")]
+    if moves and all(map(_is_one_jump_forward, moves)):
+        yield "the clocks only jumped forward, so a time that comes twice may not show"
     for fault in faults:
-        if fault.may_miss:
-            continue
-        if server := spared_server(application, fault):
-            yield f"`{fault.name}` left the container {server} alone"
-        if _hit_only_probes(application, fault):
-            yield f"`{fault.name}` hit no connection of a client or a pod; `at` puts clients on the cluster's machines"
-        if fault.did("damaged") and (files := fault.args.get("files")):
-            yield f"`{fault.name}` damaged no file but {', '.join(files)}"
-        if fault.args.get("way") == "sync-error" and not any(cut.since >= fault.since for cut in cuts):
-            yield f"no power cut followed `{fault.name}`, and only that would show what a failed sync loses"
-        if answer_of_the_dead(run, application, fault, operations):
-            yield (
-                f"the client answered `ok` while `{fault.name}` kept every pod down, "
-                "so its answers may not be the server's"
-            )
+        if not fault.may_miss:
+            yield from _of_one_fault(run, application, fault, cuts, operations)
+
+
+def _of_one_fault(
+    run: Run,
+    application: Application,
+    fault: InjectedFault,
+    cuts: Sequence[InjectedFault],
+    operations: Sequence[Operation],
+) -> Iterator[str]:
+    if server := spared_server(application, fault):
+        yield f"`{fault.name}` left the container {server} alone"
+    if _hit_only_probes(application, fault):
+        yield f"`{fault.name}` hit no connection of a client or a pod; `at` puts clients on the cluster's machines"
+    if fault.did("damaged") and (files := fault.args.get("files")):
+        yield f"`{fault.name}` damaged no file but {', '.join(files)}"
+    if fault.args.get("way") == "sync-error" and not any(cut.since >= fault.since for cut in cuts):
+        yield f"no power cut followed `{fault.name}`, and only that would show what a failed sync loses"
+    if answer_of_the_dead(run, application, fault, operations):
+        yield (
+            f"the client answered `ok` while `{fault.name}` kept every pod down, so its answers may not be the server's"
+        )
+
+
+def _is_one_jump_forward(fault: InjectedFault) -> bool:
+    return "period" not in fault.args and fault.args.get("by", 0) > 0
 
 
 def _gentle_cuts(application: Application, cuts: Sequence[InjectedFault], writes: Sequence[Operation]) -> Iterator[str]:

@@ -13,7 +13,7 @@ hazard this module objects to nothing, because `fairness.py` says that the subje
 from __future__ import annotations
 
 import math
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Literal
@@ -218,6 +218,8 @@ class Exposure:
             longest_fault_ms=self._longest_fault_ms(),
             ext4_cuts=self._ext4_cuts(),
             simulated_starts=self._simulated_starts(members, since),
+            writes_during=_writes_during(hazards, writes),
+            ended_pods=_ended_pods(hazards),
         )
 
     def _served_before_last_hazard(self, pods: Iterable[SeenPod]) -> frozenset[str]:
@@ -354,6 +356,16 @@ class Exposure:
             found |= new
             waiting += new
         return frozenset(found)
+
+
+def _writes_during(hazards: Sequence[Hazard], writes: Sequence[Operation]) -> int | None:
+    if not writes:
+        return None
+    return sum(any(each.since <= write.start and write.end <= each.until for each in hazards) for write in writes)
+
+
+def _ended_pods(hazards: Sequence[Hazard]) -> int:
+    return len(frozenset[str]().union(*(each.pods for each in hazards if each.ends)))
 
 
 def _has_probe(pod: SeenPod) -> bool:

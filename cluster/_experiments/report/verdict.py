@@ -118,12 +118,20 @@ def at_risk(risk: Risk | None) -> str:
     if struck := [f"{counted(count, 'pod')} that served {users}" for users, count in served.items() if count]:
         spared = f", and spared {risk.spared_serving} that served too" if risk.spared_serving else ""
         parts.append(f"the faults struck {' and '.join(struck)}{spared}")
+    return "; ".join([*parts, *_of_faults(risk), *_of_power_cuts(risk)])
+
+
+def _of_faults(risk: Risk) -> Iterator[str]:
     if risk.longest_fault_ms:
-        parts.append(f"the longest fault lasted {risk.longest_fault_ms / 1000:.1f} s")
+        yield f"the longest fault lasted {risk.longest_fault_ms / 1000:.1f} s"
+    has_replicas = (risk.pods or 0) > 1
+    if has_replicas and risk.writes_during == 0:
+        yield "no write succeeded during a fault, so a replica that falls behind may not show"
+    if risk.writes is not None and risk.ended_pods == 0 and not risk.states:
+        yield "no fault ended a pod, so data that is only in memory may not show"
     if risk.simulated_starts:
         started = counted(risk.simulated_starts, "pod")
-        parts.append(f"{started} without a readiness probe started, in no simulated time unless `startup` is set")
-    return "; ".join([*parts, *_of_power_cuts(risk)])
+        yield f"{started} without a readiness probe started, in no simulated time unless `startup` is set"
 
 
 def _of_power_cuts(risk: Risk) -> Iterator[str]:

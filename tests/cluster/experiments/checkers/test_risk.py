@@ -136,7 +136,10 @@ def test_an_idle_fault_is_named_beside_one_that_risked_something():
 
 def test_availability_holds_after_a_fault_on_an_idle_replica_and_says_so():
     verdict = evaluate(database("set", on("kill", 5, "db-2")), [ManualCheckRequest("availability", {"atLeast": "9%"})])
-    assert (verdict.outcome, verdict.risk) == ("holds", Risk(0, 0, 1, 0, 0, 1, None, 3, 1, 1, longest_fault_ms=1000))
+    assert (verdict.outcome, verdict.risk) == (
+        "holds",
+        Risk(0, 0, 1, 0, 0, 1, None, 3, 1, 1, longest_fault_ms=1000, writes_during=0, ended_pods=0),
+    )
 
 
 @pytest.mark.parametrize(("gone", "outcome"), [(4, "unknown"), (9, "holds")])
@@ -199,12 +202,13 @@ def test_every_form_of_a_verdict_says_what_was_at_risk():
         "1 acknowledged write, and 3 operations during or after the faults; "
         "there was one client, so no operations overlapped; the clients reached 1 pod of 3; "
         "the faults struck 1 pod that served clients; the longest fault lasted 1.0 s; "
+        "no write succeeded during a fault, so a replica that falls behind may not show; "
         "power cuts took 40 unsynced bytes"
     )
     assert summary(case, verdict).splitlines()[1] == f"at risk: {line}"
     assert line in junit(case, verdict)
     assert f"At risk: {line}" in render_report(case, verdict)
-    assert verdict.risk == Risk(1, 3, 1, 1, 0, 0, 40, 3, 0, 1, longest_fault_ms=1000)
+    assert verdict.risk == Risk(1, 3, 1, 1, 0, 0, 40, 3, 0, 1, longest_fault_ms=1000, writes_during=0, ended_pods=1)
     assert from_data(json.loads(json.dumps(to_data(verdict)))).risk == verdict.risk
 
 
@@ -255,6 +259,8 @@ def cutting(source):
         (cutting("outside"), {}, ""),
         (on("disk", 8, "db-0", name="it", args={"way": "full"}), {}, "no restart followed `it`"),
         (on("disk", 8, "db-0", name="it", args={"way": "slow"}), {}, ""),
+        (on("clockJump", 8, "db-0", args={"by": 3600.0}), {}, "the clocks only jumped forward"),
+        (on("clockJump", 8, "db-0", args={"by": -2.0}), {}, ""),
         (on("delete", 8, "db-0", name="it"), {}, "no pod crashed, since `it`"),
         (on("delete", 8, "db-0", name="it", args={"grace": 0}), {}, ""),
         (
@@ -289,7 +295,9 @@ def test_the_line_of_risks_names_what_the_clients_and_the_faults_left_out():
     verdict = judge("set", on("kill", 8, "db-0"), contacts=(asks("db-0"), dials("db-0", "db-1")))
     line = at_risk(verdict.risk)
     assert "one client, so no operations overlapped; the clients reached 1 pod of 3" in line
-    assert "and spared 1 that served too; the longest fault lasted 1.0 s; no fault took unsynced" in line
+    assert "and spared 1 that served too; the longest fault lasted 1.0 s; " in line
+    assert line.endswith("no fault took unsynced data, so a missing fsync would not show")
+    assert "no fault ended a pod" not in line
     assert "served the reads" not in line
     line = at_risk(judge("set", on("kill", 8, "db-0"), contacts=BOTH).risk)
     assert "reached 2 pods of 3, and it is not known which of them served the reads" in line
@@ -299,6 +307,11 @@ def test_the_line_of_risks_names_what_the_clients_and_the_faults_left_out():
 def test_the_line_of_risks_says_what_the_order_of_ext4_forgives(orders, is_named):
     cuts = [replace(power_cut(8 + 2 * n), args={"unsynced": "lost", "order": each}) for n, each in enumerate(orders)]
     assert ("a missing sync of a folder may not show" in at_risk(judge("set", *cuts).risk)) == is_named
+
+
+def test_the_line_of_risks_says_what_a_pause_leaves_alone():
+    line = at_risk(judge("set", strike("pause", 4, 7, "pod/default/db-0")).risk)
+    assert ("no fault ended a pod" in line, "no write succeeded during a fault" in line) == (True, False)
 
 
 def test_a_replacement_was_not_spared_and_its_simulated_start_is_named():
