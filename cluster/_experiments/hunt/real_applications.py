@@ -2,6 +2,9 @@
 
 How long a real program needs to recover is not known beforehand. So a plan has no fixed times: each move waits until
 the steady state holds again, and is left out if that takes too long.
+
+A fault that came earlier would have more pods down than the fault model allows. The targets are names, so that removing
+one fault does not move the others.
 """
 
 from __future__ import annotations

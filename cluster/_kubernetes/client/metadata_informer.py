@@ -1,5 +1,9 @@
 """An informer for the metadata of all objects, also of kinds that are defined later, with one list and one watch.
-Changes come in the store's order across kinds."""
+Changes come in the store's order across kinds.
+
+It serves all kinds that no controller names. The other kinds have a watch each, so that two caches can disagree, as in
+Kubernetes.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,8 @@ csrsigning).
 
 In Kubernetes a SubjectAccessReview decides about approval; here its default outcome does: a bootstrap token may request
 a kubelet's client certificate, and a node may renew its own.
+
+The group of the sender decides, because the controller manager cannot ask for a SubjectAccessReview on the bus.
 """
 
 from __future__ import annotations

@@ -5,4 +5,6 @@ about as long as two calls of kubectl. The first such command starts the server,
 
 client     hands a command over with its streams, folder and variables; it must import as little as possible
 __main__   the server
+
+`up` does not start the server, because scripts and tests that never call such a command would pay for it.
 """

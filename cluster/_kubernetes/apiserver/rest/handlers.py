@@ -1,6 +1,8 @@
 """Requests over HTTPS: how the pipeline reads them, and the answers of its handlers as HTTP has them.
 
 Without sockets: `server.py` hands requests in and writes answers out, tests do the same in the simulator.
+
+There is one handler and no router, because all of Kubernetes' URLs have one of three shapes over a table of kinds.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 Each runs on every master of its cluster and works while it holds a Lease there. Its caches are filled when it takes the
 Lease, by lists of the store's latest state, so that it never acts on less than its predecessor wrote.
+
+Revisions of two clusters cannot be compared, so a standby with warm caches could not tell whether it has seen all of
+that.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Asks the kernel for interfaces, addresses, routes and rules of one network namespace. See rtnetlink(7)."""
+"""Asks the kernel for interfaces, addresses, routes and rules of one network namespace. See rtnetlink(7).
+
+Capstan speaks netlink itself. It needs only nine kinds of message, and `ip` or a library would have to be started or
+loaded for them.
+"""
 
 from __future__ import annotations
 

@@ -9,6 +9,8 @@
 
 It runs in the fork server, and in `run-on`. Neither may stand still while the data path does, so a call is carried out
 by a generator, which yields its questions to the data path and is resumed with the answers.
+
+It runs in these processes because it must be an ancestor of the program whose calls it answers.
 """
 
 from __future__ import annotations

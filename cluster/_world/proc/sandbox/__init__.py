@@ -12,4 +12,8 @@
 Every user namespace here maps exactly one id, that of the user who runs the cluster. The outer one owns the mounts. The
 program runs in one below it, so that it cannot undo them, and there the one id appears as the container's user. On a
 private network root stays in the outer one, which owns its pod's network too; it lacks the capability to undo mounts.
+
+One id is mapped also when root runs the cluster. A range of ids needs `newuidmap` and an entry in /etc/subuid, and
+leaves files that their user cannot delete. With one id, a layer is unpacked once for every container user, and root and
+ordinary users run the same code.
 """

@@ -1,4 +1,7 @@
-"""Reads and builds the messages of FUSE, in version 7.33 of the kernel's protocol. See fuse(4)."""
+"""Reads and builds the messages of FUSE, in version 7.33 of the kernel's protocol. See fuse(4).
+
+The file server speaks FUSE itself, so that it needs no library or mount helper on the machine.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Computes the value of a tree. It does not rely on the checker: stored expressions may never have been checked."""
+"""Computes the value of a tree. It does not rely on the checker: stored expressions may never have been checked.
+
+An evaluation is limited in steps, not in seconds, so that a seed gives the same answer everywhere.
+"""
 
 from __future__ import annotations
 
