@@ -1,6 +1,10 @@
 """The check "failover": how long until a new leader was elected, or until a lost node's pods were replaced.
 
 The bound is the scenario's, or what `failover_timeline` predicts from the run's timing profile.
+
+A new leader is demanded if the old one has ended, and may be the same host again. One is also demanded if the leader
+was stopped or cut off from its majority for longer than its timeout, while others could take over. The pods of a node
+have to be replaced only if its kubelet was away until their eviction was due. A shorter fault leaves the check unknown.
 """
 
 from __future__ import annotations

@@ -43,7 +43,7 @@ EffectKind = Literal[
     "made leader",
     "ambushed",
 ]
-"""docs/reference/runs.md lists them."""
+"""The `kind` of an effect, as `run.json` stores it."""
 
 NOT_RUNNING: tuple[EffectKind, ...] = ("ended", "stopped", "removed")
 ON_LINKS: tuple[EffectKind, ...] = ("cut", "slowed", "lossy", "disturbed")
