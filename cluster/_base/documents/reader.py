@@ -16,7 +16,7 @@ from typing import IO, Any
 
 import yaml
 
-from cluster._base.documents import encoding, json_events, scalars
+from cluster._base.documents import encoding, json_events, remedies, scalars
 from cluster._base.documents.composer import NULL, STR, TAG, TAGS, Composer, Malformed, Rules
 from cluster._base.errors import UsageError
 
@@ -95,7 +95,7 @@ def parse(text: str, place: str, rules: Rules = KUBECTL) -> Parsed:
     if line >= len(lines):
         line, column = len(lines) - 1, len(lines[-1])
     where = f"{place}:{line + 1}" if rules.as_written else f"{place}:{line + 1}:{column + 1}"
-    raise UsageError(what, place=where, remedy=remedy or _remedy(lines[: line + 1]))
+    raise UsageError(what, place=where, remedy=remedy or _remedy(what, lines[: line + 1]))
 
 
 def _parse_either(text: str, place: str, rules: Rules) -> Parsed:
@@ -137,12 +137,16 @@ def _position(error: yaml.MarkedYAMLError) -> tuple[int, int]:
     return (mark.line, mark.column) if mark else (0, 0)
 
 
-def _remedy(lines: list[str]) -> str:
+def _remedy(problem: str, lines: list[str]) -> str:
     """For an error in the last of these lines; its cause may stand before."""
     if re.match(r"[ -]*\t", lines[-1]):
         return "the line is indented with a tab: YAML takes spaces only"
     wrapped = (encoding.wrapping(line.partition("#")[0]) for line in (lines[0], *lines[-2:]))
-    return encoding.lookalike("".join(lines[-2:])) or next(filter(None, wrapped), "")
+    if remedy := encoding.lookalike("".join(lines[-2:])) or next(filter(None, wrapped), ""):
+        return remedy
+    # After other tokens, such as the rest of a text with a quote in it, the indentation is not the cause.
+    is_misaligned = re.search(r"expected <block end>, but found '(-|\?|<block \w+ start>)'", problem)
+    return remedies.for_indentation(lines) if is_misaligned else ""
 
 
 def _place_of(node: yaml.Node, file: str) -> str:

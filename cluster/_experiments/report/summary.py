@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 
 from cluster._base.address_plan import LOOPBACK
+from cluster._base.documents import remedies
 from cluster._experiments.checkers.checker import CheckResult, Verdict
 from cluster._experiments.checkers.clients.requests import (
     Request,
@@ -84,7 +85,10 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
 
 
 def _hints(run: Run, verdict: Verdict) -> list[str]:
-    return [f"check the experiment: {text}" for part in usual_mistakes(run, verdict) for text in part.sentences]
+    hints = [f"check the experiment: {text}" for part in usual_mistakes(run, verdict) for text in part.sentences]
+    if remedy := remedies.for_refusal(run.meta.problem):
+        hints.append(f"check the manifest's value: {remedy}")
+    return hints
 
 
 def _each_error_once(text: str, run: Run) -> str:

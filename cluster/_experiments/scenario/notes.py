@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 
 from cluster._experiments.scenario import http_options
@@ -11,6 +11,7 @@ from cluster._experiments.scenario.guesses import guess_notes
 from cluster._experiments.scenario.model import Scenario, Step, Target
 from cluster._experiments.scenario.semantics import possible_worlds, walk_steps
 from cluster._experiments.scenario.target_semantics import ignored_fields
+from cluster._experiments.scenario.yaml_source import suggest
 
 WORKER_ROLES = ("workers", "zone", "label", "node-of", "zone-of", "nodes-of")
 
@@ -26,6 +27,7 @@ def notes(scenario: Scenario) -> Iterator[tuple[str, str]]:
         yield scenario.place, "`startup` has no effect on real processes, whose programs take their own time"
     yield from _early_waits(scenario.timeline)
     yield from fields_without_effect(scenario)
+    yield from _unknown_services(scenario)
     http = [workload for workload in scenario.workloads if workload.asks_service]
     unseen = "; the sim has none: use --world proc" if "sim" in worlds and not http else ""
     for workload in http:
@@ -50,6 +52,33 @@ def fields_without_effect(scenario: Scenario) -> Iterator[tuple[str, str]]:
     """Yields a note for each field that its way ignores. It is no error, because stored scenarios may have one."""
     for step in walk_steps(scenario.timeline):
         yield from ((step.place, f"{text}; {remedy}") for text, remedy in ignored_fields(step))
+
+
+def _unknown_services(scenario: Scenario) -> Iterator[tuple[str, str]]:
+    """Yields a note for each workload whose Service is not among those that the manifests have in its namespace.
+
+    It is no error, because an operator or a running cluster may have that Service."""
+    if scenario.shape.charts or scenario.shape.members:
+        return  # these bring Services that no manifest shows
+    for workload in scenario.workloads:
+        if not workload.asks_service or workload.options.get("host"):
+            continue
+        wanted = workload.options.get("service") or "nginx"
+        namespace = workload.options.get("namespace") or "default"
+        names = _service_names(scenario, namespace)
+        if names and wanted not in names:
+            text = f"the manifests have no Service {namespace}/{wanted}, so something else has to make it"
+            yield workload.place, f"{text}; {suggest(wanted, names)}"
+
+
+def _service_names(scenario: Scenario, namespace: str) -> list[str]:
+    objects = list(scenario.shape.objects)
+    for step in walk_steps(scenario.timeline):
+        if step.action == "apply":
+            given = step.args["object"]
+            objects += [given] if isinstance(given, Mapping) else given
+    services = [obj["metadata"] for obj in objects if obj.get("kind") == "Service"]
+    return sorted({meta["name"] for meta in services if (meta.get("namespace") or "default") == namespace})
 
 
 def _early_waits(steps: Sequence[Step]) -> Iterator[tuple[str, str]]:

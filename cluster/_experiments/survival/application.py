@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import NamedTuple
 
+from cluster._base.documents import remedies
 from cluster._base.errors import UsageError
 from cluster._experiments.scenario.user_workloads import Ref as Ref
 from cluster._experiments.scenario.user_workloads import Workload as Workload
@@ -100,9 +101,8 @@ class Application:
             return
         obj, errors = checked(obj)
         for error in errors[:1]:
-            yield UsageError(
-                f"{manifest.stands_for or ref.kind} {ref.name}: {error}", place=manifest.place_of(error.path)
-            )
+            text = f"{manifest.stands_for or ref.kind} {ref.name}: {error}"
+            yield UsageError(text, place=manifest.place_of(error.path), remedy=remedies.for_refusal(error.message))
         self._defaulted.setdefault(ref.kind, []).append(obj)
 
     def objects(self, kind: str, namespace: str | None = None) -> list[Object]:

@@ -209,6 +209,11 @@ def test_broken_manifests_among_those_taken_are_refused_all_at_once_and_others_a
     assert files == ["latin.yaml", "syntax.yaml", "two.yaml", "two.yaml", "version.yaml", "absent.yaml"]
 
 
+def test_a_folder_with_only_a_compose_file_is_told_to_convert_it():
+    write("shop/compose.yaml", NEIGHBOURS["compose"][0])
+    assert "shop/compose.yaml. To try one, convert it with `kompose convert`" in refusal("shop")
+
+
 def test_what_cannot_be_read_is_refused_with_the_way_on(commands):
     write("compose.yaml", NEIGHBOURS["compose"][0])
     write("app.yaml", deployment())

@@ -27,7 +27,10 @@ class Reason(Enum):
 
     NO_MANIFEST = "it is no manifest", _NO_MANIFESTS
     OTHER_TOOL = "it configures another tool", _NO_MANIFESTS
-    COMPOSE = "it is a Compose file", _NO_MANIFESTS
+    COMPOSE = (
+        "it is a Compose file",
+        "Left out as Compose files: {}. To try one, convert it with `kompose convert`, and name the result.",
+    )
     SCENARIO = "it is a scenario", _NO_MANIFESTS
     SETTINGS = "it holds settings of `survive`", ""
     PATCH = "it is a patch", _NO_MANIFESTS

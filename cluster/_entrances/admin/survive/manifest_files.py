@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from cluster._base.documents import encoding, reader
+from cluster._base.documents import encoding, reader, remedies
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.objects import manifests
 from cluster._entrances.admin.objects.manifests import Document
@@ -146,7 +146,8 @@ def invalid(found: Iterable[Manifest]) -> Iterator[UsageError]:
     for manifest in found:
         obj = manifest.object
         for error in _field_errors(obj)[:1]:
-            yield UsageError(f"{obj['kind']} {name_of(obj)}: {error}", place=manifest.place_of(error.path))
+            text = f"{obj['kind']} {name_of(obj)}: {error}"
+            yield UsageError(text, place=manifest.place_of(error.path), remedy=remedies.for_refusal(error.message))
 
 
 def _field_errors(obj: Object) -> list[FieldError]:

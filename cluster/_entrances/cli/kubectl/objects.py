@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from cluster._base.backoff import Backoff
+from cluster._base.documents import remedies
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin.objects.apply import apply_object, in_namespace
 from cluster._entrances.admin.objects.batches import batches
@@ -67,7 +68,8 @@ def _print_result(document: Document, result: str | BaseException, doing: str) -
     if isinstance(result, StatusError):
         causes = result.details.get("causes") or [{}]
         field = str(causes[0].get("field") or "metadata.name")
-        print_error(result, f'error when {doing} "{document.place_of(field)}"' if document.file else "")
+        where = f'error when {doing} "{document.place_of(field)}"' if document.file else ""
+        print_error(result, where, remedies.for_refusal(result.message))
     elif isinstance(result, UsageError):
         print(f'error: error when {doing} "{document.place_of("kind")}": {result}', file=sys.stderr, flush=True)
     else:
@@ -75,11 +77,11 @@ def _print_result(document: Document, result: str | BaseException, doing: str) -
     return 1
 
 
-def print_error(error: StatusError, doing: str = "") -> None:
+def print_error(error: StatusError, doing: str = "", remedy: str = "") -> None:
     """Print the error of one object; the others go on."""
     from cluster._entrances.cli.main import describe_error
 
-    print(describe_error(error, doing), file=sys.stderr, flush=True)
+    print(describe_error(error, doing) + (f"; {remedy}" if remedy else ""), file=sys.stderr, flush=True)
 
 
 DRY_RUNS = {"none": "", "client": " (dry run)", "server": " (server dry run)"}

@@ -112,6 +112,8 @@ OPTIONS = _each(
         "down -v, down --volumes, down --purge": "`{down --wipe}` deletes the cluster's data too",
         "run --image, run -i, run -d, run -p, run --rm": "`run` is for scenarios; `{container run IMAGE}` runs an "
         "image as a pod",
+        "run --junit, run --junitxml, survive --junit, survive --junitxml": "leave it out: junit.xml is always "
+        "written, into the folder that --out names",
         "kill -9": "leave it out: `kill` always sends SIGKILL",
         "apply -k, apply --kustomize": "`kubectl kustomize FOLDER | {apply -f -}` applies a kustomize folder",
         "survive -f, survive --filename": "name the manifests without an option: `{survive PATH}`",

@@ -96,6 +96,8 @@ def answer(tmp_path, monkeypatch, capsys):
         ("isolate worker-0 --duration 5s", "use --for DURATION"),
         ("get pods --sort-by=x", "kubeconfig get pods --sort-by=x`"),
         ("get pods -o jsonpath=x", "kubectl has more formats"),
+        ("run mine.yaml --junit out.xml", "junit.xml is always written"),
+        ("survive web.yaml --junit out.xml", "junit.xml is always written"),
         ("run web --image=nginx", "`capstan container run IMAGE`"),
         ("delete pod web --wait=false", "write --no-wait alone"),
         ("apply -f web.yaml --dry-run", "none, client or server"),

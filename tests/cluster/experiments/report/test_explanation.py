@@ -73,6 +73,12 @@ def said(run, verdict=FAILED):
 # ── an application that does not start ──
 
 
+def test_the_terminal_advises_quotes_for_a_manifest_that_lacks_them():
+    scenario, run = broken()
+    run = replace(run, meta=replace(run.meta, problem="env[0].name: Invalid value: false: must be of type string"))
+    assert "check the manifest's value: put it in quotes" in summary(run, evaluate(run, scenario.checks))
+
+
 def test_the_terminal_says_why_an_application_does_not_start():
     scenario, run = broken()
     text = summary(run, evaluate(run, scenario.checks))

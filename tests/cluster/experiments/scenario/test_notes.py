@@ -41,3 +41,19 @@ def test_the_sim_has_the_connections_of_http_clients_but_guesses_their_answers()
     guess, cut = (sentence for _, sentence in notes(read(text, "s.yaml")))
     assert guess == "the sim can only guess how pods answer to this path"
     assert "the sim has none" not in cut
+
+
+@pytest.mark.parametrize(
+    ("options", "timeline", "is_noted"),
+    [
+        ("service: ngnix", "", True),
+        ("service: nginx", "", False),
+        ("service: ngnix, namespace: of-an-operator", "", False),
+        ("service: ngnix", "apply: {apiVersion: v1, kind: Service, metadata: {name: ngnix}}", False),
+    ],
+)
+def test_a_service_that_the_manifests_lack_is_noted(options, timeline, is_noted):
+    text = "capstan: 1\ncluster: {objects: [deployment-nginx.yaml]}\nchecks: [faults-hit]\n"
+    text += f"workload: {{type: http, options: {{{options}}}}}\ntimeline: [{timeline}]"
+    note = "the manifests have no Service default/ngnix, so something else has to make it; did you mean 'nginx'?"
+    assert list(notes(read(text, "s.yaml"))) == ([("s.yaml:4", note)] if is_noted else [])
