@@ -15,6 +15,7 @@ from typing import Any
 import jinja2
 from markupsafe import Markup
 
+from cluster._experiments.report import code_spans
 from cluster._experiments.report.printable import printable
 from cluster._experiments.report.verdict import outcome_word, reason
 
@@ -86,6 +87,7 @@ def _environment() -> jinja2.Environment:
         outcome_word=outcome_word,
         reason=reason,
         tint=tint,
+        with_code=with_code,
     )
     return environment
 
@@ -111,6 +113,12 @@ def tint(name: str, opacity: float = 1.0) -> str:
     """Returns a colour of the light theme in assets/theme.css, for HTML that cannot bring that style sheet along."""
     red, green, blue = bytes.fromhex(re.findall(rf"--{name}: #(\w{{6}});", asset("theme.css"))[0])
     return f"rgba({red},{green},{blue},{opacity:g})"
+
+
+def with_code(sentence: str) -> Markup:
+    """Returns the sentence as HTML, with its code in `code` elements."""
+    parts = code_spans.pieces(sentence)
+    return Markup().join(Markup("<code>{}</code>").format(text) if is_code else text for text, is_code in parts)
 
 
 def seconds(value: float | None) -> str:

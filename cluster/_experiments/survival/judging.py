@@ -28,7 +28,7 @@ def check_without_faults(judge: Judge, seen: Observation, log: str) -> None:
     raise UsageError(text, place=judge.place, remedy=f"{remedy}; its output is in {log}" if log else remedy)
 
 
-_PATIENCE = "give its requests a timeout, or give it more time with `judge.within` in survive.yaml"
+_PATIENCE = "give its requests a timeout, or give it more time with judge.within in survive.yaml"
 
 
 def _mishap(judge: Judge, ruling: Ruling | None) -> str:

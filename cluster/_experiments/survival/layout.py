@@ -7,6 +7,7 @@ import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 
 from cluster._experiments.checkers.numbers import counted
+from cluster._experiments.report import code_spans
 from cluster._experiments.report.printable import printable
 from cluster._experiments.survival import gate_wording, groups, wording
 from cluster._experiments.survival.faults import FAULTS
@@ -178,5 +179,10 @@ def _marked(cell: Cell, words: str) -> str:
 
 
 def _plain(words: str) -> str:
-    """Returns the text such that Markdown shows it as it is."""
-    return re.sub(r"[\\`*_\[\]<>|&~$#!@]", lambda found: f"\\{found[0]}", printable(words).replace("\n", " "))
+    """Returns the text such that Markdown shows it as it is, and our own code in it as code."""
+    line = code_spans.changed(words, lambda text: printable(text).replace("\n", " "))
+    return "".join(f"`{text}`" if is_code else _escaped(text) for text, is_code in code_spans.pieces(line))
+
+
+def _escaped(words: str) -> str:
+    return re.sub(r"[\\`*_\[\]<>|&~$#!@]", lambda found: f"\\{found[0]}", words)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
 from cluster._experiments.checkers.numbers import counted
+from cluster._experiments.report.code_spans import ours, with_commands
 from cluster._experiments.report.printable import printable
 from cluster._experiments.survival.bench import Step
 from cluster._experiments.survival.faults import FAULTS
@@ -229,7 +230,7 @@ def details(survival: Survival, finding: Finding, path: Naming, command: Naming)
         "Event": finding.event,
         "Ground": ground_text(survival, finding.ground, finding.assumes),
         "Repeat": command(finding.incidents[0].scenario) if finding.incidents else "",
-        "Mend" if finding.is_flaw else "Advice": finding.advice,
+        "Mend" if finding.is_flaw else "Advice": ours(finding.advice),
         "Patch": path(finding.patch) if finding.patch else "",
         "Only if": finding.condition,
         "Cost": finding.cost,
@@ -254,7 +255,7 @@ def group_details(findings: Sequence[Finding], standing: Standing | None) -> dic
         "Harm": _with_patches(incident) if incident else "",
         "Event": first.event,
         "Where": listed(places),
-        "Mend" if first.is_flaw else "Advice": advice,
+        "Mend" if first.is_flaw else "Advice": ours(advice),
     }
     return {label: words for label, words in lines.items() if words}
 
@@ -317,13 +318,13 @@ def remarks(survival: Survival) -> Iterator[str]:
     for fault, why in survival.untried.items():
         reasons.setdefault(why, []).append(FAULTS[fault].title)
     for why, titles in reasons.items():
-        yield f"Not tried, because {why}: {'; '.join(titles)}."
+        yield with_commands(f"Not tried, because {why}: {'; '.join(titles)}.")
     for fault, row in survival.table.items():
         problems = dict.fromkeys(cell.problem for cell in row.values() if cell.problem)
         for problem in problems:
             yield f"A run showed nothing of what happens {_when(fault)}: {problem}."
-    yield from survival.notes
+    yield from map(with_commands, survival.notes)
     if survival.assumed:
-        yield survival.assumed
+        yield with_commands(survival.assumed)
     for assumption in survival.assumptions.values():
-        yield f"{MARK} Assumed: {assumption.claim}. {assumption.remedy}"
+        yield ours("{} Assumed: {}. " + assumption.remedy, MARK, assumption.claim)

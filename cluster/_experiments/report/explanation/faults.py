@@ -12,6 +12,7 @@ from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import Object, ObjectCache
 from cluster._experiments.checkers.volume_losses import describe_losses
 from cluster._experiments.history.run import InjectedFault, Run
+from cluster._experiments.report.code_spans import ours
 from cluster._experiments.report.explanation import pods
 from cluster._experiments.report.explanation.scope import Scope
 from cluster._experiments.report.templates import some_of
@@ -39,7 +40,7 @@ def sentence(run: Run, fault: InjectedFault) -> str:
     end = fault_end(fault, run)
     when = f"was in force {during(fault.since, end)}" if end - fault.since >= 0.1 else f"struck at {end:.1f} s"
     losses = describe_losses(fault.losses or ())
-    return f"The fault `{fault.name}` {when}{f', and {losses}' if losses else ''}."
+    return ours("The fault `{}` {}{}.", fault.name, when, f", and {losses}" if losses else "")
 
 
 def unnamed(faults: Sequence[InjectedFault]) -> list[str]:

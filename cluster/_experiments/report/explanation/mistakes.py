@@ -12,6 +12,7 @@ from cluster._experiments.checkers.checker import Finding, Verdict
 from cluster._experiments.checkers.near_misses import answer_of_the_dead
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run
+from cluster._experiments.report.code_spans import ours
 from cluster._experiments.report.counterexample import valid_indexes
 from cluster._experiments.report.explanation.section import Section, section
 from cluster._experiments.report.templates import some_of
@@ -43,19 +44,21 @@ def _wrong_mount(run: Run, finding: Finding) -> Iterator[str]:
     if not finding.figures.get("lost") or not volumes or has_lost_bytes or has_other_cause:
         return
     mounts = some_of(sorted({f"{loss.mount} of {loss.pod}" for loss in volumes}))
-    yield (
-        f"Writes were lost, although no power cut took anything from {mounts}. The program may have held them in "
+    yield ours(
+        "Writes were lost, although no power cut took anything from {}. The program may have held them in "
         "memory, or it may write to another folder, which a container loses at every restart. Compare the `mountPath` "
-        "with the folder of its data."
+        "with the folder of its data.",
+        mounts,
     )
 
 
 def _failure_for_unknown(shown: Sequence[Operation]) -> Iterator[str]:
     refused = (each for each in shown if each.outcome == "fail" and each.kind != "read")
     if doubtful := next((each for each in refused if _UNCERTAIN.search(each.error)), None):
-        yield (
-            f'The client answered `fail` after "{doubtful.error}", and yet the write took effect. `fail` promises that '
-            "it never will. After a timeout or a lost connection, the client has to answer `unknown`."
+        yield ours(
+            'The client answered `fail` after "{}", and yet the write took effect. `fail` promises that '
+            "it never will. After a timeout or a lost connection, the client has to answer `unknown`.",
+            doubtful.error,
         )
 
 
@@ -63,9 +66,11 @@ def _answers_of_the_dead(run: Run, shown: Sequence[Operation]) -> Iterator[str]:
     application = without_addons(application_of(run, [shown[0].workload]))
     for fault in run.strikes:
         if ghost := answer_of_the_dead(run, application, fault, shown):
-            yield (
-                f"The client answered `ok` at {ghost.end:.1f} s, while `{fault.name}` kept every pod down. It may turn "
-                "an error into an answer, or answer from a cache of its own."
+            yield ours(
+                "The client answered `ok` at {} s, while `{}` kept every pod down. It may turn "
+                "an error into an answer, or answer from a cache of its own.",
+                f"{ghost.end:.1f}",
+                fault.name,
             )
             return
 
@@ -76,9 +81,10 @@ def _retries(run: Run, workload: str) -> Iterator[str]:
     if first is None or run.meta.own_clients[workload] not in ("set", "append"):
         return
     calm = first.end < min((fault.since for fault in run.strikes), default=math.inf)
-    yield (
-        f"An element that was written once was read twice{', before any fault' if calm else ''}. The client or its "
-        "library may repeat a request that got no answer. Switch retries off, and answer `unknown` instead."
+    yield ours(
+        "An element that was written once was read twice{}. The client or its "
+        "library may repeat a request that got no answer. Switch retries off, and answer `unknown` instead.",
+        ", before any fault" if calm else "",
     )
 
 

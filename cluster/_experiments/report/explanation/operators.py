@@ -10,6 +10,7 @@ from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import Object, observer_events
 from cluster._experiments.history.run import InjectedFault, ObjectEvent, Run
+from cluster._experiments.report.code_spans import ours
 from cluster._experiments.report.explanation import faults, pods
 from cluster._experiments.report.explanation.scope import Scope
 from cluster._experiments.report.explanation.section import Section, section
@@ -42,9 +43,8 @@ def _webhook(run: Run, name: str, failures: Sequence[Failure]) -> Section:
         policy = (
             "" if first["type"] == "conversion" else f", as `failurePolicy: {'Ignore' if is_open else 'Fail'}` says"
         )
-        sentences.append(
-            f"The apiservers {f'let {requests} pass unchecked' if is_open else f'refused {requests}'}{policy}."
-        )
+        outcome = f"let {requests} pass unchecked" if is_open else f"refused {requests}"
+        sentences.append(ours(f"The apiservers {outcome}{policy}."))
     if dialled := sorted({data["pod"] for _, data in failures} - {""}):
         sentences.append(f"The calls went to {some_of(dialled)}, which Service {first['service']} listed as ready.")
     sentences.append(f"The first was {first['about']}: {first['error']}")

@@ -20,6 +20,7 @@ from cluster._experiments.checkers.object_checks import Object, ObjectCache
 from cluster._experiments.checkers.observation import Observation, observation_of
 from cluster._experiments.history.record import FailureKind, Operation
 from cluster._experiments.history.run import InjectedFault, Run
+from cluster._experiments.report.code_spans import ours
 from cluster._experiments.report.explanation import faults, own_clients, pods, services
 from cluster._experiments.report.explanation.scope import Scope, is_of_application, scope_of
 from cluster._experiments.report.explanation.section import Excerpt, Section, section
@@ -194,7 +195,9 @@ def _from_the_start(
         if first.workload and not first.service and _status(first) == 404:  # earlier releases recorded neither
             yield f"No rule of an Ingress or an HTTPRoute led the host {outage.target} and its path to one Service."
         if any(_kind(request) == "text" for request in outage.failed):
-            yield "Some answers had the expected status. Compare the option `text` with what the application writes."
+            yield ours(
+                "Some answers had the expected status. Compare the option `text` with what the application writes."
+            )
     elif run.strikes and outage.failed[0].end < min(fault.since for fault in run.strikes):
         yield "The outage began before the first fault."
 
@@ -217,7 +220,7 @@ def _writes(run: Run, outage: Outage, scope: Scope) -> Iterator[str]:
     changes = changes_touching(run, scope.application) if scope.application else run.moments
     writes = [m for m in changes if m.revision and not m.outcome and since <= m.time <= until]
     for moment in writes[:MAX_NAMED]:
-        yield f"The timeline did `{moment.text}` at {moment.time:.1f} s."
+        yield ours("The timeline did `{}` at {} s.", moment.text, f"{moment.time:.1f}")
 
 
 def _services(outage: Outage, scope: Scope, objects: ObjectCache, *, never: bool, blind: bool) -> Iterator[str]:

@@ -10,11 +10,12 @@ from cluster._base.address_plan import LOOPBACK
 from cluster._experiments.checkers import own_clients
 from cluster._experiments.checkers.object_checks import observer_events
 from cluster._experiments.history.run import Run
+from cluster._experiments.report.code_spans import ours
 from cluster._experiments.report.explanation import pods
 from cluster._experiments.report.explanation.section import Excerpt, Section, section
 from cluster._kubernetes.api.pod_health import is_well
 
-REMEDY = (
+REMEDY = ours(
     "Give each pod a network of its own with `--pod-network private`, or with `podNetwork: private` in the "
     "scenario's `cluster`. A cluster for --cluster needs `up --pod-network private`."
 )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
+from cluster._experiments.report import code_spans
 from cluster._experiments.report.printable import printable
 from cluster._experiments.report.templates import shorten
 
@@ -36,7 +37,8 @@ class Section:
 def section(title: str, since: float, until: float, sentences: Iterable[str], logs: Iterable[Excerpt]) -> Section:
     """Makes a section of texts that may hold anything."""
     excerpts = tuple(Excerpt(_line(log.title), tuple(map(_line, log.lines))) for log in logs)
-    return Section(_line(title), since, until, tuple(dict.fromkeys(map(_line, sentences))), excerpts)
+    lines = (code_spans.changed(sentence, _line) for sentence in sentences)
+    return Section(_line(title), since, until, tuple(dict.fromkeys(lines)), excerpts)
 
 
 def each_log_once(sections: Iterable[Section]) -> list[Section]:
