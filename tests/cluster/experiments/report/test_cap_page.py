@@ -116,3 +116,8 @@ def test_the_page_shows_why_an_experiment_failed(reports: tuple[CapReport, ...])
 
 def test_texts_are_escaped() -> None:
     assert "<b>boom" not in render(CapReport(engine="raft", problem="<b>boom"))
+
+
+def test_the_first_card_of_each_engine_begins_with_its_picture(reports: tuple[CapReport, ...]) -> None:
+    before_the_steps = render(*reports).partition("<h2>")[0]
+    assert re.findall(r"<h3>(\w+)</h3>\s*<svg", before_the_steps) == list(ENGINES)
