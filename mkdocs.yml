@@ -3,8 +3,25 @@ site_name: Capstan
 site_dir: build/site
 use_directory_urls: false  # so that the pages also open as files
 theme:
-  name: mkdocs
-  highlightjs: false  # it would be loaded from another site
+  name: material
+  font: false  # web fonts would be loaded from another site, as would the statistics of a `repo_url`
+  logo: theme/icon.svg
+  favicon: theme/icon.svg
+  features: [navigation.tabs, navigation.prune, navigation.footer, content.code.copy]
+  palette:
+    - media: (prefers-color-scheme)
+      toggle: {icon: material/brightness-auto, name: Switch to light colours}
+    - media: "(prefers-color-scheme: light)"
+      scheme: default
+      primary: custom
+      accent: custom
+      toggle: {icon: material/brightness-7, name: Switch to dark colours}
+    - media: "(prefers-color-scheme: dark)"
+      scheme: slate
+      primary: custom
+      accent: custom
+      toggle: {icon: material/brightness-4, name: Follow the system's colours}
+extra_css: [theme/manual.css]
 markdown_extensions:
   - toc: {permalink: true}
 validation:

@@ -81,7 +81,17 @@ def test_the_site_builds_with_every_page_link_and_a_search(tmp_path):
     assert done.returncode == 0, done.stderr
     found = json.loads((tmp_path / "search/search_index.json").read_text())["docs"]
     assert len({entry["location"].partition("#")[0] for entry in found}) == len(PAGES) - 1
-    assert not re.search(r"<(script|link)[^>]+//", (tmp_path / "index.html").read_text()), "it loads from elsewhere"
+    start = (tmp_path / "index.html").read_text()
+    assert not re.search(r"<(script|link|img)[^>]+//", start), "it loads from elsewhere"
+    assert 'data-md-component="source"' not in start, "the theme would ask for a repository's statistics"
+
+
+def test_the_site_has_the_colours_and_the_logo_of_the_live_page():
+    ours = re.findall(r"--\w+: #\w+;", (DOCS / "theme/manual.css").read_text())
+    theirs = re.findall(r"--\w+: #\w+;", (ROOT / "cluster/_experiments/report/assets/theme.css").read_text())
+    assert ours
+    assert ours == [colour for colour in theirs if colour.partition(":")[0] in {c.partition(":")[0] for c in ours}]
+    assert (DOCS / "theme/icon.svg").read_text() == (ROOT / "cluster/_entrances/ui/assets/icon.svg").read_text()
 
 
 def command_lines(text):
