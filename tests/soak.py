@@ -243,6 +243,8 @@ proc/test_secrets_in_records.py a_campaign_keeps
 cluster/course/labs/test_course.py the_lab_grades_fairly 04 05 12 13 14 15
 cluster/course/labs/test_mutation.py a_sample_of_mutants 12 13 14 15
 cluster/course/labs/test_raft_labs.py an_unusual_raft_keeps votes polls few two pipelines probes
+cluster/course/labs/test_package.py students_install
+cluster/course/labs/test_sweep.py another_design_passes
 cluster/course/labs/test_search.py the_search_alone_finds_a_mistake 3-
 
 # Further cases in the simulator. The easy incidents, a cheaper shrinking and the divided workload stay.

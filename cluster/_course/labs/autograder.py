@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import io
 import shlex
-import zipfile
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from importlib import metadata
 from pathlib import Path
 
+from cluster._course.labs.archives import files_below, zipped
 from cluster._course.labs.definition import COURSE, Lab, shipped_folders
 
 SETUP = """\
@@ -41,11 +40,12 @@ student=$("$python" -c 'import json; print(json.load(open("submission_metadata.j
 """
 
 
-def autograder_zip(lab: Lab, key: bytes) -> bytes:
-    labs = dict(_tree(lab.folder, f"lab/{lab.name}", "*"))
+def autograder_zip(lab: Lab, key: bytes, rubric: str = "") -> bytes:
+    labs = dict(files_below(lab.folder, f"lab/{lab.name}"))
     for folder in shipped_folders():
-        labs.update(_tree(folder, f"product/cluster/labs/course/{folder.relative_to(COURSE)}", "*"))
-    return grader_zip(["--lab", f"source/lab/{lab.name}"], key, labs)
+        labs.update(files_below(folder, f"product/cluster/labs/course/{folder.relative_to(COURSE)}"))
+    chosen = ["--rubric", rubric] if rubric else []
+    return grader_zip(["--lab", f"source/lab/{lab.name}", *chosen], key, labs)
 
 
 def grader_zip(options: Sequence[str], key: bytes, labs: Mapping[str, bytes], packages: Sequence[str] = ()) -> bytes:
@@ -62,18 +62,5 @@ def grader_zip(options: Sequence[str], key: bytes, labs: Mapping[str, bytes], pa
         **labs,
     }
     for package in ("cluster", "store", "nodes"):
-        files.update(_tree(root / package, f"product/{package}", "*.py"))
-    data = io.BytesIO()
-    with zipfile.ZipFile(data, "w") as archive:
-        for name, content in files.items():
-            entry = zipfile.ZipInfo(name)
-            entry.external_attr = (0o100755 if content.startswith(b"#!") else 0o100644) << 16
-            archive.writestr(entry, content, zipfile.ZIP_DEFLATED)
-    return data.getvalue()
-
-
-def _tree(folder: Path, name: str, pattern: str) -> Iterator[tuple[str, bytes]]:
-    for path in sorted(folder.rglob(pattern)):
-        inside = path.relative_to(folder)
-        if path.is_file() and not {"__pycache__", ".git"} & set(inside.parts):
-            yield f"{name}/{inside}", path.read_bytes()
+        files.update(files_below(root / package, f"product/{package}", "*.py"))
+    return zipped(files)

@@ -19,11 +19,15 @@ from cluster._base.documents import encoding, reader
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
 from cluster._base.program import program
+from cluster._course.labs import sealed
 from cluster._course.labs.process import values
+from cluster._course.labs.rubrics import POINTS, RUBRICS
 
 _INSTALLED = Path(__file__).resolve().parents[2] / "labs" / "course"
 COURSE = _INSTALLED if _INSTALLED.is_dir() else _INSTALLED.parents[2] / "labs"
 """The folder of the shipped labs: `labs/` in a checkout, and a copy of it in an installed package."""
+PARTS = "parts"
+"""In a students' package, this folder of the course has what its labs need of earlier ones."""
 FORMAT = 1
 """The version of the form of a lab's folder. `Lab.version` is the teacher's number for its content."""
 OTHER_RULES = "other-rules"
@@ -46,11 +50,12 @@ class Check:
 @dataclass(frozen=True, slots=True)
 class WrongSolution:
     """The reference with the texts in `replace` replaced. It must lose points at `check`, in words that match the
-    regular expression `says`."""
+    regular expression `says`. With `search`, the lab's search must find it, and no seed is played."""
 
     check: str
     says: str
     replace: dict[str, str]
+    search: bool = False
 
 
 @dataclass(frozen=True)
@@ -74,6 +79,7 @@ class Lab:
     builds_on: dict[str, str] = field(default_factory=dict)
     search: str = ""
     effort: int = 1
+    rubric: str = POINTS
 
     @property
     def name(self) -> str:
@@ -83,6 +89,11 @@ class Lab:
     def address(self) -> str:
         """By which `find_lab` finds it."""
         return self.name if self.folder.parent == COURSE else str(self.folder)
+
+    @property
+    def has_reference(self) -> bool:
+        """Whether its solution can be read, which it cannot in a students' package."""
+        return (self.folder / "reference").is_dir()
 
     @cached_property
     def wrong(self) -> dict[str, WrongSolution]:
@@ -97,7 +108,8 @@ class Lab:
     def files(self, part: str, parameters: Mapping[str, Any]) -> dict[str, str]:
         """Of "skeleton" or "reference", with the parameters as the values of the constants of their names."""
         files = self._base.files(part, parameters) if self._base else {}
-        files |= read_files(self.folder / part)
+        is_sealed = part == "reference" and (self.folder / sealed.FILE).is_file()
+        files |= sealed.unseal(self.folder / sealed.FILE) if is_sealed else read_files(self.folder / part)
         for name, value in parameters.items():
             if name in self.parameters and value and (variant := self.folder / part / str(value)).is_dir():
                 files |= read_files(variant)
@@ -105,7 +117,7 @@ class Lab:
 
     @cached_property
     def _base(self) -> Lab | None:
-        return shipped_lab(self.extends) if self.extends else None
+        return earlier_lab(self.extends) if self.extends else None
 
 
 def with_constants(text: str, parameters: Mapping[str, Any]) -> str:
@@ -195,6 +207,7 @@ def load_lab(folder: Path) -> Lab:
         lab.checks[name] = build(Check, data if isinstance(data, dict) else {"points": data}, f"{place}: {name}")
     for holds, problem in (
         (lab.effort > 0, "`effort` must be at least 1"),
+        (lab.rubric in RUBRICS, f"`rubric` must be {' or '.join(RUBRICS)}"),
         (lab.requires in lab.checks, "`requires` must name one of the checks"),
         (lab.trials and lab.public > 0 and lab.hidden > 0, "a lab needs trials, public seeds and hidden seeds"),
         (all(c.points > 0 and 0 <= c.share <= 1 for c in lab.checks.values()), "points are above 0, shares 0 to 1"),
@@ -211,7 +224,16 @@ def shipped_folders() -> list[Path]:
 
 def shipped_lab(name: str) -> Lab:
     """By "2", "election" or "02-election"."""
-    for folder in shipped_folders():
+    return _lab_among(shipped_folders(), name)
+
+
+def earlier_lab(name: str) -> Lab:
+    """Returns a shipped lab on which another one rests."""
+    return _lab_among([*sorted(COURSE.glob(f"{PARTS}/*")), *shipped_folders()], name)
+
+
+def _lab_among(folders: Sequence[Path], name: str) -> Lab:
+    for folder in folders:
         if name.zfill(2) in (folder.name, *folder.name.split("-", 1)):
             return load_lab(folder)
     raise UsageError(f"no lab {name!r}", remedy=f"see `{program()} lab list`, or name a folder with a lab.yaml")

@@ -67,7 +67,7 @@ def repeat_command(grade: Grade, folder: str | None, seed: int, rule: str = "", 
 def remark(grade: Grade) -> str:
     """Returns the notes of a grade and the reasons for all points that it lacks, in one line."""
     if grade.error:
-        return "; ".join(["not graded: " * grade.postponed + grade.error, *grade.notes])
+        return "; ".join(["not graded: " * grade.postponed + grade.error, *grade.copies, *grade.notes])
     lost: dict[str, list[Score]] = {}
     for score in grade.scores:
         if not score.passed:
@@ -76,7 +76,15 @@ def remark(grade: Grade) -> str:
         f"{', '.join(s.name for s in scores)} (minus {sum(s.most - s.points for s in scores)}): {reason}"
         for reason, scores in lost.items()
     ]
-    return "; ".join([*grade.notes, *costs])
+    return "; ".join([*grade.copies, *grade.notes, *costs, *by_rubric(grade)])
+
+
+def by_rubric(grade: Grade) -> list[str]:
+    """Returns the sentence on the points that the rubric withholds, if it withholds any."""
+    if not grade.withheld:
+        return []
+    why = f"a solution that breaks {', '.join(grade.unsafe[:3])} has at most {grade.points} points"
+    return [f"the rubric {grade.rubric} (minus {grade.withheld}): {why}"]
 
 
 def headline(grade: Grade) -> str:
@@ -110,7 +118,7 @@ def grade_text(grade: Grade, folder: str | None, explained: int | None = None) -
         if found := grade.search.found:
             lines.append(_failure_text(grade, folder, found))
     lines += [f"\n{score.name}:\n{score.detail}" for score in grade.scores if score.detail]
-    lines += ["", *(f"note: {note}" for note in grade.notes), headline(grade)]
+    lines += ["", *(f"note: {note}" for note in grade.notes), *by_rubric(grade), headline(grade)]
     if grade.error_seed is not None:
         lines.append(f"again: {repeat_command(grade, folder, grade.error_seed)}")
     return "\n".join(lines).lstrip("\n")

@@ -13,6 +13,7 @@ from typing import Any
 from cluster._course.labs import answers as answer_sheets
 from cluster._course.labs.definition import OTHER_RULES, Check, Lab
 from cluster._course.labs.process.client import SolutionError, one_line
+from cluster._course.labs.rubrics import POINTS, SAFETY, SAFETY_RULES, most_if_unsafe
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Failure, Simulation, Solution, StopTrial
 from cluster._course.labs.trace import Trace
@@ -61,10 +62,22 @@ class Grade:
     search: explore.Outcome | None = None
     postponed: bool = False
     """Whether `error` is the grading machine's. The student then has no points yet, which is not 0 points."""
+    rubric: str = POINTS
+    unsafe: Sequence[str] = ()
+    """The rules of safety that the solution has broken."""
+    copies: Sequence[str] = ()
+    """The remarks on code that equals another's. They are for the teacher alone, and cost no point."""
 
     @property
     def points(self) -> int:
-        return sum(score.points for score in self.scores)
+        return sum(score.points for score in self.scores) - self.withheld
+
+    @property
+    def withheld(self) -> int:
+        """The points of its checks that its rubric does not give."""
+        if self.rubric != SAFETY or not self.unsafe:
+            return 0
+        return max(0, sum(score.points for score in self.scores) - most_if_unsafe(self.most))
 
     @property
     def most(self) -> int:
@@ -126,6 +139,7 @@ class Tally:
         self._failed: dict[str, dict[int, Failure]] = {}
         self._seeds: set[int] = set()
         self._found: dict[str, Failure] = {}
+        self._broken: dict[str, None] = {}
         self.error = ""
         self.error_seed: int | None = None
 
@@ -135,6 +149,7 @@ class Tally:
             self._judged.setdefault(self._check_of(rule), set()).add(sim.seed)
         for failure in failures_of(sim):
             self._failed.setdefault(self._check_of(failure.rule), {}).setdefault(sim.seed, failure)
+        self._broken |= dict.fromkeys(sim.failures)
         if sim.error:
             self.error, self.error_seed = sim.error, sim.seed
 
@@ -149,7 +164,12 @@ class Tally:
             return None
         if outcome.found:
             self._found[explore.check_of(self._lab, outcome.found.rule)] = outcome.found
+            self._broken[outcome.found.rule] = None
         return outcome
+
+    def unsafe(self) -> list[str]:
+        """Returns the broken rules of safety for which the lab has a check."""
+        return [rule for rule in self._broken if rule in SAFETY_RULES and self._check_of(rule) in self._lab.checks]
 
     def scores(self, *, hidden: bool) -> list[Score]:
         return [self._score(name, check) for name, check in self._lab.checks.items() if hidden or not check.hidden]
@@ -230,7 +250,8 @@ def grade(
             tally.error, tally.error_seed, own = error, own_seed(student), []
     outcome = tally.search(solution, search)
     scores = [*tally.scores(hidden=solution.hidden), *score_questions(lab, [] if tally.error else own, answers)]
-    return Grade(lab, student, "", scores, tally.error, tally.error_seed, list(dict.fromkeys(notes)), search=outcome)
+    notes = list(dict.fromkeys(notes))
+    return Grade(lab, student, "", scores, tally.error, tally.error_seed, notes, search=outcome, unsafe=tally.unsafe())
 
 
 def _changed_globals(solution: Solution) -> list[str]:

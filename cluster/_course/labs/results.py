@@ -11,7 +11,7 @@ from importlib import metadata
 from xml.etree import ElementTree
 
 from cluster._base.errors import UsageError
-from cluster._course.labs.explain import headline, remark, repeat_command, score_text
+from cluster._course.labs.explain import by_rubric, headline, remark, repeat_command, score_text
 from cluster._course.labs.grading import Grade
 
 CLASSROOM_VARIABLES = {
@@ -46,10 +46,12 @@ def gradescope(grade: Grade) -> str:
         }
         for number, score in enumerate(grade.scores, 1)
     ]
+    if grade.copies:
+        tests.append({"name": "remarks on copies", "output": "\n".join(grade.copies), "visibility": "hidden"})
     again = [] if grade.error_seed is None else [f"again: {repeat_command(grade, None, grade.error_seed)}"]
     result = {
         "score": grade.points,
-        "output": "\n".join([headline(grade), *grade.notes, *again]),
+        "output": "\n".join([headline(grade), *by_rubric(grade), *grade.notes, *again]),
         "output_format": "text",
         "visibility": "visible",
         "stdout_visibility": "hidden",

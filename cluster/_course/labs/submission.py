@@ -17,7 +17,9 @@ from cluster._course.labs.definition import COURSE, Lab, is_source, parse_mappin
 from cluster._course.labs.handins.exports import HandIn, one_hand_in
 from cluster._course.labs.handins.parameters import best_fit, in_constants
 from cluster._course.labs.handins.tree import File, Name
+from cluster._course.labs.ours import imported, with_ours
 from cluster._course.labs.process.client import SolutionProcess, one_line
+from cluster._course.labs.rubrics import POINTS, RUBRICS
 from cluster._course.labs.simulation import Solution
 
 IDENTITY, ANSWERS = "student.yaml", "answers.yaml"
@@ -51,6 +53,8 @@ class Submission:
     """The first names of files in the hand-in, for the remark on one without a solution."""
     chosen: Mapping[str, Any] = field(default_factory=dict)
     """These parameters take the place of those that are drawn from the student's name."""
+    rubric: str = ""
+    """The rubric under which the folder was started. It is empty without a student.yaml."""
 
     def options(self, lab: Lab, student: str) -> list[str]:
         """Returns the options of `lab check` for what the folder does not say."""
@@ -119,10 +123,18 @@ def submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
     except UsageError as error:
         return Submission(place, {}, "", one_line(str(identity.get("student") or name)), one_line(str(error)))
     ours = list(map(str, identity["ours"])) if isinstance(identity.get("ours"), list) else []
+    ours = list(dict.fromkeys([*ours, *(imported(lab, files) if lab else ())]))
     notes += [one_line(f"started with our {' and '.join(ours)}")] * bool(ours)
     named, student = str(identity.get("lab") or ""), one_line(str(identity.get("student") or ""))
     seen = list(sources) or [path[-1] for path in islice(hand_in.files, 5)]
-    return Submission(place, files, named, student or name, "", unreadable, notes, inside, not student, ours, seen)
+    found = Submission(place, files, named, student or name, "", unreadable, notes, inside, not student, ours, seen)
+    return replace(found, rubric=_rubric_in(identity))
+
+
+def _rubric_in(identity: Mapping[str, Any]) -> str:
+    """A folder from before there were rubrics names none, and its checks add up."""
+    stated = identity.get("rubric", POINTS) if identity else ""
+    return stated if stated in RUBRICS else ""
 
 
 def _read_texts(sources: Mapping[str, File]) -> tuple[dict[str, str], dict[str, str]]:
@@ -160,9 +172,9 @@ def _solution_folder(hand_in: HandIn, lab: Lab | None) -> tuple[Name, dict[str, 
     most = max(fitnesses.values(), default=None)
     best = sorted((folder for folder in folders if fitnesses[folder] == most), key=lambda name: (len(name), name))
     if not best or (len(best) > 1 and not any(fitnesses[best[0]])):
-        packed = next((p[-1] for p in tree if p[-1].endswith((".rar", ".7z", ".tar", ".gz", ".tgz", ".xz"))), "")
+        packed = next((p[-1] for p in tree if p[-1].endswith((".rar", ".7z", ".gz", ".xz", ".bz2", ".zst"))), "")
         if packed:
-            raise UsageError("is not unpacked", place=one_line(packed), remedy="hand in a folder or a zip")
+            raise UsageError("is not unpacked", place=one_line(packed), remedy="hand in a folder, a zip or a .tar.gz")
         return (), folders[()], []
     if len(best) > 1 and len(best[0]) == len(best[1]):
         raise UsageError(f"there are several solutions: {_shown(best)}", remedy="name each of them, or hand in one")
@@ -187,9 +199,12 @@ def grade_submission(
     hidden: bool,
     wrap: Sequence[str] = (),
     search: float | None = None,
+    rubric: str = "",
 ) -> grading.Grade:
     """Returns the grade of a folder. The search goes `search` times as far as the lab's does. By default it goes all
-    the way, but a check with fewer seeds than the public ones is meant to be quick, and searches that much less."""
+    the way, but a check with fewer seeds than the public ones is meant to be quick, and searches that much less.
+
+    Without a `rubric`, the folder keeps the one under which it was started."""
     if search is None:
         search = 1 if hidden else min(1, len(seeds) / lab.public)
     parameters = submission.parameters(lab, student)
@@ -206,7 +221,7 @@ def grade_submission(
         notes += _notes_on_identity(lab, submission, student)
         seconds = grading.cpu_seconds(len(seeds) * lab.effort, search if lab.search else 0)
         with SolutionProcess(seconds, wrap) as process:
-            solution = Solution(lab, submission.files, parameters, process, hidden)
+            solution = Solution(lab, with_ours(lab, submission.files, parameters), parameters, process, hidden)
             try:
                 grade = grading.grade(solution, student, seeds, answers, search)
             except (LookupError, TypeError, ValueError, AttributeError, ArithmeticError, RecursionError) as error:
@@ -216,6 +231,9 @@ def grade_submission(
     grade.options = submission.options(lab, student)
     grade.options_at_home = submission.options_at_home(lab, student)
     grade.notes += notes
+    grade.rubric = rubric or submission.rubric or lab.rubric
+    if submission.rubric not in ("", grade.rubric):
+        grade.notes.append(f"the folder was started under the rubric {submission.rubric}, and graded under {rubric}")
     return grade
 
 

@@ -1,4 +1,4 @@
-"""`lab`: the course, for students (list, start, check) and teachers (grade, new, verify, gradescope)."""
+"""`lab`: the course, for students (list, start, check) and teachers (pack, grade, new, verify, gradescope)."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import os
 import re
 import webbrowser
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -19,8 +20,9 @@ from cluster._base.errors import UsageError
 from cluster._base.program import command_line, program
 from cluster._course.labs import explain, grading, handout, results
 from cluster._course.labs.autograder import autograder_zip, grader_zip
-from cluster._course.labs.definition import Lab, load_lab, shipped_folders
+from cluster._course.labs.definition import Lab, is_source, load_lab, shipped_folders, shipped_lab
 from cluster._course.labs.handins import exports
+from cluster._course.labs.ours import with_ours
 from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Solution
@@ -30,7 +32,6 @@ from cluster._entrances.cli import exit_status, lab_options
 from cluster._entrances.cli.lab_grade import grade_command
 from cluster._entrances.cli.lab_options import (
     COUNT,
-    HAND_IN,
     OUTPUT,
     build_option,
     challenge_option,
@@ -39,15 +40,18 @@ from cluster._entrances.cli.lab_options import (
     key_option,
     lab_option,
     require_folders,
+    rubric_option,
     run_option,
     student_option,
+    teachers_lab,
 )
+from cluster._entrances.cli.lab_pack import pack_command
 from cluster._entrances.cli.lab_run import run_command, split_words
 from cluster._entrances.cli.lab_up import up_command
 from cluster._entrances.cli.lab_verify import verify_command
 from cluster._entrances.cli.output import render_table
 
-KEY_BYTES, INPUT = lab_options.KEY_BYTES, lab_options.INPUT
+KEY_BYTES, INPUT, HAND_IN = lab_options.KEY_BYTES, lab_options.INPUT, lab_options.HAND_IN
 EXPLAINED = 2
 TRACE_LINES = 12
 PATH = click.Path(path_type=Path)
@@ -64,7 +68,7 @@ def lab_command() -> None:
 def list_command() -> None:
     """List the labs."""
     labs = map(load_lab, shipped_folders())
-    rows = [(*lab.name.lstrip("0").split("-", 1), lab.hours, lab.title) for lab in labs]
+    rows = [(*lab.name.lstrip("0").partition("-")[::2], lab.hours, lab.title) for lab in labs]
     click.echo(render_table(("LAB", "NAME", "HOURS", "TITLE"), rows))
 
 
@@ -80,12 +84,18 @@ def list_command() -> None:
     help="Carry your Python files over from the folder of an earlier lab.",
 )
 @click.option("--ours", metavar="FILE", multiple=True, help="Go on with our solution of an earlier lab for this file.")
+@rubric_option
 def start_command(
-    name: str, folder: Path | None, student: str, earlier: Path | None = None, ours: Sequence[str] = ()
+    name: str,
+    folder: Path | None,
+    student: str,
+    earlier: Path | None = None,
+    ours: Sequence[str] = (),
+    rubric: str | None = None,
 ) -> None:
     """Make a folder with the text, the skeleton and the questions of a lab."""
     lab, own = checked_lab(name), _earlier_work(earlier) if earlier else None
-    folder = folder or Path(f"lab-{lab.name}")
+    lab, folder = replace(lab, rubric=rubric or lab.rubric), folder or _usual_folder(lab)
     student = student or (own.student if own and not own.anonymous else getpass.getuser())
     carried, ours_before = (own.files, own.ours) if own else ({}, ())
     files = handout.start(lab, student, folder, earlier=carried, ours=ours, _ours_before=ours_before)
@@ -99,6 +109,25 @@ def start_command(
     click.echo(f"    {command_line('lab', 'check', folder)}")
 
 
+def _usual_folder(lab: Lab) -> Path:
+    return Path(f"lab-{lab.name}")
+
+
+def _checked_path(path: Path, lab: str) -> Path:
+    """Returns the hand-in that an argument of `check` means. Raises UsageError if there is none."""
+    if path.is_file() and is_source(path.name) and not lab and path.with_name(IDENTITY).is_file():
+        return path.parent
+    if path.exists():
+        return path
+    remedy = f"name the folder that `{program()} lab start` has made"
+    with suppress(UsageError):
+        folder = _usual_folder(shipped_lab(str(path)))
+        for started in (Path(), folder):
+            if (started / IDENTITY).is_file():
+                remedy = f"`check` takes a folder, so run `{command_line('lab', 'check', started)}`"
+    raise UsageError("there is no such file or folder", place=str(path), remedy=remedy)
+
+
 def _earlier_work(folder: Path) -> Submission:
     submission = read_submission(folder)
     python = [problem for file, problem in submission.unreadable.items() if file.endswith(".py")]
@@ -110,7 +139,7 @@ def _earlier_work(folder: Path) -> Submission:
 
 
 @lab_command.command("check")
-@click.argument("folder", type=HAND_IN, default=".")
+@click.argument("folder", type=PATH, default=".")
 @lab_option
 @student_option
 @click.option(
@@ -155,6 +184,7 @@ def check_command(
         raise UsageError("not a number", place="--search")
     require_folders(junit, classroom50)
     identity = results.classroom_identity(os.environ) if classroom50 else {}
+    folder = _checked_path(folder, name)
     hand_in = exports.one_hand_in(folder)
     submission = submission_of(hand_in, checked_lab(name) if name else None)
     problem = submission.error or submission.unreadable.get(IDENTITY, "")
@@ -198,7 +228,7 @@ def _replay(lab: Lab, submission: Submission, student: str, seed: int, rule: str
         raise UsageError(problem)
     steps: list[str] = []
     with SolutionProcess(grading.cpu_seconds(lab.effort)) as process:
-        solution = Solution(lab, submission.files, parameters, process)
+        solution = Solution(lab, with_ours(lab, submission.files, parameters), parameters, process)
         if order is None:
             sims, clean = list(grading.play(solution, seed, traced=True)), f"no rule is broken under seed {seed}"
         else:
@@ -234,6 +264,7 @@ def _replay(lab: Lab, submission: Submission, student: str, seed: int, rule: str
 @run_option
 @build_option
 @click.option("--install", "packages", metavar="PACKAGE", multiple=True, help="With --challenge: install it with apt.")
+@rubric_option
 def gradescope_command(
     name: str,
     file: Path | None,
@@ -242,6 +273,7 @@ def gradescope_command(
     start: str = "",
     build: str = "",
     packages: Sequence[str] = (),
+    rubric: str | None = None,
 ) -> None:
     """Write the zip that Gradescope builds its autograder from, by default autograder.zip.
 
@@ -252,11 +284,14 @@ def gradescope_command(
         raise UsageError("give a lab or --challenge", remedy="with --challenge, the only argument is a name.zip")
     if not challenge and (start or build or packages):
         raise UsageError("--run, --build and --install go with --challenge")
+    if challenge and rubric:
+        raise UsageError("--rubric goes with a lab", remedy="a challenge has its own bars, so leave it out")
     file = file or Path("autograder.zip")
     require_folders(file)
-    data = (
-        _challenge_zip(challenge, key, start, build, packages) if challenge else autograder_zip(checked_lab(name), key)
-    )
+    if challenge:
+        data = _challenge_zip(challenge, key, start, build, packages)
+    else:
+        data = autograder_zip(teachers_lab(name), key, rubric or "")
     replace_file(file, data, 0o600)
     click.echo(f"{file} holds your key{' and the references' * (not challenge)}: upload it, and give it to no student")
 
@@ -278,11 +313,12 @@ def _challenge_zip(challenge: str, key: bytes, start: str, build: str, packages:
 @renamed("--template", "name", was="--from", default="2", show_default=True, help="The lab to begin with.")
 def new_command(folder: Path, name: str) -> None:
     """Begin a lab of your own as a copy of another."""
-    handout.copy_lab(checked_lab(name), folder)
+    handout.copy_lab(teachers_lab(name), folder)
     click.echo(f"Change {folder / 'lab.yaml'} and the files beside it, and run")
     click.echo(f"    {command_line('lab', 'verify', folder)}")
 
 
+lab_command.add_command(pack_command)
 lab_command.add_command(grade_command)
 lab_command.add_command(verify_command)
 lab_command.add_command(run_command, "run")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 
 import click
@@ -17,13 +18,14 @@ from cluster._course.labs.definition import Lab, shipped_folders, shipped_lab
 from cluster._course.labs.handins import exports
 from cluster._course.labs.handins.exports import HandIn
 from cluster._course.labs.handins.roster import Roster, parse_roster
-from cluster._course.labs.handins.students import grade_class
-from cluster._course.labs.handins.tree import written
-from cluster._course.labs.process.client import one_line
-from cluster._course.labs.submission import Submission, grade_submission, submission_of
+from cluster._course.labs.handins.students import Judge, Row, compare, grade_class, require_matches, rows_of
+from cluster._course.labs.handins.upload import Upload
+from cluster._course.labs.rubrics import POINTS
+from cluster._course.labs.submission import Submission, submission_of
 from cluster._course.maelstrom.challenges import CHALLENGES
-from cluster._course.maelstrom.grading import grade_challenge, lab_of
+from cluster._course.maelstrom.grading import lab_of
 from cluster._entrances.cli import exit_status
+from cluster._entrances.cli.lab_judges import ChallengeJudge, lab_judge
 from cluster._entrances.cli.lab_options import (
     HAND_IN,
     INPUT,
@@ -35,12 +37,16 @@ from cluster._entrances.cli.lab_options import (
     key_option,
     lab_option,
     require_folders,
+    rubric_option,
     run_option,
     student_option,
 )
 from cluster._entrances.cli.lab_run import split_words, wrapper_words
 
+NEW = click.Path(path_type=Path)
 _ROSTER_BYTES = 16 << 20
+_WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
+"""The first bytes of .xlsx, .ods and .numbers, and those of .xls."""
 
 
 @click.command("grade")
@@ -57,6 +63,11 @@ _ROSTER_BYTES = 16 << 20
 @junit_option
 @click.option("--gradescope", type=OUTPUT, help="Write the results.json of one folder.")
 @click.option("--again", type=INPUT, help="An earlier --csv: say whose points have changed.")
+@rubric_option
+@click.option("--upload", type=NEW, help="Make this folder, with the roster's marks and the feedback to upload.")
+@click.option("--column", default="", metavar="TITLE", help="With --upload: the roster's column for the marks.")
+@click.option("--trust-export", is_flag=True, help="With --upload: go on if a folder names another student.")
+@click.option("--jobs", type=click.IntRange(1, 256), help="Grade so many hand-ins at a time; by default one a core.")
 def grade_command(
     folders: Sequence[Path],
     key: bytes,
@@ -71,15 +82,24 @@ def grade_command(
     challenge: str | None = None,
     start: str = "",
     build: str = "",
+    rubric: str | None = None,
+    upload: Path | None = None,
+    column: str = "",
+    trust_export: bool = False,
+    jobs: int | None = None,
 ) -> int:
     """Grade solutions under hidden seeds, drawn from the key and each student's name.
 
-    A hand-in is a folder, a zip, or a whole export of Canvas or Moodle. The exit status is the worst that `check` would
-    have.
+    A hand-in is a folder, a zip, a .tar.gz, or a whole export of Canvas or Moodle. The exit status is the worst that
+    `check` would have.
     """
     require_folders(table, junit, gradescope)
     if name if challenge else start or build:
         raise UsageError("--run and --build go with --challenge, and --lab goes without it")
+    if challenge and (rubric or jobs):
+        raise UsageError("--rubric and --jobs are for labs", remedy="leave them out with --challenge")
+    if not roster if upload else column or trust_export:
+        raise UsageError("--upload goes with --roster, and --column and --trust-export go with both")
     wrapper = wrapper_words(wrap) if challenge else split_words(wrap, "--wrap")
     command, builder = split_words(start, "--run"), split_words(build, "--build")
     earlier = results.EarlierTable(read_text(again), str(again)) if again else None
@@ -89,27 +109,52 @@ def grade_command(
         lab = lab_of(CHALLENGES[challenge])
     else:
         lab = checked_lab(name) if name else _common_lab([submission_of(hand_in, None) for hand_in in hand_ins])
+    rows = rows_of(lab, hand_ins, listed, student)
+    require_matches(rows, trusts_export=trust_export or not upload)
+    way_back = Upload(upload, lab, listed, column) if upload and listed else None
 
-    def judge(hand_in: HandIn, author: str) -> grading.Grade:
-        if challenge:
-            try:
-                with written(hand_in.opened()) as folder:
-                    grade = grade_challenge(CHALLENGES[challenge], folder, author, key, command, wrapper, builder)
-            except UsageError as error:
-                grade = grading.ungraded(lab, author, str(error))
-            grade.folder = one_line(hand_in.place, 4096)
-            return grade
-        seeds = grading.hidden_seeds(lab, key, author)
-        return grade_submission(lab, submission_of(hand_in, lab), author, seeds, hidden=True, wrap=wrapper)
-
+    judging: AbstractContextManager[Judge]
+    if challenge:
+        judging = nullcontext(ChallengeJudge(CHALLENGES[challenge], key, command, wrapper, builder))
+    else:
+        compare(lab, rows)
+        _warn_of_rubrics(lab, rows, rubric)
+        judging = lab_judge(lab, key, wrapper, rubric or "", jobs, len(hand_ins))
     remedy = f"unless `{wrap}` takes them away" if wrap else "--wrap CMD starts them in a container or another account"
     click.echo(f"Solutions run with your rights, this is no sandbox; {remedy}.", err=True)
-    grades = []
-    for grade in grade_class(lab, hand_ins, listed, student, judge):
-        grade.notes += earlier.changes(grade) if earlier else []
-        line = "; ".join([f"{grade.folder}: {explain.headline(grade)}".removeprefix(": "), *grade.notes])
-        click.echo(line if len(hand_ins) > 1 or listed else explain.grade_text(grade, None))
-        grades.append(grade)
+    with judging as judge:
+        graded = grade_class(lab, rows, judge, has_roster=bool(listed))
+        grades = [_shown(grade, earlier, is_alone=len(rows) == 1 and not listed) for grade in graded]
+    _write_results(grades, table, junit, gradescope)
+    if way_back:
+        click.echo("\n".join(["", *way_back.write(rows, grades)]))
+    return max(map(exit_status.of_grade, grades))
+
+
+def _warn_of_rubrics(lab: Lab, rows: Sequence[Row], chosen: str | None) -> None:
+    """A student can change the rubric in their student.yaml, which then differs from that of the others."""
+    submissions = [row.submission for row in rows if row.submission and row.submission.files]
+    rubrics = {each.rubric or lab.rubric for each in submissions}
+    if not chosen and len(rubrics | ({lab.rubric} - {POINTS})) > 1:
+        remedy = "each keeps its own, unless you give --rubric"
+        click.echo(f"The hand-ins were started under different rubrics; {remedy}.", err=True)
+
+
+def _shown(grade: grading.Grade, earlier: results.EarlierTable | None, *, is_alone: bool) -> grading.Grade:
+    """Prints a grade. That of a hand-in that is graded alone can be sent to its student, so copies are kept apart."""
+    grade.notes += earlier.changes(grade) if earlier else []
+    if is_alone:
+        click.echo(explain.grade_text(grade, None))
+        click.echo("".join(f"For the teacher: {remark}.\n" for remark in grade.copies), err=True, nl=False)
+    else:
+        headline = f"{grade.folder}: {explain.headline(grade)}".removeprefix(": ")
+        click.echo("; ".join([headline, *explain.by_rubric(grade), *grade.copies, *grade.notes]))
+    return grade
+
+
+def _write_results(
+    grades: Sequence[grading.Grade], table: Path | None, junit: Path | None, gradescope: Path | None
+) -> None:
     if table:
         replace_file(table, results.table(grades).encode())
     if junit:
@@ -119,7 +164,6 @@ def grade_command(
         click.echo(f"{gradescope} is not written, since there is no grade", err=True)
     elif gradescope:
         replace_file(gradescope, results.gradescope(grades[0]).encode())
-    return max(map(exit_status.of_grade, grades))
 
 
 def _roster_text(file: Path) -> str:
@@ -127,6 +171,8 @@ def _roster_text(file: Path) -> str:
         data = stream.read(_ROSTER_BYTES + 1)
     if len(data) > _ROSTER_BYTES:
         raise UsageError(f"larger than {_ROSTER_BYTES >> 20} MiB", place=str(file), remedy="keep the names alone")
+    if data.startswith(_WORKBOOKS):
+        raise UsageError("is a workbook", place=str(file), remedy="open it in your spreadsheet, and save it as CSV")
     text = encoding.decode(data, str(file), "surrogateescape")
     # Excel's plain "CSV" has the code page of Windows. The guess is announced, and its names are in the results.
     try:

@@ -9,6 +9,7 @@ import click
 from cluster._base.errors import UsageError
 from cluster._course.labs.definition import Lab, find_lab
 from cluster._course.labs.process.client import one_line
+from cluster._course.labs.rubrics import RUBRICS
 from cluster._course.labs.submission import IDENTITY
 from cluster._course.labs.trials.registry import validate
 from cluster._course.maelstrom.challenges import CHALLENGES
@@ -41,6 +42,9 @@ student_option = click.option(
 lab_option = click.option("--lab", "name", default="", help=f"Number or folder; by default the one in {IDENTITY}.")
 key_option = click.option("--key", type=INPUT, required=True, callback=_key, help="A file with the teacher's secret.")
 junit_option = click.option("--junit", type=OUTPUT, help="Write JUnit XML.")
+rubric_option = click.option(
+    "--rubric", type=click.Choice(RUBRICS), help="With safety, a lost write or a wrong answer leaves 30 points at most."
+)
 challenge_option = click.option(
     "--challenge", type=click.Choice(list(CHALLENGES)), help="Grade programs in any language on this challenge."
 )
@@ -55,6 +59,15 @@ build_option = click.option(
 def checked_lab(name: str) -> Lab:
     lab = find_lab(name)
     validate(lab)
+    return lab
+
+
+def teachers_lab(name: str) -> Lab:
+    """Returns a lab with its solution. Raises UsageError in a students' package."""
+    lab = checked_lab(name)
+    if not lab.has_reference:
+        remedy = "teachers need the whole Capstan, and not the package for students"
+        raise UsageError("has no folder reference", place=f"lab {lab.name}", remedy=remedy)
     return lab
 
 

@@ -10,13 +10,12 @@ import click
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._course.labs import harmless
-from cluster._course.labs.definition import find_lab, shipped_folders
+from cluster._course.labs.definition import shipped_folders
 from cluster._course.labs.mutants import Mutant
 from cluster._course.labs.mutation import CPU_SECONDS, SEEDS, Finding, Loss, Mutation, UnfairReference
 from cluster._course.labs.process.client import SolutionProcess
-from cluster._course.labs.trials.registry import validate
 from cluster._course.labs.verify import verify
-from cluster._entrances.cli.lab_options import COUNT
+from cluster._entrances.cli.lab_options import COUNT, teachers_lab
 
 
 @click.command("verify")
@@ -56,9 +55,7 @@ def verify_command(
         raise UsageError("its folder does not exist", place=str(survivors))
     if survivors and survivors.name == harmless.FILE:
         raise UsageError("--survivors would overwrite the reasons in it", place=str(survivors), remedy="name another")
-    labs = [find_lab(name) for name in names or map(str, shipped_folders())]
-    for lab in labs:
-        validate(lab)
+    labs = [teachers_lab(name) for name in names or map(str, shipped_folders())]
     status = 0
     for lab, mutation in [(lab, None if no_mutants else Mutation(lab)) for lab in labs]:
         click.echo(f"lab {lab.name}")

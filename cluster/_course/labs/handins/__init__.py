@@ -1,4 +1,13 @@
-"""Finds the students' work in what a teacher was given: folders, zips, and exports of Canvas or Moodle.
+"""Takes a class from what a teacher was given, such as an export of Canvas or Moodle, to what goes back there.
 
-`tree` lists the files of a folder or a zip, `exports` divides them among the students, and `roster` names the students.
+tree        lists the files of a folder or an archive
+exports     divides them among the students
+roster      reads the list of the class
+matching    finds a hand-in's row in that list
+students    grades each hand-in under its student's name
+judges      runs the gradings, side by side if it can
+copies      remarks on hand-ins that equal a reference or each other
+gradebook   writes the list back with the marks
+feedback    packs a file for each student
+upload      the folder with these two
 """

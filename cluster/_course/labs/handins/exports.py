@@ -11,6 +11,7 @@ from pathlib import Path
 
 from cluster._base.errors import UsageError
 from cluster._course.labs.handins import tree
+from cluster._course.labs.handins.roster import Platform
 from cluster._course.labs.handins.tree import File, Name, Tree
 
 _MOODLE = re.compile(r"(?P<name>[^/]+?)_(?P<id>\d+)_assignsubmission_[a-z]+_?(?P<file>.*)")
@@ -34,6 +35,9 @@ class HandIn:
     late: bool = False
     files: dict[Name, File] = field(default_factory=dict)
     error: str = ""
+    platform: Platform = ""
+    uploads: list[str] = field(default_factory=list)
+    """The names that an export of Canvas has for the student's files."""
 
     def opened(self) -> dict[Name, File]:
         """Returns all files, those in zips too. Raises UsageError if the hand-in is refused."""
@@ -46,6 +50,7 @@ class HandIn:
 class _Exported:
     """The parts of a name in an export. `file` is "" for a student's folder, and `upload` orders a student's files."""
 
+    platform: Platform
     prefix: str
     name: str
     id: str
@@ -56,11 +61,11 @@ class _Exported:
 
 def _exported(entry: str) -> _Exported | None:
     if found := _MOODLE.fullmatch(entry):
-        return _Exported(entry[: found.end("id")], found["name"], found["id"], found["file"])
+        return _Exported("Moodle", entry[: found.end("id")], found["name"], found["id"], found["file"])
     if (found := _CANVAS.fullmatch(entry)) and (attachment := _ATTACHMENT.fullmatch(found["file"])):
         file, upload = _RESUBMITTED.sub("", attachment["file"] or attachment[0]), int(attachment["number"] or 0)
         prefix, late = entry[: found.end("id")], bool(found["late"])
-        return _Exported(prefix, found["name"] or found["id"], found["id"], file, late, upload)
+        return _Exported("Canvas", prefix, found["name"] or found["id"], found["id"], file, late, upload)
     return None
 
 
@@ -89,7 +94,7 @@ def _export_in(files: Tree) -> dict[str, dict[Name, File]] | None:
 def one_hand_in(path: Path) -> HandIn:
     """Returns a folder, a zip or a single file as the hand-in of one student."""
     name = path.resolve().name
-    hand_in = HandIn(str(path), name if path.is_dir() else Path(name).stem)
+    hand_in = HandIn(str(path), name if path.is_dir() else tree.stem_of(name))
     try:
         hand_in.files = tree.of_folder(path) if path.is_dir() else {(name,): tree.file_on_disk(path)}
     except (UsageError, OSError) as error:
@@ -112,6 +117,9 @@ def hand_ins(paths: Sequence[Path]) -> list[HandIn]:
             hand_in = students[place.parent, exported.id] = HandIn(str(shown), exported.name, exported.id)
             found.append(hand_in)
         hand_in.late |= exported.late
+        hand_in.platform = exported.platform
+        if exported.upload:
+            hand_in.uploads.append(place.name)
         uploads.append((exported.upload, hand_in, _named(files, exported.file or "file")))
     for _, hand_in, uploaded in sorted(uploads, key=lambda upload: upload[0]):
         hand_in.files |= uploaded
@@ -121,16 +129,16 @@ def hand_ins(paths: Sequence[Path]) -> list[HandIn]:
 def parts_of(hand_in: HandIn) -> list[HandIn]:
     """Returns the folders and zips at the top of a hand-in as hand-ins, or none if a solution lies beside them."""
     files, path = hand_in.files, Path(hand_in.place)
-    if path.is_file() and tree.is_zip(path.name):
+    if path.is_file() and tree.is_archive(path.name):
         with suppress(UsageError):
-            files = tree.of_zip(path, path.name)
+            files = tree.of_archive(path, path.name)
     entries = _entries(tree.without_wrappers(files))
     if any(name.endswith(".py") or name == "student.yaml" for name in entries):
         return []
     return [
-        HandIn(str(path / name), Path(name).stem if () in inside else name, files=_named(inside, name))
+        HandIn(str(path / name), tree.stem_of(name) if () in inside else name, files=_named(inside, name))
         for name, inside in sorted(entries.items())
-        if () not in inside or tree.is_zip(name)
+        if () not in inside or tree.is_archive(name)
     ]
 
 
@@ -146,9 +154,9 @@ def _items(path: Path) -> Iterator[HandIn | tuple[Path, _Exported, Tree]]:
         return
     whole = one_hand_in(path)
     listing = whole.files
-    if path.is_file() and tree.is_zip(path.name):
+    if path.is_file() and tree.is_archive(path.name):
         with suppress(UsageError):  # the hand-in's grade will say it
-            listing = tree.of_zip(path, path.name)
+            listing = tree.of_archive(path, path.name)
     if exported and not whole.error:
         yield path, exported, whole.files
     elif entries := _export_in(listing):

@@ -10,6 +10,7 @@ from typing import Any
 
 from cluster._course.labs import grading
 from cluster._course.labs.definition import Lab
+from cluster._course.labs.ours import with_ours
 from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.simulation import Solution
 
@@ -40,7 +41,8 @@ def best_fit(
         for seed in range(SEEDS):
             if len(candidates) == 1:
                 break
-            runs = [list(grading.play(Solution(lab, files, each, process), seed)) for each in candidates]
+            solutions = [Solution(lab, with_ours(lab, files, each), each, process) for each in candidates]
+            runs = [list(grading.play(solution, seed)) for solution in solutions]
             faults = [(bool(run[-1].error), sum(len(sim.failures) for sim in run)) for run in runs]
             candidates = [each for each, found in zip(candidates, faults, strict=True) if found == min(faults)]
             if min(faults)[0]:

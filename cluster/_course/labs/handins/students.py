@@ -1,4 +1,4 @@
-"""Decides under which student's name each hand-in of a class is graded, and grades them one after the other."""
+"""Decides under which student's name each hand-in of a class is graded, and gathers their grades."""
 
 from __future__ import annotations
 
@@ -9,71 +9,112 @@ from dataclasses import dataclass, field, replace
 from cluster._base.errors import UsageError
 from cluster._course.labs.definition import Lab
 from cluster._course.labs.grading import Grade, ungraded
+from cluster._course.labs.handins.copies import remarks_on_copies
 from cluster._course.labs.handins.exports import HandIn
+from cluster._course.labs.handins.matching import Match, match
 from cluster._course.labs.handins.roster import Roster, Student
 from cluster._course.labs.process.client import one_line
-from cluster._course.labs.submission import submission_of
+from cluster._course.labs.submission import Submission, submission_of
+
+Judge = Callable[[HandIn, Submission, str], Callable[[], Grade]]
+"""May begin to grade a hand-in under a student's name. It returns a function that waits for the grade."""
 
 
 @dataclass(slots=True)
-class _Row:
+class Row:
     """A row of the table of grades. Parameters and hidden seeds are drawn from `student`."""
 
     hand_in: HandIn | None
+    submission: Submission | None
     student: str
-    listed: Student | None = None
+    match: Match = Match()
     notes: list[str] = field(default_factory=list)
+    copies: list[str] = field(default_factory=list)
+
+    @property
+    def listed(self) -> Student | None:
+        return self.match.student
 
 
-def grade_class(
-    lab: Lab, hand_ins: Sequence[HandIn], roster: Roster | None, student: str, judge: Callable[[HandIn, str], Grade]
-) -> Iterator[Grade]:
-    """Yields the grade that `judge` gives each hand-in, and then one for each listed student without a hand-in.
+def rows_of(lab: Lab, hand_ins: Sequence[HandIn], roster: Roster | None, student: str) -> list[Row]:
+    """Returns a row for each hand-in, and then one for each listed student without a hand-in.
 
-    `student`, unless it is "", overrides the name that a hand-in has.
-    """
-    rows = [_Row(hand_in, student) if student else _row(lab, hand_in, roster) for hand_in in hand_ins]
+    `student`, unless it is "", overrides the name that a hand-in has."""
+    rows = [_row(lab, hand_in, roster, student) for hand_in in hand_ins]
     names, students = Counter(row.student for row in rows), Counter(row.listed for row in rows)
-    rows += [_Row(None, s.login, s) for s in roster.students if s not in students] if roster else []
     for row in rows:
-        name = one_line(row.student)
-        grade = _judged(lab, row.hand_in, name, judge) if row.hand_in else ungraded(lab, name, "handed in nothing")
-        grade.notes += ["handed in late"] * bool(row.hand_in and row.hand_in.late) + list(map(one_line, row.notes))
-        if row.hand_in and names[row.student] > 1:
-            grade.notes.append(f"{names[row.student]} folders name the student {name}")
+        if names[row.student] > 1:
+            row.notes.append(f"{names[row.student]} folders name the student {row.student}")
         elif row.listed and students[row.listed] > 1:
-            grade.notes.append(one_line(f"{students[row.listed]} hand-ins are those of {row.listed.name}"))
-        if roster:
+            row.notes.append(f"{students[row.listed]} hand-ins are those of {row.listed.name}")
+    absent = [each for each in roster.students if each not in students] if roster else []
+    return [*rows, *(Row(None, None, each.login, Match(each)) for each in absent)]
+
+
+def _row(lab: Lab, hand_in: HandIn, roster: Roster | None, student: str) -> Row:
+    submission = submission_of(hand_in, lab)
+    row = Row(hand_in, submission, student or submission.student, notes=["handed in late"] * hand_in.late)
+    if roster is None:
+        return row
+    row.match = match(hand_in, "" if submission.anonymous else submission.student, roster)
+    if row.listed is None:
+        row.notes.append("the roster has no such student")
+    elif submission.anonymous:
+        row.student, row.submission = row.listed.login, replace(submission, student=one_line(row.listed.login))
+    elif row.match.other:
+        row.student = row.listed.login
+    elif not roster.all_named(submission.student):
+        row.notes.append(f"the folder was started for {row.student}, a name that the roster does not have")
+    return row
+
+
+def require_matches(rows: Sequence[Row], *, trusts_export: bool) -> None:
+    """Raises UsageError if a mark could go to the wrong student."""
+    places = [(one_line(row.hand_in.place, 300), row.match) for row in rows if row.hand_in]
+    if doubts := [f"\n  {place}: {found.doubt}" for place, found in places if found.doubt]:
+        remedy = "\nCorrect the roster. If its numbers are your own, give their column another title than `id`."
+        raise UsageError(f"nothing is graded, since hand-ins contradict it:{''.join(doubts)}{remedy}", place="--roster")
+    others = [f"\n  {place}: {found.other}" for place, found in places if found.other]
+    if others and not trusts_export:
+        remedy = "\nWith --trust-export each counts for the student that handed it in."
+        raise UsageError(f"nothing is graded, since logins contradict it:{''.join(others)}{remedy}", place="--roster")
+
+
+def compare(lab: Lab, rows: Sequence[Row]) -> None:
+    """Gives the rows their remarks on copies."""
+    handed_in = [(row, row.hand_in, row.submission) for row in rows if row.hand_in and row.submission]
+    authors = [one_line(row.listed.name if row.listed else hand_in.name, 80) for row, hand_in, _ in handed_in]
+    remarks = remarks_on_copies(lab, authors, [submission for _, _, submission in handed_in])
+    for (row, _, _), own in zip(handed_in, remarks, strict=True):
+        row.copies = list(map(one_line, own))
+
+
+def grade_class(lab: Lab, rows: Sequence[Row], judge: Judge, *, has_roster: bool) -> Iterator[Grade]:
+    """Yields the grade of each row, in their order."""
+    waits = [_begin(lab, row, judge) for row in rows]
+    for row, wait in zip(rows, waits, strict=True):
+        grade = _judged(lab, row, wait)
+        grade.notes += map(one_line, row.notes)
+        grade.copies = row.copies
+        if has_roster:
             grade.listed = (one_line(row.listed.name), one_line(row.listed.id)) if row.listed else ("", "")
         yield grade
 
 
-def _judged(lab: Lab, hand_in: HandIn, name: str, judge: Callable[[HandIn, str], Grade]) -> Grade:
-    """Returns the grade of one hand-in. A failure of the grader leaves it without points, and the class goes on."""
+def _begin(lab: Lab, row: Row, judge: Judge) -> Callable[[], Grade]:
+    name = one_line(row.student)
+    if row.hand_in is None or row.submission is None:
+        return lambda: ungraded(lab, name, "handed in nothing")
+    return judge(row.hand_in, row.submission, name)
+
+
+def _judged(lab: Lab, row: Row, wait: Callable[[], Grade]) -> Grade:
+    """Returns the grade of one row. A failure of the grader leaves it without points, and the class goes on."""
     try:
-        return judge(hand_in, name)
+        return wait()
     except UsageError:  # the teacher's command is wrong, and would be so for every hand-in
         raise
     except Exception as error:
-        grade = ungraded(lab, name, f"the grader has failed with {error!r}")
-        grade.folder, grade.postponed = one_line(hand_in.place, 4096), True
+        grade = ungraded(lab, one_line(row.student), f"the grader has failed with {error!r}")
+        grade.folder, grade.postponed = one_line(row.hand_in.place if row.hand_in else "", 4096), True
         return grade
-
-
-def _row(lab: Lab, hand_in: HandIn, roster: Roster | None) -> _Row:
-    submission = submission_of(hand_in, lab)
-    row = _Row(hand_in, submission.student)
-    if roster is None:
-        return row
-    # The export names the author. student.yaml is the student's own text, so it counts last.
-    named = roster.named(submission.student)
-    row.listed = roster.with_id(hand_in.id) or roster.named(hand_in.name) or (None if hand_in.id else named)
-    if row.listed is None:
-        row.notes.append("the roster has no such student")
-    elif submission.anonymous:
-        row.student, row.hand_in = row.listed.login, replace(hand_in, name=row.listed.login)
-    elif named not in (None, row.listed):
-        row.student = row.listed.login
-    elif named is None:
-        row.notes.append(f"the folder was started for {row.student}, a name that the roster does not have")
-    return row

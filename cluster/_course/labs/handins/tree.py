@@ -1,15 +1,17 @@
-"""Lists the files of a folder or a zip, and of the zips in them. A file is read only when it is needed."""
+"""Lists the files of a folder or an archive, and of the archives in them. A file is read only when it is needed."""
 
 from __future__ import annotations
 
+import gzip
 import io
 import os
 import re
 import stat
+import tarfile
 import tempfile
 import zipfile
 import zlib
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
@@ -20,6 +22,9 @@ from cluster._base.errors import UsageError
 MAX_BYTES, MAX_FILES, MAX_NESTED_ZIPS = 256 << 20, 50_000, 3
 _CLUTTER = ("__MACOSX", "__pycache__", "Thumbs.db", "desktop.ini")
 _ZIP_ERRORS = (zipfile.BadZipFile, zlib.error, EOFError, ValueError, OverflowError, RuntimeError, OSError)
+_TAR = re.compile(r"\.(tar|tgz|tar( ?\(\d+\)|-\d+)?\.gz)$", re.IGNORECASE)
+"""Browsers and Canvas put the number of a second copy before the last suffix."""
+_GZIP = b"\x1f\x8b"
 _UTF8_FLAG, _ENCRYPTED_FLAG = 0x800, 0x1
 
 Name = tuple[str, ...]
@@ -41,6 +46,14 @@ Tree = Mapping[Name, File]
 
 def is_zip(name: str) -> bool:
     return name.lower().endswith(".zip")
+
+
+def is_archive(name: str) -> bool:
+    return is_zip(name) or bool(_TAR.search(name))
+
+
+def stem_of(name: str) -> str:
+    return _TAR.sub("", name) if _TAR.search(name) else Path(name).stem
 
 
 def file_on_disk(path: Path) -> File:
@@ -82,21 +95,60 @@ def of_folder(folder: Path) -> dict[Name, File]:
     return tree
 
 
+def of_archive(source: Path | io.BytesIO, name: str) -> dict[Name, File]:
+    """Lists an archive as `of_folder` lists a folder. Raises UsageError if it is damaged."""
+    return of_zip(source, name) if is_zip(name) else _of_tar(source, name)
+
+
+def _of_tar(source: Path | io.BytesIO, name: str) -> dict[Name, File]:
+    """A tar has no list of its files, so it is unpacked into memory, up to the limit."""
+    try:
+        with source.open("rb") if isinstance(source, Path) else source as stream:
+            is_compressed = stream.read(len(_GZIP)) == _GZIP
+            stream.seek(0)
+            data = (gzip.GzipFile(fileobj=stream) if is_compressed else stream).read(MAX_BYTES + 1)
+        _require_small(len(data), 0, name)
+        entries: list[tuple[str, File | None]] = []
+        with tarfile.open(fileobj=io.BytesIO(data), mode="r:") as archive:
+            for member in archive:
+                _require_small(0, len(entries), name)
+                entries.append((member.name, _member(data, member)))
+    except (tarfile.TarError, *_ZIP_ERRORS) as error:
+        raise UsageError(f"is no tar that can be read: {error}", place=name, remedy="pack it again") from None
+    return _listed(entries, name)
+
+
+def _member(tar: bytes, member: tarfile.TarInfo) -> File | None:
+    if not member.isreg() or member.issparse():
+        return None
+    data = tar[member.offset_data : member.offset_data + member.size]
+    return File(len(data), partial(bytes, data), bool(member.mode & stat.S_IXUSR))
+
+
 def of_zip(source: Path | io.BytesIO, name: str) -> dict[Name, File]:
     """Lists a zip as `of_folder` lists a folder. Raises UsageError if it is damaged."""
     try:
         archive = zipfile.ZipFile(source)
     except _ZIP_ERRORS as error:
         raise UsageError(f"is no zip that can be read: {error}", place=name, remedy="pack it again") from None
-    tree: dict[Name, File] = {}
+    entries: list[tuple[str, File | None]] = []
     for entry in archive.infolist():
         path, mode = _path_of(entry), entry.external_attr >> 16
+        read = partial(_read_entry, archive, entry, name)
+        file = File(entry.file_size, read, bool(mode & stat.S_IXUSR), _refusal(entry, name))
+        entries.append((path, None if path.endswith("/") or stat.S_ISLNK(mode) else file))
+    return _listed(entries, name)
+
+
+def _listed(entries: Iterable[tuple[str, File | None]], name: str) -> dict[Name, File]:
+    """Returns the tree of an archive's entries, of which folders and links have no file."""
+    tree: dict[Name, File] = {}
+    for path, file in entries:
         parts = tuple(part for part in path.split("/") if part not in ("", "."))
         if ".." in parts or re.match(r"/|[A-Za-z]:", path):
             tree[parts or (path,)] = File(0, bytes, refusal=f"{name} has the path {path!r}, which leads outside of it")
-        elif parts and not (path.endswith("/") or stat.S_ISLNK(mode) or any(map(_is_clutter, parts))):
-            read = partial(_read_entry, archive, entry, name)
-            tree[parts] = File(entry.file_size, read, bool(mode & stat.S_IXUSR), _refusal(entry, name))
+        elif parts and file and not any(map(_is_clutter, parts)):
+            tree[parts] = file
     environments = {path[:-1] for path in tree if path[-1] == "pyvenv.cfg" and len(path) > 1}
     depths = {len(path) for path in environments}
     return {path: f for path, f in tree.items() if f.refusal or not any(path[:n] in environments for n in depths)}
@@ -132,9 +184,9 @@ def _read_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, name: str) -> 
 
 
 def opened(tree: Tree, name: str) -> dict[Name, File]:
-    """Returns one hand-in with each zip replaced by a folder of its name. Raises UsageError if it is refused."""
+    """Returns one hand-in with each archive replaced by a folder of its name. Raises UsageError if it is refused."""
     files: dict[Name, File] = {}
-    size = count = 0
+    size = count = in_memory = 0
     waiting: list[tuple[Name, Tree, int]] = [((), tree, 0)]
     while waiting:
         parent, inner, depth = waiting.pop()
@@ -142,17 +194,25 @@ def opened(tree: Tree, name: str) -> dict[Name, File]:
         size, count = size + sum(file.size for file in inner.values()), count + len(inner)
         if refusal := next((file.refusal for file in inner.values() if file.refusal), ""):
             raise UsageError(refusal)
-        if size > MAX_BYTES or count > MAX_FILES:
-            problem = f"unpacks to more than {MAX_BYTES >> 20} MiB or {MAX_FILES:,} files"
-            raise UsageError(problem, place=place, remedy="hand in the solution's folder alone")
+        _require_small(size, count, place)
         for path, file in inner.items():
-            if not is_zip(path[-1]):
+            if not is_archive(path[-1]):
                 files[parent + path] = file
             elif depth == MAX_NESTED_ZIPS:
                 raise UsageError(f"has more than {MAX_NESTED_ZIPS} zips inside each other", place=place)
             else:
-                waiting.append((parent + path, of_zip(io.BytesIO(file.read()), path[-1]), depth + 1))
+                listing = of_archive(io.BytesIO(file.read()), path[-1])
+                # A tar is in memory from now on, so the limit cannot wait until it has its turn.
+                in_memory += 0 if is_zip(path[-1]) else sum(each.size for each in listing.values())
+                _require_small(in_memory, 0, path[-1])
+                waiting.append((parent + path, listing, depth + 1))
     return files
+
+
+def _require_small(size: int, count: int, place: str) -> None:
+    if size > MAX_BYTES or count > MAX_FILES:
+        problem = f"unpacks to more than {MAX_BYTES >> 20} MiB or {MAX_FILES:,} files"
+        raise UsageError(problem, place=place, remedy="hand in the solution's folder alone")
 
 
 def without_wrappers(tree: Tree) -> dict[Name, File]:

@@ -12,6 +12,7 @@ from cluster._base.config import LAB, labs_in
 from cluster._base.errors import UsageError
 from cluster._base.program import program
 from cluster._course.labs.definition import Lab, find_lab
+from cluster._course.labs.ours import with_ours
 from cluster._course.labs.process.modules import Modules
 from cluster._course.labs.process.stopwatch import Stopwatch
 from cluster._course.labs.process.worker import describe
@@ -79,6 +80,7 @@ def read_code(folder: str) -> Code:
     lab, student = find_lab(submission.lab_address()), submission.student
     files = {name: text for name, text in submission.files.items() if name.endswith(".py")}
     parameters = submission.parameters(lab, student)
+    files = with_ours(lab, files, parameters)
     return Code(folder, student, lab.name, _part_of(lab, folder), files, tuple(lab.imports), parameters)
 
 

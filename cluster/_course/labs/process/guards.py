@@ -32,7 +32,7 @@ TICK_SECONDS = 0.25
 MEMORY_BYTES = 1 << 30
 PRINTED_CHARACTERS = 1 << 20
 
-_CHANCE = "chance from `{}` does not repeat: draw from the `rng` that you are given"
+_CHANCE = "chance from `{}` does not repeat: draw from the `rng` that you are given, or count if the lab gives none"
 _CLOCK = "`{}` reads the machine's clock: use the time that you are given"
 _PROCESS = "starts or signals a process: a solution only computes"
 _FILE = "writes to the file system: return what is to be stored, and print what you want to see"

@@ -10,7 +10,7 @@ from itertools import pairwise
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._course.labs.definition import build, edited, parse_mapping, shipped_lab
+from cluster._course.labs.definition import build, earlier_lab, edited, parse_mapping
 from cluster._course.labs.process.client import SolutionError
 from cluster._course.labs.simulation import Failure, Simulation, StopTrial
 from cluster._course.labs.trials.raft_cluster import Cluster
@@ -65,7 +65,7 @@ def _parse(text: str) -> tuple[Experiment, list[Fault]]:
 
 @cache
 def _subject(name: str) -> tuple[dict[str, str], list[str]]:
-    lab = shipped_lab(name)
+    lab = earlier_lab(name)
     return lab.files("reference", {"tie_breaker": ""}), lab.imports
 
 

@@ -1,5 +1,7 @@
-"""Helpers that edit a student's folder."""
+"""Helpers that write and edit students' folders."""
 
+import io
+import zipfile
 from pathlib import Path
 
 from cluster._course.labs.definition import edited, shipped_lab
@@ -15,3 +17,17 @@ def solve(folder, number, student, wrong=""):
 def change(file, old, new):
     assert old in Path(file).read_text()
     Path(file).write_text(Path(file).read_text().replace(old, new))
+
+
+def zipped(files, method=zipfile.ZIP_DEFLATED):
+    data = io.BytesIO()
+    with zipfile.ZipFile(data, "w", method) as archive:
+        for name, content in files.items():
+            archive.writestr(name, content)
+    return data.getvalue()
+
+
+def write(files):
+    for name, content in files.items():
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        Path(name).write_bytes(content if isinstance(content, bytes) else content.encode())

@@ -199,3 +199,10 @@ def test_a_teachers_lab_moves_with_the_students_folder(lab, tmp_path):
     assert "ada: 0 of 100 points in lab short" in lab("check home/mine --seeds 1", 1)
     Path("home/mine/student.yaml").write_text(f"lab: {tmp_path}/home/short\nstudent: ada")
     assert "ada: 0 of 100 points in lab short" in lab("check home/mine --seeds 1", 1)
+
+
+def test_check_finds_the_folder_of_a_file_and_names_that_of_a_number(lab):
+    lab("start 1 --student ada")
+    assert "ada: 0 of 100" in lab("check lab-01-once/once.py --seeds 1", 1)
+    assert "lab-01-once`" in lab("check 1", 2)
+    assert "name the folder that" in lab("check 2", 2)

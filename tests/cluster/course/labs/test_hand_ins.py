@@ -4,18 +4,20 @@ import csv
 import io
 import os
 import shlex
+import tarfile
 import zipfile
 from pathlib import Path
 
 import pytest
 
+from cluster._course.labs.archives import tarred
 from cluster._course.labs.definition import shipped_lab
 from cluster._course.labs.handins import tree
 from cluster._course.labs.handins.exports import hand_ins, one_hand_in
 from cluster._course.labs.handins.roster import parse_roster
 from cluster._course.labs.submission import read_submission, submission_of
 from cluster._course.labs.trials.registry import TRIALS
-from tests.cluster.course.labs.folders import change, solve
+from tests.cluster.course.labs.folders import change, solve, write, zipped
 
 LAB = shipped_lab("6")
 
@@ -23,20 +25,6 @@ LAB = shipped_lab("6")
 def solution(student, folder=""):
     files = LAB.files("reference", LAB.parameters_of(student)) | {"student.yaml": f"lab: short\nstudent: {student}"}
     return {folder + name: text for name, text in files.items()}
-
-
-def zipped(files, method=zipfile.ZIP_DEFLATED):
-    data = io.BytesIO()
-    with zipfile.ZipFile(data, "w", method) as archive:
-        for name, content in files.items():
-            archive.writestr(name, content)
-    return data.getvalue()
-
-
-def write(files):
-    for name, content in files.items():
-        Path(name).parent.mkdir(parents=True, exist_ok=True)
-        Path(name).write_bytes(content if isinstance(content, bytes) else content.encode())
 
 
 @pytest.fixture
@@ -59,6 +47,13 @@ def here(tmp_path, monkeypatch):
 CACHE = {"cache.py": "# mine", "student.yaml": "lab: 06-cache\nstudent: ada"}
 
 
+def tar(files, compressed=True):
+    return tarred(
+        {name: text if isinstance(text, bytes) else text.encode() for name, text in files.items()},
+        is_compressed=compressed,
+    )
+
+
 def inside(folder, files=CACHE):
     return {f"{folder}{name}": text for name, text in files.items()}
 
@@ -70,6 +65,9 @@ def inside(folder, files=CACHE):
         inside("in/"),
         inside("in/Ada/lab-06-cache/"),
         {"in/work.zip": zipped(CACHE)},
+        {"in/work.tar.gz": tar({**inside("./lab/"), **inside("./lab/._")})},
+        {"in/work.tar (1).gz": tar({"a.zip": zipped(CACHE)})},
+        {"in/a.zip": zipped({"b.TGZ": tar(CACHE, compressed=False)})},
         {"in/work.ZIP": zipped({**inside("Übung/"), **inside("__MACOSX/Übung/._")})},
         {"in/a.zip": zipped({"b.zip": zipped(inside("lab\\"))})},
         {**inside("in/lab/"), "in/lab/old/cache.py": "", "in/lab/data.zip": b"damaged"},
@@ -151,6 +149,32 @@ def test_a_bad_zip_is_refused_by_name(data, error, monkeypatch):
     assert [str(path) for path in Path().rglob("*")] == ["in", "in/work.zip"]
 
 
+def tar_with_link():
+    data, link = io.BytesIO(), tarfile.TarInfo("cache.py")
+    link.type, link.linkname = tarfile.SYMTYPE, "../cache.py"
+    with tarfile.open(fileobj=data, mode="w:gz") as archive:
+        archive.addfile(link)
+    return data.getvalue()
+
+
+@pytest.mark.usefixtures("here")
+@pytest.mark.parametrize(
+    ("data", "error"),
+    [
+        (tar({**CACHE, "../out.py": ""}), "leads outside"),
+        (tar({**CACHE, "big": bytes(2 << 20)}), "unpacks to more than 1 MiB"),
+        (tar({f"{n}.tgz": tar({"big": bytes(400_000)}) for n in range(3)}), "unpacks to more than 1 MiB"),
+        (tar(CACHE)[:-30], "work.tar.gz: is no tar that can be read"),
+        (tar_with_link(), "there is no cache.py"),
+    ],
+    ids=range(5),
+)
+def test_a_bad_tar_is_refused_by_name(data, error, monkeypatch):
+    monkeypatch.setattr(tree, "MAX_BYTES", 1 << 20)
+    write({"in/work.tar.gz": data, "cache.py": "# another's"})
+    assert error in submission_of(one_hand_in(Path("in")), LAB).problem(LAB, LAB.parameters_of(""))
+
+
 CANVAS = {
     "lovelaceada_11_501_cache.py": "# first upload",
     "lovelaceada_11_777_cache-1.py": solution("ada")["cache.py"],
@@ -224,6 +248,8 @@ def test_an_export_may_be_unpacked_or_packed_again(export, ids):
         "name,email\nAda Lovelace,ada@example.org",
         "sep=;\nFirst name;Last name;Username\nAda;Lovelace;ada\n;;\n",
         "ID\tVollständiger Name\tE-Mail-Adresse\nTeilnehmer/in7\tAda Lovelace\tada@example.org",
+        "Course name;;\r\n;;\r\nSpring, room 3, 4, 5;;\r\nName;Login;\r\nAda Lovelace;ada;ada@gmail.example\r\n",
+        "LastName,FirstName,ID,SIS Login ID,Section,Mail merge (7)\nPoints Possible,,,,,9\nLovelace,Ada,1,ada,A,bo",
         '\nStudent, Login\n"Lovelace, Ada", ADA\nshort',
     ],
 )

@@ -1,0 +1,122 @@
+"""Writes a roster back with the marks of one lab, in the form that Canvas and Moodle import.
+
+Both want the header in the first row. Moodle reads only UTF-8 with commas, and Canvas reads that too.
+"""
+
+from __future__ import annotations
+
+import csv
+import io
+import re
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from cluster._base.errors import UsageError
+from cluster._course.labs.definition import Lab
+from cluster._course.labs.grading import Grade
+from cluster._course.labs.handins.roster import POINTS_POSSIBLE, Roster, Student, Table
+from cluster._course.labs.process.client import one_line
+from cluster._course.labs.results import cell
+
+_ASSIGNMENT = re.compile(r"(?P<title>.*?) *\(\d+\)", re.DOTALL)
+"""Canvas ends the title of an assignment with its number."""
+_GRADE_TITLES = ("grade", "bewertung", "note", "calificación", "valutazione", "cijfer", "nota")
+_MOST_TITLES = re.compile(r"maxim|best(wertung|e)|höchst|note max|.* (máxima|massima)")
+_EXCUSED = "ex"
+
+
+class Column(NamedTuple):
+    """The column that gets the marks. `most` is what its platform gives for full points, if the roster says that."""
+
+    place: int
+    title: str
+    most: float | None = None
+
+
+def column_for(lab: Lab, roster: Roster, wanted: str) -> Column:
+    """Returns the column with the title `wanted`, or for "" the one that is plainly this lab's. Raises UsageError."""
+    table = roster.table
+    choices = _choices(roster)
+    if wanted:
+        title = " ".join(wanted.casefold().replace("_", " ").split())
+        found = [at for at in choices if title in (table.titles[at], _without_number(table.titles[at]))]
+    elif roster.platform == "Moodle":
+        found = [at for at in choices if table.titles[at] in _GRADE_TITLES]
+    else:
+        found = [at for at in choices if _names_lab(_without_number(table.titles[at]), lab)]
+    if len(found) == 1:
+        return Column(found[0], table.header[found[0]].strip(), _most(roster, found[0]))
+    if found or roster.platform:
+        titles = ", ".join(repr(one_line(table.header[at], 60)) for at in found or choices) or "none"
+        problem = f"{'several columns fit' if found else 'no column fits'} {wanted or f'lab {lab.name}'}"
+        raise UsageError(problem, place="--roster", remedy=f"name one with --column; it has {titles}")
+    return Column(max(map(len, [table.header, *table.rows])), wanted or f"lab {lab.name}")
+
+
+def _choices(roster: Roster) -> list[int]:
+    table = roster.table
+    if roster.platform == "Canvas":
+        return [at for at, title in enumerate(table.titles) if _ASSIGNMENT.fullmatch(title)]
+    identifying = {at for places in table.columns for at in places}
+    return [at for at, title in enumerate(table.titles) if title and at not in identifying]
+
+
+def _without_number(title: str) -> str:
+    found = _ASSIGNMENT.fullmatch(title)
+    return found["title"] if found else title
+
+
+def _names_lab(title: str, lab: Lab) -> bool:
+    number = lab.name.partition("-")[0]
+    numbered = rf"|lab ?0*{int(number)}" if number.isdecimal() else ""
+    name = re.escape(lab.name.casefold().replace("_", " "))
+    return bool(re.search(rf"\b({name}{numbered})(?!\w|\.\d)", title))
+
+
+def _most(roster: Roster, place: int) -> float | None:
+    """Returns the highest mark of a platform's column. Raises UsageError if that is no number of points."""
+    table = roster.table
+    if roster.platform == "Canvas":
+        stated = [_at(row, place) for row in table.rows if row[0].strip().casefold() == POINTS_POSSIBLE]
+    elif roster.platform == "Moodle":
+        places = [at for at, title in enumerate(table.titles) if _MOST_TITLES.match(title) or title == "scale"]
+        stated = [_at(table.rows[0], at) for at in places]
+    else:
+        return None
+    if not stated or not stated[0]:
+        return None
+    # The last separator is the decimal one, whichever language the platform has.
+    number = re.sub(r"[.,](?=.*[.,])", "", stated[0]).replace(",", ".")
+    if not re.fullmatch(r"\d{1,9}(\.\d{1,9})?", number) or not float(number):
+        problem = f"the highest mark of {one_line(table.header[place], 60)!r} is {one_line(stated[0], 60)!r}"
+        raise UsageError(
+            problem, place="--roster", remedy="give the assignment a number of points, and export it again"
+        )
+    return float(number)
+
+
+def _at(row: Sequence[str], place: int) -> str:
+    return row[place].strip() if place < len(row) else ""
+
+
+def is_excused(table: Table, column: Column, student: Student) -> bool:
+    return _at(table.rows[student.row], column.place).casefold() == _EXCUSED
+
+
+def filled(table: Table, column: Column, grades: Mapping[Student, Grade]) -> str:
+    """Returns the table with these students' marks. All other cells keep their values."""
+    width = max(column.place + 1, *map(len, [table.header, *table.rows]))
+    header, *rows = ([*row, *[""] * (width - len(row))] for row in (table.header, *table.rows))
+    header[column.place] = header[column.place] or cell(column.title)
+    for student, grade in grades.items():
+        mark = grade.points * (column.most or grade.most) / grade.most
+        rows[student.row][column.place] = f"{mark:.2f}".rstrip("0").removesuffix(".")
+    # Students write these cells, and no platform imports them.
+    name, first, last, _, logins = table.columns
+    typed = [*name, *first, *last, *logins, *(at for at, title in enumerate(table.titles) if title == "online text")]
+    for row in rows:
+        for at in typed:
+            row[at] = cell(row[at])
+    text = io.StringIO()
+    csv.writer(text).writerows([header, *rows])
+    return text.getvalue()

@@ -1,0 +1,79 @@
+"""The folder with what a teacher uploads after grading: the gradebook with the marks, and the students' feedback."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from pathlib import Path
+
+from cluster._base.errors import UsageError
+from cluster._course.labs.definition import Lab
+from cluster._course.labs.grading import Grade
+from cluster._course.labs.handins import gradebook
+from cluster._course.labs.handins.feedback import feedback_zip
+from cluster._course.labs.handins.roster import Roster, Student
+from cluster._course.labs.handins.students import Row
+from cluster._course.labs.handout import new_folder, require_new
+from cluster._course.labs.process.client import one_line
+from cluster._experiments.checkers.numbers import counted
+
+GRADEBOOK, FEEDBACK = "gradebook.csv", "feedback.zip"
+_WAYS = {
+    "Canvas": (" with Import in Canvas's gradebook", " with Re-Upload Submissions on the assignment's page"),
+    "Moodle": (" with Moodle's Upload grading worksheet", " with Upload multiple feedback files in a zip"),
+    "": ("", ""),
+}
+_MOST_NAMED = 10
+
+
+class Upload:
+    """Making one raises UsageError if it could not be written, so that this is known before the grading."""
+
+    def __init__(self, folder: Path, lab: Lab, roster: Roster, column: str) -> None:
+        require_new(folder)
+        if not folder.parent.is_dir():
+            raise UsageError("its folder does not exist", place=str(folder))
+        self._folder, self._roster = folder, roster
+        self._column = gradebook.column_for(lab, roster, column)
+
+    def write(self, rows: Sequence[Row], grades: Sequence[Grade]) -> list[str]:
+        """Makes the folder, and returns lines that say what it has and what it lacks."""
+        counts = Counter(row.listed for row in rows)
+        marks: dict[Student, Grade] = {}
+        feedback, left_out = [], dict[str, list[str]]()
+        for row, grade in zip(rows, grades, strict=True):
+            if why := self._why_no_mark(row, grade, counts[row.listed]):
+                left_out.setdefault(why, []).append(one_line(row.listed.name if row.listed else grade.folder, 80))
+            elif row.listed and row.hand_in:
+                marks[row.listed] = grade
+                feedback.append((row.hand_in, grade))
+        with new_folder(self._folder) as draft:
+            (draft / GRADEBOOK).write_bytes(gradebook.filled(self._roster.table, self._column, marks).encode())
+            (draft / FEEDBACK).write_bytes(feedback_zip(feedback))
+        return [*self._contents(len(marks)), *(f"no mark, since {why}: {_listed(of)}" for why, of in left_out.items())]
+
+    def _why_no_mark(self, row: Row, grade: Grade, hand_ins: int) -> str:
+        if row.listed is None:
+            return "the roster has no such student"
+        if row.hand_in is None:
+            return "nothing was handed in"
+        if hand_ins > 1:
+            return "there are several hand-ins"
+        if gradebook.is_excused(self._roster.table, self._column, row.listed):
+            return "the gradebook excuses the student"
+        return "the hand-in could not be graded" if grade.postponed else ""
+
+    def _contents(self, marks: int) -> list[str]:
+        column, (for_marks, for_feedback) = self._column, _WAYS[self._roster.platform]
+        scale = f", out of {column.most:g}" if column.most else ""
+        contents = f"{counted(marks, 'mark')} in the column {one_line(column.title)!r}{scale}"
+        return [
+            f"{self._folder / GRADEBOOK} has {contents}; upload it{for_marks}",
+            f"{self._folder / FEEDBACK} has the feedback of these students; upload it{for_feedback}",
+        ]
+
+
+def _listed(names: Sequence[str]) -> str:
+    distinct = list(dict.fromkeys(names))
+    more = f"; and {len(distinct) - _MOST_NAMED} more" if len(distinct) > _MOST_NAMED else ""
+    return "; ".join(distinct[:_MOST_NAMED]) + more

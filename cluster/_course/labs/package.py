@@ -1,0 +1,103 @@
+"""Makes the wheel that students install: this product, with a teacher's choice of labs and no readable solution."""
+
+from __future__ import annotations
+
+import base64
+import csv
+import hashlib
+import io
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from importlib import metadata
+from pathlib import Path
+
+import yaml
+
+from cluster._base.errors import UsageError
+from cluster._course.labs import sealed
+from cluster._course.labs.archives import files_below, zipped
+from cluster._course.labs.definition import PARTS, Lab, read_files, read_mapping, shipped_lab
+
+_ROOT = Path(__file__).parents[3]
+_PACKAGES = ("capstan", "cluster", "nodes", "store")
+_COURSE = "cluster/labs/course"
+_LEFT_OUT = (f"{_COURSE}/", "cluster/_base/compiled/lib/")
+"""The compiled cores fit only one Python on one platform, and the product runs without them."""
+_WHEEL = "Wheel-Version: 1.0\nGenerator: capstan\nRoot-Is-Purelib: true\nTag: py3-none-any\n"
+
+
+def students_wheel(labs: Sequence[Lab], rubric: str, serial: int) -> tuple[str, bytes]:
+    """Returns the wheel's name and contents. `rubric`, unless it is "", replaces that of each lab.
+
+    `serial` goes into the version, so that an installer takes a later wheel for an upgrade. Raises UsageError."""
+    try:
+        product = metadata.distribution("capstan")
+    except metadata.PackageNotFoundError:
+        raise UsageError("Capstan is not installed", remedy="install it, for example with `pip install .`") from None
+    version = f"{product.version}.post{serial}"
+    described = product.read_text("METADATA") or product.read_text("PKG-INFO") or ""
+    info = f"capstan-{version}.dist-info"
+    files = dict(_product()) | _course(labs, rubric)
+    files[f"{info}/METADATA"] = re.sub(r"(?m)^Version: .*", f"Version: {version}", described, count=1).encode()
+    files[f"{info}/entry_points.txt"] = (product.read_text("entry_points.txt") or "").encode()
+    files[f"{info}/WHEEL"] = _WHEEL.encode()
+    files[f"{info}/RECORD"] = _record(files, f"{info}/RECORD")
+    return f"capstan-{version}-py3-none-any.whl", zipped(files)
+
+
+def _product() -> Iterator[tuple[str, bytes]]:
+    yield "launch.py", (_ROOT / "launch.py").read_bytes()
+    for package in _PACKAGES:
+        yield from (each for each in files_below(_ROOT / package, package) if not each[0].startswith(_LEFT_OUT))
+    if not (_ROOT / "cluster/scenarios").is_dir():  # a checkout has them at its top
+        yield from files_below(_ROOT / "scenarios", "cluster/scenarios")
+
+
+def _course(labs: Sequence[Lab], rubric: str) -> dict[str, bytes]:
+    if len({lab.name for lab in labs}) < len(labs):
+        raise UsageError("two of the labs have the same name", remedy="name each lab once")
+    files: dict[str, bytes] = {}
+    for lab in labs:
+        files |= _without_solution(lab, f"{_COURSE}/{lab.name}", rubric)
+        files[f"{_COURSE}/{lab.name}/README.md"] = (lab.folder / "README.md").read_bytes()
+    for name, needed in _earlier_solutions(labs).items():
+        source, place = shipped_lab(name), f"{_COURSE}/{PARTS}/{name}"
+        reference = read_files(source.folder / "reference")
+        files |= _without_solution(source, place, "")
+        files[f"{place}/{sealed.FILE}"] = sealed.seal({file: reference[file] for file in needed & reference.keys()})
+    return files
+
+
+def _without_solution(lab: Lab, place: str, rubric: str) -> dict[str, bytes]:
+    """Returns only the files that a check needs. The comments in lab.yaml are the teacher's own, and stay out."""
+    stated = read_mapping(lab.folder / "lab.yaml") | ({"rubric": rubric} if rubric else {})
+    definition = yaml.safe_dump(stated, sort_keys=False, allow_unicode=True).encode()
+    return {f"{place}/lab.yaml": definition, **dict(files_below(lab.folder / "skeleton", f"{place}/skeleton"))}
+
+
+def _earlier_solutions(labs: Sequence[Lab]) -> dict[str, set[str]]:
+    """Returns the shipped labs on which these rest, each with the files of its solution that they run."""
+    waiting: list[tuple[str, set[str]]] = []
+    for lab in labs:
+        waiting += [(source, {file}) for file, source in lab.builds_on.items()]
+        waiting.append((lab.extends, set()))
+        if subject := lab.settings.get("subject"):
+            waiting.append((subject, {"raft.py", f"{lab.settings.get('module', 'raft')}.py"}))
+    needed: dict[str, set[str]] = {}
+    while waiting:
+        name, files = waiting.pop()
+        if name:
+            source = shipped_lab(name)
+            needed.setdefault(source.name, set()).update(files)
+            waiting.append((source.extends, files))
+    return needed
+
+
+def _record(files: Mapping[str, bytes], own_name: str) -> bytes:
+    text = io.StringIO()
+    writer = csv.writer(text, lineterminator="\n")
+    for name, data in files.items():
+        digest = base64.urlsafe_b64encode(hashlib.sha256(data).digest()).rstrip(b"=").decode()
+        writer.writerow([name, f"sha256={digest}", len(data)])
+    writer.writerow([own_name, "", ""])
+    return text.getvalue().encode()

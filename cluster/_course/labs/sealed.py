@@ -1,0 +1,23 @@
+"""Packs solutions so that the students' package can run them, and a student does not come across their text.
+
+This is no encryption. A program that runs on a student's machine cannot hide anything from its owner.
+"""
+
+from __future__ import annotations
+
+import json
+import zlib
+from collections.abc import Mapping
+from pathlib import Path
+
+FILE = "reference.sealed"
+"""It stands in a lab's folder in the place of `reference/`."""
+
+
+def seal(files: Mapping[str, str]) -> bytes:
+    return zlib.compress(json.dumps(dict(files)).encode())
+
+
+def unseal(file: Path) -> dict[str, str]:
+    files: dict[str, str] = json.loads(zlib.decompress(file.read_bytes()))
+    return files

@@ -1,0 +1,102 @@
+"""The two ways to grade the hand-ins of a class: solutions of a lab side by side, and programs one after the other."""
+
+from __future__ import annotations
+
+import multiprocessing
+import os
+import signal
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ProcessPoolExecutor
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import partial
+from types import FrameType
+from typing import NoReturn
+
+from cluster._base.errors import UsageError
+from cluster._course.labs.definition import Lab
+from cluster._course.labs.grading import Grade, hidden_seeds, ungraded
+from cluster._course.labs.handins.exports import HandIn
+from cluster._course.labs.handins.students import Judge
+from cluster._course.labs.handins.tree import written
+from cluster._course.labs.process.client import one_line
+from cluster._course.labs.submission import Submission, grade_submission
+from cluster._course.maelstrom.challenges import Challenge
+from cluster._course.maelstrom.grading import grade_challenge, lab_of
+
+
+@contextmanager
+def lab_judge(lab: Lab, key: bytes, wrap: Sequence[str], rubric: str, jobs: int | None, count: int) -> Iterator[Judge]:
+    """Yields a judge for `count` hand-ins, which grades `jobs` of them at a time, or by default one for each core."""
+    cores = _cores()
+    jobs = min(jobs or len(cores), count)
+
+    def work_for(submission: Submission, student: str) -> Callable[[], Grade]:
+        seeds = hidden_seeds(lab, key, student)
+        return partial(grade_submission, lab, submission, student, seeds, hidden=True, wrap=wrap, rubric=rubric)
+
+    if jobs <= 1:
+        yield lambda _, submission, student: work_for(submission, student)
+        return
+    context = multiprocessing.get_context("fork")
+    places = context.SimpleQueue()
+    for number in range(jobs):
+        places.put(cores[number::jobs] or [cores[number % len(cores)]])
+    pool = ProcessPoolExecutor(jobs, context, _prepare_worker, (places.get,))
+    try:
+        yield lambda _, submission, student: pool.submit(_in_worker, work_for(submission, student)).result
+    except BaseException:
+        for worker in multiprocessing.active_children():
+            worker.terminate()
+        raise
+    finally:
+        pool.shutdown(cancel_futures=True)
+
+
+def _cores() -> list[int]:
+    if hasattr(os, "sched_getaffinity"):
+        return sorted(os.sched_getaffinity(0))
+    return list(range(os.cpu_count() or 1))
+
+
+def _prepare_worker(own_cores: Callable[[], list[int]]) -> None:
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches the command too, which ends its workers
+    signal.signal(signal.SIGTERM, _leave)
+    # A grader and its solution take turns, and waking each other on one core costs much less than on two.
+    if hasattr(os, "sched_setaffinity"):
+        os.sched_setaffinity(0, own_cores())
+
+
+def _leave(number: int, frame: FrameType | None) -> NoReturn:
+    raise SystemExit
+
+
+def _in_worker(work: Callable[[], Grade]) -> Grade:
+    """The pool would take an exit for a result and go on. By now the solution's process has been ended."""
+    try:
+        return work()
+    except SystemExit:
+        os._exit(1)
+
+
+@dataclass(frozen=True, slots=True)
+class ChallengeJudge:
+    """Grades programs in any language. Their clocks are real, so only one runs at a time."""
+
+    challenge: Challenge
+    key: bytes
+    command: Sequence[str]
+    wrap: Sequence[str]
+    build: Sequence[str]
+
+    def __call__(self, hand_in: HandIn, submission: Submission, student: str) -> Callable[[], Grade]:
+        return partial(self._grade, hand_in, student)
+
+    def _grade(self, hand_in: HandIn, student: str) -> Grade:
+        try:
+            with written(hand_in.opened()) as folder:
+                grade = grade_challenge(self.challenge, folder, student, self.key, self.command, self.wrap, self.build)
+        except UsageError as error:
+            grade = ungraded(lab_of(self.challenge), student, str(error))
+        grade.folder = one_line(hand_in.place, 4096)
+        return grade

@@ -1,0 +1,34 @@
+"""The command `lab pack` makes what students install."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+from datetime import UTC, datetime
+from pathlib import Path
+
+import click
+
+from cluster._base.durable import replace_file
+from cluster._base.errors import UsageError
+from cluster._course.labs.definition import shipped_folders
+from cluster._course.labs.package import students_wheel
+from cluster._entrances.cli.lab_options import rubric_option, teachers_lab
+
+
+@click.command("pack")
+@click.argument("names", metavar="[LAB]...", nargs=-1)
+@rubric_option
+@click.option("--out", type=click.Path(path_type=Path), default=".", help="Write the file into this folder.")
+def pack_command(names: Sequence[str], rubric: str | None, out: Path) -> None:
+    """Make the package for students: Capstan with these labs, by default all, and without their solutions."""
+    if not out.is_dir():
+        raise UsageError("there is no such folder", place=str(out), remedy="name a folder; the file's name is fixed")
+    labs = [teachers_lab(name) for name in names or map(str, shipped_folders())]
+    name, data = students_wheel(labs, rubric or "", int(f"{datetime.now(UTC):%Y%m%d%H%M%S}"))
+    replace_file(out / name, data, 0o644)
+    click.echo(
+        f"{out / name} has {', '.join(lab.name for lab in labs)}. Under that very name, students install it with"
+    )
+    click.echo(f"    uv tool install --force {shlex.quote(f'./{name}')}")
+    click.echo("It has no readable solution, but Capstan's repository has them all. `lab grade` remarks on copies.")

@@ -1,0 +1,44 @@
+"""Under the rubric `safety`, a solution that gives wrong answers cannot pass."""
+
+import csv
+import json
+from pathlib import Path
+
+import pytest
+
+from cluster._course.labs.definition import shipped_lab
+from cluster._course.labs.rubrics import SAFETY_RULES
+from cluster._course.labs.trials.registry import RULES
+from tests.cluster.course.labs.folders import change, solve
+
+WRONG = {each.check: name for name, each in shipped_lab("6").wrong.items()}
+
+
+def test_every_rule_of_safety_exists():
+    assert SAFETY_RULES <= RULES.keys()
+
+
+@pytest.mark.parametrize(("check", "is_limited"), [("never-back-in-time", True), ("resumes-in-place", False)])
+def test_only_a_broken_rule_of_safety_limits_the_points(lab, check, is_limited):
+    lab("start 6 mine --student ada --rubric safety")
+    assert "at most 30 points if it breaks one of these: never-back-in-time." in Path("mine/README.md").read_text()
+    solve("mine", "6", "ada", WRONG[check])
+    text = lab("check mine --seeds 3", 1)
+    assert f"FAIL {check}" in text
+    assert ("ada: 30 of 100" in text, "the rubric safety (minus" in text) == (is_limited, is_limited)
+
+
+@pytest.mark.usefixtures("short")
+def test_a_folder_keeps_its_rubric_unless_the_teacher_names_one(lab):
+    lab("start short old --student ada")
+    change("short/lab.yaml", "hidden: 5", "hidden: 3\nrubric: safety")
+    lab("start short new --student bo")
+    for folder, student in (("old", "ada"), ("new", "bo")):
+        solve(folder, "6", student, WRONG["never-back-in-time"])
+    assert "different rubrics" in lab("grade old new --lab short --key key --csv all.csv", 1)
+    old, new = csv.DictReader(Path("all.csv").read_text().splitlines())
+    assert int(old["points"]) > int(new["points"]) == 30
+    lab("grade old --lab short --key key --rubric safety --gradescope results.json", 1)
+    results = json.loads(Path("results.json").read_text())
+    assert results["score"] == 30
+    assert "started under the rubric points, and graded under safety" in results["output"]
