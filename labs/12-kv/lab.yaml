@@ -1,12 +1,13 @@
 format: 1
 title: A key-value store on your Raft
-version: 2
+version: 3
 hours: 8
 extends: 03-log
 builds_on: {raft.py: 04-disks}
 imports: [cluster.labs.raft]
-trials: [kv-run, kv-memory, kv-long-faults, kv-many-operations, election-cases, log-cases, disk-cases]
-public: 40
+trials: [kv-run, kv-memory, kv-long-faults, election-cases, log-cases, disk-cases]
+search: kv
+public: 30
 effort: 2
 settings: {members: 4, disks: true, earlier_trials: [election-cases, log-cases, disk-cases]}
 parameters:

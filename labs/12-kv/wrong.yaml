@@ -69,3 +69,49 @@ leader-forgotten:
   check: quick-answers
   says: seconds for an operation
   replace: {"None, [src]": "None, [self.host.rng.choice(self.host.servers)]"}
+get-waits-for-an-earlier-command:
+  check: one-order
+  says: no order explains
+  search: true
+  replace:
+    "self.sessions = host, {}, {}": "self.sessions, self.open, self.gets = host, {}, {}, None, {}"
+    "        self.host.propose([src, *message])": |2-
+              if self.open and message[1][0] == "get":
+                  self.gets[src] = message
+              elif self.host.leads:
+                  self.open = [src, *message]
+                  self.host.propose(self.open)
+
+          def role_changed(self):
+              self.open, self.gets = None, {}
+    "    def execute(": |2-
+              if command == self.open:
+                  for reader, (serial, get) in self.gets.items():
+                      self.host.send(reader, [serial, self.execute(*get)])
+                  self.role_changed()
+
+          def execute(
+five-hundred-sessions:
+  check: applied-once
+  says: after 1,100 clients and found .* more than once
+  search: true
+  replace: {"        if self.host.leads:": "        if len(self.sessions) > 500:\n            del self.sessions[next(iter(self.sessions))]\n        if self.host.leads and client in self.sessions:"}
+sessions-expire-with-entries:
+  check: applied-once
+  says: after 2,200 (clients|operations) and found .* more than once
+  search: true
+  replace:
+    "self.sessions = host, {}, {}": "self.sessions, self.seen, self.index = host, {}, {}, {}, 0"
+    "        if client not in self.sessions or": |2-
+              self.index += 1
+              age, self.seen[client] = self.index - self.seen.get(client, 0), self.index
+              if age > 2000 or client not in self.sessions or
+ids-of-32-bits:
+  check: appends-kept
+  says: has only about [\d,]+ IDs
+  search: true
+  replace:
+    "        self.targets = host.servers": "        self.targets, self.id = host.servers, host.rng.getrandbits(32)"
+    "[self.number, self.operation]": "[self.id, self.number, self.operation]"
+    "client, number, operation = command": "src, client, number, operation = command"
+    "self.host.send(client,": "self.host.send(src,"

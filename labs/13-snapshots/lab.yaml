@@ -1,10 +1,12 @@
 format: 1
 title: Snapshots and a log that stays short
+version: 2
 hours: 12
 builds_on: {raft.py: 04-disks, kv.py: 12-kv}
 imports: [cluster.labs.raft]
 trials: [snapshot-cases, snapshot-run, kv-snapshots, election-cases, log-cases, disk-cases]
-public: 30
+search: snapshots
+public: 25
 settings: {members: 4, disks: true, earlier_trials: [election-cases, log-cases, disk-cases]}
 parameters:
   tie_breaker: [store-0, store-1, store-2, store-3]

@@ -70,3 +70,13 @@ restore-keeps-old-sessions:
   check: state-in-snapshot
   says: got False for a cas that nothing could have made fail|read '.once.once' from 'x' after the restart
   replace: {"self.data, self.sessions = state": "self.data, self.sessions = state[0], state[1] | self.sessions"}
+hundred-sessions-in-a-snapshot:
+  check: other-rules
+  says: after 150 clients and found .* more than once
+  search: true
+  replace: {"return [self.data, self.sessions]": "return [self.data, dict([*self.sessions.items()][-100:])]"}
+snapshot-for-a-long-way:
+  check: snapshot-only-if-needed
+  says: sent a snapshot, though all have entry 3
+  search: true
+  replace: {"if self.tried[peer] >= snapshot.index:": "if self.tried[peer] >= max(snapshot.index, self.last() - 500):"}

@@ -1,10 +1,11 @@
 format: 1
 title: Change the members
-version: 2
+version: 3
 hours: 12
 builds_on: {raft.py: 13-snapshots}
 imports: [cluster.labs.raft]
 trials: [member-cases, member-run, snapshot-cases, election-cases, log-cases, disk-cases]
+search: members
 public: 30
 settings: {members: 4, disks: true, sticky: true, earlier_trials: [snapshot-cases, election-cases, log-cases, disk-cases]}
 parameters:

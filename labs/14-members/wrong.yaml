@@ -77,3 +77,8 @@ replaced-write-counts-as-own-copy:
   check: latest-quorum
   says: committed entry 5, known to be durable on none
   replace: {" and ready.entries[-1].term == self.term:": ":"}
+change-sought-among-the-last-entries:
+  check: latest-quorum
+  says: its log names the voters
+  search: true
+  replace: {"reversed(self.log)": "reversed(self.log[-1000:])"}

@@ -1,12 +1,13 @@
 format: 1
 title: Shards that move, and transactions across two
-version: 2
+version: 3
 hours: 16
 extends: 03-log
 builds_on: {raft.py: 04-disks}
 imports: [cluster.labs.raft]
 trials: [shard-moves, shard-run, shard-long-fault, election-cases, log-cases, disk-cases]
-public: 15
+search: shards
+public: 8
 hidden: 95
 effort: 5
 settings: {members: 4, disks: true, earlier_trials: [election-cases, log-cases, disk-cases]}

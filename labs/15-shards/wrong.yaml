@@ -81,3 +81,26 @@ old-request-gets-half-of-the-results:
   check: own-answer
   says: gave the answer
   replace: {"        if number < last:\n            return\n": ""}
+reads-take-no-lock:
+  check: strictly-serializable
+  says: fits no order
+  search: true
+  replace:
+    "            if index < max(shards_of(steps)):\n": |2
+                  if index < max(shards_of(steps)) and all(step[0] == "get" for step in steps):
+                      seen = {key: shard["data"].get(key, "") for _, key in steps if shard_of(key) == index}
+                      higher = max(shards_of(steps))
+                      return self.send(self.owners[higher], ["read", higher, client, number, steps, seen])
+                  if index < max(shards_of(steps)):
+    "    def on_done(": |2-
+          def on_read(self, index, client, number, steps, seen):
+              if self.host.leads and index in self.shards and not self.shards[index]["lock"]:
+                  values = self.shards[index]["data"] | seen
+                  self.host.send(client, [self.host.group, number, [values.get(key, "") for _, key in steps]])
+
+          def on_done(
+hundred-sessions-move:
+  check: applied-once
+  says: after 150 clients and found .* more than once
+  search: true
+  replace: {"self.host.group, number, shard])": 'self.host.group, number, {**shard, "sessions": dict([*shard["sessions"].items()][-100:])}])'}

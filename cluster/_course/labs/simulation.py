@@ -58,6 +58,18 @@ class Failure:
     """The steps of that order, as numbered sentences."""
 
 
+@dataclass(frozen=True, slots=True)
+class Parcel:
+    """A message that was sent at `time`. `arrive` delivers it."""
+
+    src: str
+    dst: str
+    kind: str
+    message: Any
+    time: float
+    arrive: Callable[[], None]
+
+
 class StopTrial(Exception):
     """Nothing more is to be learnt from this trial."""
 
@@ -82,6 +94,10 @@ class Simulation:
         """Whether the `error` of a search's replay is the end of the CPU time."""
         self.max_steps = MAX_STEPS
         self.sent: Counter[str] = Counter()
+        self.detain: Callable[[Parcel], bool] | None = None
+        """It sees each message that is not lost, and takes over its delivery by returning True."""
+        self.scenes: list[str] = []
+        """The texts of the scenes so far."""
         self.heal()
         self._stop_at = stop_at
         self._scene = ""
@@ -155,6 +171,8 @@ class Simulation:
                 arrive(self.now)
             deliver(message)
 
+        if self.detain and not lost and self.detain(Parcel(src, dst, kind, message, self.now, arrival)):
+            return
         for _ in range(0 if lost else 1 + (chance() < self.duplicates)):
             self.later(0.001 + chance() * (1.5 if chance() < self.late else 0.004), arrival)
 
@@ -168,6 +186,7 @@ class Simulation:
         """What the trial does to the solution from now on. `fault`: the action of scenarios that the page draws it as,
         for `seconds` or up to the next scene."""
         self._scene = f"{text} ({self.now:.3f} s)"
+        self.scenes.append(text)
         if self.trace:
             self.trace.moment(self.now, text)
             self.trace.scenes.append((self.now, text, fault, seconds))

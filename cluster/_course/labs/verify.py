@@ -11,9 +11,12 @@ from cluster._base.errors import UsageError
 from cluster._course.labs import grading
 from cluster._course.labs.definition import OTHER_RULES, Lab, WrongSolution, edited
 from cluster._course.labs.process.client import SolutionProcess
+from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Solution
 
 CAUGHT_SHARE = 0.95
+SEARCHED_SETS = 4
+"""The search differs between students only in their parameters, so a few of them are enough."""
 
 Line = tuple[bool, str]
 """Whether it is as it should be, and what was found."""
@@ -24,24 +27,30 @@ def verify(lab: Lab, seeds: int, sets: int) -> Iterator[Line]:
     place = f"{lab.folder / 'wrong.yaml'}"
     for name, wrong in lab.wrong.items():
         _validate(lab, wrong, f"{place}: {name}")
-    with SolutionProcess(grading.cpu_seconds((seeds + sets * lab.hidden) * lab.effort)) as process:
+    searches = sum(wrong.search for wrong in lab.wrong.values()) * SEARCHED_SETS
+    with SolutionProcess(grading.cpu_seconds((seeds + sets * lab.hidden) * lab.effort, searches)) as process:
         yield from _reference(lab, process, seeds)
+        if searches:
+            yield _searched_reference(_solution(lab, process, "reference", 0), min(1, seeds / lab.hidden))
         empty = grading.grade(_solution(lab, process, "skeleton", 0), "0", [0], {})
         explained = any(score.failure for score in empty.scores) and not empty.error
         yield explained and not empty.points, f"skeleton: {empty.error or f'{empty.points} points'}"
         if not lab.wrong:
             yield False, "there are no wrong solutions"
         for name, wrong in lab.wrong.items():
-            found = [_catch(_solution(lab, process, "reference", n, wrong.replace), wrong, n) for n in range(sets)]
+            students = range(min(sets, SEARCHED_SETS) if wrong.search else sets)
+            found = [_catch(_solution(lab, process, "reference", n, wrong.replace), wrong, n) for n in students]
             caught = sum(ok for ok, _ in found)
-            good = caught >= CAUGHT_SHARE * sets
+            good = caught >= CAUGHT_SHARE * len(found)
             example = next(text for ok, text in found if ok == good)
-            yield good, f"{name}: caught by {wrong.check} in {caught} of {sets} sets: {example}"
+            yield good, f"{name}: caught by {wrong.check} in {caught} of {len(found)} sets: {example}"
 
 
 def _validate(lab: Lab, wrong: WrongSolution, place: str) -> None:
     if wrong.check not in lab.checks:
         raise UsageError(f"no check {wrong.check!r}", place=place, remedy=f"one of {', '.join(lab.checks)}")
+    if wrong.search and not lab.search:
+        raise UsageError("the lab has no search", place=place, remedy="remove `search`, or name one in lab.yaml")
     edited(lab.files("reference", lab.parameters_of("0")), wrong.replace, place)
     try:
         re.compile(wrong.says)
@@ -80,8 +89,25 @@ def _reference(lab: Lab, process: SolutionProcess, seeds: int) -> Iterator[Line]
         yield answered, f"figure {name}, of {len(values)} runs: {spread or ', '.join(sorted(map(str, set(values))))}"
 
 
+def _searched_reference(solution: Solution, factor: float) -> Line:
+    outcome = explore.search(solution, factor)
+    problem = outcome.found.sentence if outcome.found else outcome.doubt
+    return not problem, f"reference: {problem or 'the search finds nothing'}"
+
+
+def _catch_by_search(solution: Solution, wrong: WrongSolution) -> Line:
+    failure = explore.search(solution, 1).found
+    if failure is None:
+        return False, "it keeps its points"
+    if explore.check_of(solution.lab, failure.rule) != wrong.check:
+        return False, f"{failure.rule}: {failure.sentence}"
+    return bool(re.search(wrong.says, failure.sentence)), failure.sentence
+
+
 def _catch(solution: Solution, wrong: WrongSolution, student: int) -> Line:
     """Plays a set of hidden seeds until it is certain that points are lost."""
+    if wrong.search:
+        return _catch_by_search(solution, wrong)
     checks = solution.lab.checks
     check, failed = checks[wrong.check], 0
     seeds = grading.hidden_seeds(solution.lab, b"verify", str(student))

@@ -8,21 +8,36 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from cluster._base.errors import UsageError
 from cluster._course.labs.definition import OTHER_RULES, Lab
 from cluster._course.labs.process.client import OutOfCpuError, SolutionError, one_line
+from cluster._course.labs.search import sweep
 from cluster._course.labs.search.once import OnceWorld
+from cluster._course.labs.search.plans import PLANS
 from cluster._course.labs.search.raft import ElectionWorld, LogWorld
-from cluster._course.labs.search.world import BrokenRule, Hosts, ReplayedHosts, Scope, Step, World
-from cluster._course.labs.simulation import Failure, Simulation, Solution
+from cluster._course.labs.search.world import (
+    NO_EXCEPTION,
+    TRIAL,
+    BrokenRule,
+    Coverage,
+    Hosts,
+    Outcome,
+    ReplayedHosts,
+    Scope,
+    Step,
+    World,
+    text_of,
+)
+from cluster._course.labs.simulation import Simulation, Solution
 from cluster._course.labs.trace import Trace
 
+__all__ = ["NAMES", "RULES", "Outcome", "check_of", "replay", "search"]
+
 WORLDS: Mapping[str, Callable[[Hosts], World]] = {"once": OnceWorld, "elections": ElectionWorld, "log": LogWorld}
-TRIAL = "the search"
-"""The name under which a failure of the search stands among those of the trials."""
-NO_EXCEPTION = "no-exception"
+NAMES = (*WORLDS, *PLANS)
+"""The searches that a lab.yaml can name."""
 RULES = {
     NO_EXCEPTION: ("A host handles every order of messages and timers without an exception", "the lab's text"),
     "leader-complete": ("A leader has every entry that was committed in an earlier term", "Raft thesis, figure 3.2"),
@@ -34,27 +49,10 @@ MAX_ORDER = 100
 Order = tuple[Step, ...]
 
 
-@dataclass(frozen=True, slots=True)
-class Coverage:
-    """All orders of the scope with up to `depth` steps were tried, or all of any length if it is `complete`."""
-
-    scope: Scope
-    states: int
-    depth: int
-    complete: bool = False
-
-
-@dataclass(slots=True)
-class Outcome:
-    """The result of a search. `found` has ended it, in the last of the scopes. `doubt` says why it shows nothing."""
-
-    covered: list[Coverage]
-    found: Failure | None = None
-    doubt: str = ""
-
-
 def search(solution: Solution, factor: float) -> Outcome:
     """Searches `factor` times as far as the lab does by default. Raises SolutionError if the CPU limit is reached."""
+    if solution.lab.search in PLANS:
+        return sweep.search(solution, factor)
     for exact in (False, True):
         explorer = _Explorer(solution)
         broken = explorer.run(factor, exact)
@@ -156,7 +154,10 @@ def replay(solution: Solution, text: str) -> tuple[Simulation, list[str]]:
     if len(parts) > MAX_ORDER or not all(re.fullmatch(r"[a-z]+(\.[0-9]{1,4})*", part) for part in parts):
         remedy = f"copy it from a line `again:`; it has at most {MAX_ORDER} steps such as elect.0.3, between commas"
         raise UsageError("not an order of steps", place="--order", remedy=remedy)
-    return _play(solution, [(kind, tuple(map(int, rest))) for kind, *rest in (p.split(".") for p in parts)])[:2]
+    order = [(kind, tuple(map(int, rest))) for kind, *rest in (p.split(".") for p in parts)]
+    if solution.lab.search in PLANS:
+        return sweep.replay(solution, order)
+    return _play(solution, order)[:2]
 
 
 def _play(solution: Solution, order: Sequence[Step]) -> tuple[Simulation, list[str], list[str]]:
@@ -172,7 +173,7 @@ def _play(solution: Solution, order: Sequence[Step]) -> tuple[Simulation, list[s
         for number, step in enumerate(order, 1):
             if step not in world.steps(None):
                 sim.error = (
-                    f"step {number}, {_text_of([step])}, is not possible with this solution, so the order is not "
+                    f"step {number}, {text_of([step])}, is not possible with this solution, so the order is not "
                     "judged: copy it again, or run the whole check if you have changed your code"
                 )
                 break
@@ -192,9 +193,5 @@ def _play(solution: Solution, order: Sequence[Step]) -> tuple[Simulation, list[s
     except SolutionError as error:
         sim.require(False, NO_EXCEPTION, str(error), "a host stops")
     for rule, failure in sim.failures.items():
-        sim.failures[rule] = replace(failure, after="", order=_text_of(order), steps=tuple(steps))
+        sim.failures[rule] = replace(failure, after="", order=text_of(order), steps=tuple(steps))
     return sim, steps, views
-
-
-def _text_of(order: Sequence[Step]) -> str:
-    return ",".join(".".join([kind, *map(str, numbers)]) for kind, numbers in order) or "start"

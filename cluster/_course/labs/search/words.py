@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from cluster._course.labs.search.explore import Coverage, Outcome
+from collections.abc import Mapping
+
+from cluster._course.labs.search.world import Coverage, Outcome
 
 
 def outcome_lines(outcome: Outcome) -> list[str]:
     states = f"{sum(coverage.states for coverage in outcome.covered):,} states"
     if outcome.doubt:
         return [f"search: unknown, since {outcome.doubt}"]
+    if outcome.cases is not None:
+        return _sweep_lines(outcome.cases, broken=outcome.found is not None)
     if outcome.found is None:
         return [f"search: no rule is broken within {states}. It tried orders of", *map(_scope_line, outcome.covered)]
     lines = [f"search: a rule is broken, found after {states}."]
@@ -16,6 +20,13 @@ def outcome_lines(outcome: Outcome) -> list[str]:
         scope = outcome.covered[-1].scope.words
         lines.append(f"This is the shortest order that it found among those of {scope}:")
     return lines
+
+
+def _sweep_lines(cases: Mapping[str, int], *, broken: bool) -> list[str]:
+    total = sum(cases.values())
+    if broken:
+        return [f"search: a rule is broken in its case number {total:,}:"]
+    return [f"search: no rule is broken in {total:,} cases.", *(f"  {topic} ({n:,})" for topic, n in cases.items())]
 
 
 def _scope_line(coverage: Coverage) -> str:

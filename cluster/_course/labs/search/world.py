@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Self
 
 from cluster._course.labs.process.client import SolutionError
 from cluster._course.labs.process.values import NonsenseError, readers
 from cluster._course.labs.shells import Shell
-from cluster._course.labs.simulation import Simulation, Solution
+from cluster._course.labs.simulation import Failure, Simulation, Solution
 
 Step = tuple[str, tuple[int, ...]]
 """A kind of step, and the numbers of the hosts or messages that it is about."""
 
+TRIAL = "the search"
+"""The name under which a failure of the search stands among those of the trials."""
+NO_EXCEPTION = "no-exception"
 EVENT_SECONDS = 0.005
 """The time between two events on the page of a replay. The hosts' own clocks have nothing to do with it."""
 
@@ -35,6 +38,32 @@ class Scope:
     words: str
     share: float
     limits: Any
+
+
+@dataclass(frozen=True, slots=True)
+class Coverage:
+    """All orders of the scope with up to `depth` steps were tried, or all of any length if it is `complete`."""
+
+    scope: Scope
+    states: int
+    depth: int
+    complete: bool = False
+
+
+@dataclass(slots=True)
+class Outcome:
+    """The result of a search. `found` has ended it, in the last of the scopes. `doubt` says why it shows nothing.
+
+    A sweep has no scopes, and counts its `cases` by their topic."""
+
+    covered: list[Coverage]
+    found: Failure | None = None
+    doubt: str = ""
+    cases: Mapping[str, int] | None = None
+
+
+def text_of(order: Sequence[Step]) -> str:
+    return ",".join(".".join([kind, *map(str, numbers)]) for kind, numbers in order) or "start"
 
 
 class Hosts:

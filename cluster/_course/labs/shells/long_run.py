@@ -22,7 +22,7 @@ OVERFLOW = 10
 
 
 @contextmanager
-def _muted() -> Iterator[None]:
+def muted() -> Iterator[None]:
     """Drops what the solution prints and logs, since thousands of operations would exceed the limit for that."""
     logging.disable()
     try:
@@ -46,7 +46,7 @@ class LongRunShell(Shell):
 
     def work(self, goal: int) -> int:
         """Makes operations up to the number `goal`. Returns the first number that gets a wrong result or none, or 0."""
-        with _muted():
+        with muted():
             while self._asked < goal:
                 step, results = self._ask(), []
                 for _ in range(MOST_TICKS):
@@ -68,7 +68,7 @@ class LongRunShell(Shell):
         """Delivers copies of earlier requests after that time. Returns the operations that were executed again."""
         self._now += seconds
         copies = [self._requests[-1], *self._requests[::7]]
-        with _muted():
+        with muted():
             return [again for copy in copies for again in self._server.step(CLIENT, decode(copy), self._now).executed]
 
     def overflow(self) -> int:
@@ -79,12 +79,12 @@ class LongRunShell(Shell):
         length = fill_rings(5 * OVERFLOW, self._server.server, self._server.load("once"))
         if not length or self.work(self._asked + OVERFLOW):
             return 0
-        with _muted():
+        with muted():
             return length if self._server.step(CLIENT, decode(self._requests[0]), self._now).executed else 0
 
     def repeat_replies(self) -> str | None:
         """Begins an operation and delivers copies of all earlier replies. Returns the result that the client took."""
-        with _muted():
+        with muted():
             self._ask()
             results = (self._client.step(decode(copy), self._now).result for copy in self._replies)
             return next((result for result in results if result is not None), None)

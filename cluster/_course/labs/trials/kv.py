@@ -31,8 +31,6 @@ LONG_SEEDS = 12
 ABSENCE, OUTAGE = 65.0, 100.0
 """The seconds of the two long faults. A pause between retries that doubles without a limit misses the end of one."""
 MEMORY_GROWTH = 240
-MANY_SEEDS, MANY_OPERATIONS = 40, 270
-"""In one of so many seeds a client does so many operations, which are more than one byte can count."""
 _KINDS: dict[str, tuple[Kind, type]] = {
     "get": ("read", str),
     "put": ("write", NoneType),
@@ -49,14 +47,18 @@ class Store(Service):
     def __init__(self, sim: Simulation) -> None:
         self.separator: str = sim.parameters.get("separator", ",")
         self._values = map(str, count(1))
-        self._latest = ""
+        self.latest = ""
+        """The value of REGISTER, as far as the last answer shows it."""
         super().__init__(sim)
         self.group = self.groups[""]
 
+    def next_value(self) -> str:
+        return next(self._values)
+
     def draw_operation(self) -> list[Any]:
-        value = next(self._values)
+        value = self.next_value()
         on_list = [["append", LIST, value], ["append", LIST, value], ["get", LIST]]
-        swap = ["cas", REGISTER, self._latest, value]
+        swap = ["cas", REGISTER, self.latest, value]
         on_register = [["put", REGISTER, value], ["append", REGISTER, value], ["get", REGISTER], swap, swap]
         return self.sim.rng.choice([*on_list, *on_register])
 
@@ -76,8 +78,8 @@ class Store(Service):
         elif key == LIST:
             self.judge_elements(client, key, result.split(self.separator)[1:])
         elif key == REGISTER and result is not False:
-            before = self._latest + self.separator if name == "append" else ""
-            self._latest = result if name == "get" else before + values[-1]
+            before = self.latest + self.separator if name == "append" else ""
+            self.latest = result if name == "get" else before + values[-1]
 
     def lone_client(self) -> None:
         """Judges the meaning of each operation, and its cost when the store holds a large value."""
@@ -108,12 +110,12 @@ class Store(Service):
         for name, key in (("append", LIST), ("put", REGISTER), ("cas", REGISTER)):
             sim.scene(f"every message arrives twice, but those to {slow.name} are lost", "loss")
             sim.duplicates, self.intercept = 1, lambda letter: letter.dst == slow.name
-            self.ask(slow, [name, key, *[self._latest] * (name == "cas"), next(self._values)])
+            self.ask(slow, [name, key, *[self.latest] * (name == "cas"), self.next_value()])
             sim.run(0.3)
             sim.duplicates = 0
             self.call(other, ["get", key])
             if key == REGISTER:
-                self.call(other, ["put", key, next(self._values)])
+                self.call(other, ["put", key, self.next_value()])
             sim.scene("the fault ends")
             self.settle()
             if name == "put":
@@ -138,7 +140,7 @@ class Store(Service):
         sim.cuts = [[*side, early.name, late.name]]
         asked = {early: self.draw_operation(), late: ["get", LIST]}
         self.ask(early, asked[early])
-        self.call(other, ["append", LIST, next(self._values)])
+        self.call(other, ["append", LIST, self.next_value()])
         self.ask(late, asked[late])
         sim.run(1.2)
         for client, operation in asked.items():
@@ -156,18 +158,14 @@ class Store(Service):
             self.expect(["get", key], value)
 
     def absence(self) -> None:
-        """Keeps a client from its answer for long, while other clients come and go."""
+        """Keeps a client from its answer for long."""
         sim, away = self.sim, self.clients[0]
         self.call(away, ["get", LIST])  # It finds the leader now, since it could not do so without answers.
-        sim.scene(f"{away.name} gets no answer and is cut off for {ABSENCE:g} s, while clients come and go", "loss")
+        sim.scene(f"{away.name} gets no answer and is cut off for {ABSENCE:g} s", "loss")
         self.intercept = lambda letter: letter.dst == away.name
-        self.ask(away, ["append", LIST, next(self._values)])
+        self.ask(away, ["append", LIST, self.next_value()])
         sim.run(0.3)
         sim.cuts, end = [[away.name]], sim.now + ABSENCE
-        for _ in range(12):
-            self.call(self.clients[-1], self.draw_operation())
-            self.clients.pop().crash()
-            self.add_client()
         sim.run(max(end - sim.now, 0))
         self.call(self.clients[-1], ["get", LIST])
         sim.scene(f"{away.name} reaches the servers again after {ABSENCE:g} s")
@@ -178,7 +176,7 @@ class Store(Service):
         self.sim.scene(f"all servers lose power for {OUTAGE:g} s", "poweroff")
         for server in self.servers:
             server.crash()
-        self.ask(self.clients[0], ["append", LIST, next(self._values)])
+        self.ask(self.clients[0], ["append", LIST, self.next_value()])
         self.sim.run(OUTAGE)
         self.sim.scene(f"the servers return after {OUTAGE:g} s without power")
         self.settle()
@@ -218,14 +216,16 @@ class Store(Service):
         self.settle()
         for client, key in zip(self.clients, (LIST, REGISTER), strict=False):
             self.call(client, ["get", key])
-        history = sim.history.history()
         for key in (LIST, REGISTER):
-            operations = [operation for operation in history if operation.key == key]
-            result = check_history(operations, TextRegister(operations))
-            if result.outcome != "unknown":
-                stuck = result.keys[0].stuck
-                text = f"{stuck.client} got a result that no order explains: {result.message}" if stuck else ""
-                sim.require(not stuck, "one-order", text, f"the {stuck.sentence()}" if stuck else "")
+            self.judge_order(key)
+
+    def judge_order(self, key: str) -> None:
+        operations = [operation for operation in self.sim.history.history() if operation.key == key]
+        result = check_history(operations, TextRegister(operations))
+        if result.outcome != "unknown":
+            stuck = result.keys[0].stuck
+            text = f"{stuck.client} got a result that no order explains: {result.message}" if stuck else ""
+            self.sim.require(not stuck, "one-order", text, f"the {stuck.sentence()}" if stuck else "")
 
 
 def kv_run(sim: Simulation) -> None:
@@ -270,25 +270,8 @@ def kv_long_faults(sim: Simulation) -> None:
     store.finish()
 
 
-def kv_many_operations(sim: Simulation) -> None:
-    """Shows request numbers that wrap or are cut off: a new request then looks old, or an old copy looks new."""
-    if sim.seed % MANY_SEEDS != MANY_SEEDS - 1:
-        return
-    store = Store(sim)
-    client = store.clients[0]
-    for number in range(1, MANY_OPERATIONS + 1):
-        sim.scene(f"nothing fails, and {client.name} begins its operation number {number}")
-        store.call(client, ["append", LIST, str(number)])
-    sim.scene(f"after {MANY_OPERATIONS} operations of {client.name}, copies of its old messages arrive")
-    old = [letter for letter in store.letters if letter.src == client.name]
-    store.repeat(sim.rng.sample(old, min(len(old), 30)), 0.1)
-    sim.run(0.3)
-    store.call(client, ["get", LIST])
-
-
 TRIALS = {
     "kv-run": kv_run,
     "kv-long-faults": kv_long_faults,
-    "kv-many-operations": kv_many_operations,
     "kv-memory": kv_memory,
 }

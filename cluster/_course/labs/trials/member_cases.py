@@ -418,6 +418,28 @@ def _outsider_cases(sim: Simulation) -> None:
             c.require(c.ask_vote(c.x, 7, 9, 6), "unknown-senders", text)
 
 
+def long_log_of_changes(sim: Simulation, count: int) -> None:
+    """Plays the cases in which a bound on the number of entries would show."""
+    for compacts in (False, True):
+        then = "compacts them and restarts" if compacts else "campaigns"
+        with _case(sim, f"a follower has {count:,} entries after its last change, and {then}") as c:
+            voters = [c.name, c.a]
+            log = log_of(1, [*voters, c.b], voters, count)
+            c.require_all_applied(1, log, "ack-what-matches")
+            if compacts:
+                c.compact(len(log))
+                c.restart()
+            c.require_electorate(voters, "members-in-snapshot" if compacts else "latest-quorum")
+    with _case(sim, f"a new member stores all but the last of {count:,} committed entries") as c:
+        c.take_over(log_of(count))
+        # A leader that sends its whole log in small pieces may take longer, which breaks no rule.
+        if not c.serve(ELECTION, lambda: len(c.member.applied) > count):
+            return
+        c.limits[c.x] = count - 1
+        c.logs[c.x] = c.member.written[: count - 1]
+        c.ask_for([*c.founders, c.x], 4 * ASK_SECONDS)
+
+
 def member_cases(sim: Simulation) -> None:
     _change_cases(sim)
     _waiting_cases(sim)

@@ -21,7 +21,7 @@ RUNNING = 6
 """The number of hosts that run."""
 
 
-class _ChangingCluster(CompactingCluster):
+class ChangingCluster(CompactingCluster):
     """A cluster with spare hosts, in which every leader is asked again and again for the voters in `wanted`."""
 
     member_type = ChangingMember
@@ -73,9 +73,12 @@ class _ChangingCluster(CompactingCluster):
             return f"{leader.name} has committed {describe(committed)}, and its log names {describe(last)}"
         return "" if self._agreed() else f"not all voters follow {leader.name}"
 
+    def has_changed(self) -> bool:
+        return not self._obstacle()
+
     def await_change(self) -> Member:
         """Waits until one of the wanted voters leads them, and returns it."""
-        done = self.sim.run(PATIENCE, lambda: not self._obstacle())
+        done = self.sim.run(PATIENCE, self.has_changed)
         leader = self.leader()
         text = f"{self._obstacle()}, {PATIENCE:g} s after the voters {names(self.wanted)} were asked for"
         self.sim.insist(done, "change-completes", text, "the change never ends")
@@ -83,7 +86,7 @@ class _ChangingCluster(CompactingCluster):
         return leader
 
 
-def _remove_unaware(cluster: _ChangingCluster) -> None:
+def _remove_unaware(cluster: ChangingCluster) -> None:
     """Removes a follower that never learns of it, and lets it campaign."""
     sim, leader = cluster.sim, cluster.await_leader()
     gone = sim.rng.choice([member for member in cluster.voters_of(leader) if member is not leader])
@@ -102,7 +105,7 @@ def _remove_unaware(cluster: _ChangingCluster) -> None:
 
 
 def member_run(sim: Simulation) -> None:
-    cluster, rng = _ChangingCluster(sim), sim.rng
+    cluster, rng = ChangingCluster(sim), sim.rng
     cluster.await_leader()
     sim.run(0.1)
     sim.judged.update(DUTIES)

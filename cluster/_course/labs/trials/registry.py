@@ -9,6 +9,7 @@ from cluster._course.labs.definition import OTHER_RULES, Lab
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials import (
+    bounds,
     cache,
     daemonset,
     experiment,
@@ -43,6 +44,7 @@ _MODULES = (
     proxy,
     experiment,
     kv,
+    bounds,
     snapshot_cases,
     snapshot_runs,
     member_cases,
@@ -60,7 +62,7 @@ RULES: Mapping[str, tuple[str, str]] = {
 
 
 def validate(lab: Lab) -> None:
-    search = ("search", [lab.search] if lab.search else [], explore.WORLDS)
+    search = ("search", [lab.search] if lab.search else [], explore.NAMES)
     for what, names, known in (("trial", lab.trials, TRIALS), ("check", lab.checks, RULES), search):
         for name in names:
             if name not in known:

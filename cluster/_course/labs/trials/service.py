@@ -68,9 +68,8 @@ class Service:
     """The hosts of a service, and the rules that hold for every service. A subclass defines the operations.
 
     `used` counts messages, entries and bytes. `intercept` takes a letter off the network by returning True.
-    `past_cuts` lets clients reach all servers, whatever separates the servers. With `only_raft_cut` all letters pass,
-    and a partition stops only Raft's messages. In any WINDOW, the hosts may send `window_messages`, and
-    `operation_messages` more for each operation that begins."""
+    `past_cuts` lets clients reach all servers, whatever separates the servers. In any WINDOW, the hosts may send
+    `window_messages`, and `operation_messages` more for each operation that begins."""
 
     module: str
     window_messages: int
@@ -84,7 +83,7 @@ class Service:
         self.used: Counter[str] = Counter()
         self.letters: list[Letter] = []
         self.intercept: Callable[[Letter], object] | None = None
-        self.past_cuts = self.only_raft_cut = False
+        self.past_cuts = False
         self.waits: list[float] = []
         self._ambush: tuple[str, int, Callable[[Host], object]] | None = None
         self._window: deque[tuple[float, int]] = deque()
@@ -114,7 +113,7 @@ class Service:
     def heal(self) -> None:
         """Ends all faults. A new client takes the place of one that has crashed."""
         self.sim.heal()
-        self.intercept, self._ambush, self.past_cuts, self.only_raft_cut = None, None, False, False
+        self.intercept, self._ambush, self.past_cuts = None, None, False
         for server in self.servers:
             server.restart()
         self.clients = [client for client in self.clients if client.up]
@@ -258,7 +257,7 @@ class Service:
         kind = "request" if isinstance(src, Client) else "answer" if isinstance(dst, Client) else "between-servers"
         if lost:
             sim.cuts = [[dst.name]]
-        elif self.only_raft_cut or (self.past_cuts and kind != "between-servers"):
+        elif self.past_cuts and kind != "between-servers":
             sim.cuts = []
         sim.send(src.name, dst.name, f"{self.module}.{kind}", letter.message, partial(dst.receive, src.name))
         sim.cuts = cuts

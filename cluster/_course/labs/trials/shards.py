@@ -71,10 +71,13 @@ class Shards(Service):
         digits = f"{shard}k{(shard + turn) % SHARDS}"
         return digits[::-1] if self.sim.parameters.get("shard_digit") == "last" else digits
 
+    def next_value(self) -> str:
+        return next(self._values)
+
     def touch(self, *shards: int) -> Steps:
         """Returns a transaction that appends to a key of each shard, and reads it."""
         keys = [self.key(shard) for shard in shards]
-        return [*(["append", key, next(self._values)] for key in keys), *(["get", key] for key in keys)]
+        return [*(["append", key, self.next_value()] for key in keys), *(["get", key] for key in keys)]
 
     def names(self, groups: Iterable[str]) -> list[str]:
         return [name for group in groups for name in self.servers_of[group]]
@@ -115,7 +118,7 @@ class Shards(Service):
         rng = self.sim.rng
         keys = rng.sample(list(self.keys), rng.choice((1, 2, 2, 2)))
         names = rng.choice((["get"], ["append"], ["get", "append"], ["get", "append"]))
-        return [[name, key, next(self._values)] if name == "append" else [name, key] for name in names for key in keys]
+        return [[name, key, self.next_value()] if name == "append" else [name, key] for name in names for key in keys]
 
     def record_call(self, client: Client) -> int:
         steps = [("append", key, text[0]) if text else ("r", key, None) for _, key, *text in client.operation]
@@ -159,9 +162,9 @@ class Shards(Service):
         self.expect(*case([["get", second], ["append", first, " a|b,\n\"'é;"], ["get", first]]))
         self.expect(*case(self.touch(*near)))
         sim.run(0.3)  # the last messages of those transactions are not to count for the next ones
-        lone = [[["get", first]], [["get", first]], self.touch(one), [["append", first, next(self._values)]]]
+        lone = [[["get", first]], [["get", first]], self.touch(one), [["append", first, self.next_value()]]]
         self.expect_within(ONE_SHARD, "a transaction on one shard", [case(steps) for steps in lone])
-        mixed = [["get", second], ["append", second, next(self._values)], ["get", first], ["get", second]]
+        mixed = [["get", second], ["append", second, self.next_value()], ["get", first], ["get", second]]
         pairs = [self.touch(one, two), self.touch(two, one), mixed]
         cost = self.expect_within(TWO_SHARDS, "a transaction on two shards", [case(steps) for steps in pairs])
         self._messages = round(cost["messages"])
@@ -349,24 +352,6 @@ class Shards(Service):
             text = f"{server.name} holds {grown} bytes more than before shard {shard} got {BALLAST} and went to {group}"
             sim.require(grown < BALLAST / 2, "old-owner-deletes", text, "the memory of a shard is never given back")
 
-    def stale_leader(self, staying: int, coming: int) -> None:
-        """Lets a shard and a get arrive at a leader that can no longer commit, and that other groups still reach."""
-        sim, group, (writer, reader, _) = self.sim, self.owners[staying], self.clients
-        self.call(reader, [["get", self.key(staying)]])
-        leader = self.groups[group].leading_server()
-        sim.scene(f"the Raft of {leader.name} is cut off from its group, to which shard {coming} moves", "partition")
-        sim.cuts, self.only_raft_cut = [[leader.name]], True
-        self.assign({coming: group})
-        self.intercept = lambda letter: letter.dst == reader.name  # The reader is not to learn of the next leader.
-        self.ask(writer, self.touch(staying))
-        sim.run(3, lambda: not writer.operation)
-        self.intercept = None
-        self.ask(reader, [["get", self.key(staying)]])
-        sim.run(0.1)
-        sim.scene("the fault ends")
-        self.settle()
-        self.call(writer, [["get", self.key(coming)]])
-
     def uninformed_leader(self, shard: int) -> None:
         """Lets a leader serve a shard whose move only its followers know of, and then crashes that leader."""
         sim, client = self.sim, self.clients[0]
@@ -446,7 +431,6 @@ def shard_moves(sim: Simulation) -> None:
     shards.settle()
     shards.call(client, [["get", shards.key(filled, 2)]])
     shards.uninformed_leader(passing)
-    shards.stale_leader(staying, filled)
     shards.old_requests(staying, stuck_out)
     shards.judge_history()
 

@@ -77,6 +77,15 @@ class SnapshotCase(Case):
         applied = len(self.member.applied)
         self.insist(applied >= commit, rule, f"has applied {applied} entries after an Append with commit {commit}")
 
+    def require_all_applied(self, term: int, log: Sequence[Entry], rule: str) -> None:
+        """Gives a long log that is committed, and then heartbeats for as long as each lets the member apply more."""
+        self.offer(self.a, term, log, commit=len(log))
+        applied = -1
+        while applied < len(self.member.applied) < len(log):
+            applied = len(self.member.applied)
+            self.offer(self.a, term, log, len(log), len(log))
+        self.require_taken(term, log, len(log), len(log), rule)
+
     def require_end(self, log: Sequence[Entry]) -> None:
         """Requires that the member's next campaign names the end of this log."""
         self.campaign()
@@ -341,6 +350,23 @@ def _memory_case(sim: Simulation, *, leads: bool) -> None:
             c.compact(len(log), (b"%d" % len(log)).ljust(10_000, b"."))
         held = c.member.shell.held_bytes()
         c.require(held <= MEMORY_BYTES, "small-memory", f"holds {held:,} bytes after it has compacted 300 entries")
+
+
+def long_log(sim: Simulation, count: int) -> None:
+    """Plays the cases in which a bound on the number of entries would show."""
+    log = entries_of([1] * 2 + [2] * (count + 2))
+    with _case(sim, f"a follower compacts with {count:,} entries after its snapshot, and then compacts those") as c:
+        c.require_all_applied(2, log, "log-after-snapshot")
+        for index in (2, len(log) - 1):
+            c.compact(index)
+            c.restart()
+            c.require_all_applied(2, log, "log-after-snapshot")
+    with _case(
+        sim, f"a leader has a snapshot at entry 3, and a follower lacks the {count + 1:,} entries after it"
+    ) as c:
+        c.lead(log, 3, log[:3])
+        c.serve(2 * HEARTBEAT, lambda: c.has_all(c.b))
+        c.require(not c.snapshots(), "snapshot-only-if-needed", "sent a snapshot, though all have entry 3")
 
 
 def snapshot_cases(sim: Simulation) -> None:

@@ -135,7 +135,7 @@ class _CompactingGroup(Group):
         return SnapshotMember(self.sim, name, self._send, self._observe)
 
 
-class _CompactingStore(Store):
+class CompactingStore(Store):
     group_type = _CompactingGroup
 
     def __init__(self, sim: Simulation) -> None:
@@ -178,7 +178,7 @@ class _CompactingStore(Store):
 
 
 def kv_snapshots(sim: Simulation) -> None:
-    store = _CompactingStore(sim)
+    store = CompactingStore(sim)
     if thorough(sim):
         store.lone_client()
     store.retry_after_restore()

@@ -7,6 +7,7 @@ import pytest
 from cluster._course.labs import grading
 from cluster._course.labs.definition import edited, shipped_lab
 from cluster._course.labs.process.client import SolutionProcess
+from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Solution
 
 PARAMETERS = {"members": 4, "disks": True, "tie_breaker": "store-1", "separator": ",", "shard_digit": "first"}
@@ -48,10 +49,6 @@ def test_a_misuse_of_the_host_is_named(line, error, process):
 
 FORGETS = "        if client not in self.sessions or"
 LONG_MISTAKES = {
-    "few-sessions": (
-        "applied-once",
-        {FORGETS: f"        self.sessions = dict([*self.sessions.items()][-8:])\n{FORGETS}"},
-    ),
     "sessions-expire": (
         "applied-once",
         {
@@ -78,12 +75,12 @@ def test_a_long_fault_shows_what_ends_with_time(mistake, process):
     assert (sim.error, list(sim.failures)) == ("", [rule])
 
 
-def test_request_numbers_that_wrap_lose_points(process):
+def test_request_numbers_that_wrap_lose_points_in_a_copy_of_the_lab_without_a_search(process):
     lab, replace = shipped_lab("kv"), {"self.number += 1": "self.number = (self.number + 1) % 256"}
     files = edited(lab.files("reference", PARAMETERS), replace, "")
-    (sim,) = grading.play(Solution(lab, files, PARAMETERS, process), lab.public - 1, trials=["kv-many-operations"])
+    (sim,) = grading.play(Solution(lab, files, PARAMETERS, process), 39, trials=["kv-many-operations"])
     assert (sim.error, list(sim.failures)) == ("", ["answers-resume"])
-    assert "begins its operation number 256" in sim.failures["answers-resume"].after
+    assert "its operation number 256" in sim.failures["answers-resume"].sentence
 
 
 def test_a_group_that_gives_up_a_move_loses_points(process):
@@ -105,11 +102,16 @@ def test_a_trace_shows_commands_as_values(process):
 
 
 @pytest.mark.parametrize(
-    ("rule", "shortcut"),
+    ("rule", "order", "shortcut"),
     [
-        ("answers-resume", 'if message[0] == "take": self.send(message[2], ["drop", message[1], message[3]])'),
+        (
+            "answers-resume",
+            "move.0.5",
+            'if message[0] == "take": self.send(message[2], ["drop", message[1], message[3]])',
+        ),
         (
             "appends-kept",
+            "get.0.1",
             'if self.host.leads and message[0] == "run" and message[1] in self.shards and len(message[4]) == 1'
             ' and message[4][0][0] == "get": self.host.send('
             'src, [self.host.group, message[3], [self.shards[message[1]]["data"].get(message[4][0][1], "")]])',
@@ -117,8 +119,8 @@ def test_a_trace_shows_commands_as_values(process):
     ],
     ids=["receipt-before-commit", "leader-reads-alone"],
 )
-def test_a_leader_that_acts_without_its_group_loses_points(rule, shortcut, process):
+def test_a_leader_that_acts_without_its_group_loses_points(rule, order, shortcut, process):
     lab, line = shipped_lab("shards"), "self.host.propose(message)"
     files = edited(lab.files("reference", PARAMETERS), {line: f"{shortcut}\n        {line}"}, "")
-    (sim,) = grading.play(Solution(lab, files, PARAMETERS, process), 0, stop_at=rule, trials=["shard-moves"])
+    sim, _ = explore.replay(Solution(lab, files, PARAMETERS, process), order)
     assert (sim.error, list(sim.failures)) == ("", [rule])

@@ -1,0 +1,148 @@
+"""The cases in which a message of a write, a snapshot or a change of members is held back while the cluster goes on.
+
+The members' duties judge each step, and in the end all voters must apply one more write.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Mapping, Sequence
+from functools import partial
+
+from cluster._course.labs.search.holding import FAST_DISK, NEW_LEADER, STALLED, Held, Trap, describe
+from cluster._course.labs.simulation import Parcel, Simulation
+from cluster._course.labs.trials.changing_member import HOSTS
+from cluster._course.labs.trials.member_runs import RUNNING, ChangingCluster
+from cluster._course.labs.trials.raft_member import HEARTBEAT, Member
+from cluster._course.labs.trials.snapshot_member import SnapshotMember
+from cluster._course.labs.trials.snapshot_runs import CompactingCluster
+from store.raft.messages import Append, AppendReply
+
+OPERATION_SECONDS, ELECTION_SECONDS = 2.0, 8.0
+"""The longest waits before a case goes on. No check depends on them."""
+COMPACT_EVERY = 3
+
+
+class HeldSnapshots:
+    """In each case a follower catches up by a snapshot, or the leader gets a write."""
+
+    KINDS: Mapping[int, Sequence[str]] = dict.fromkeys(range(STALLED + 1), ("snapshot", "write"))
+
+    def __init__(self, sim: Simulation, kind: str, way: int) -> None:
+        self.sim, self.kind, self.way = sim, kind, way
+        self.cluster = self._new_cluster()
+        for member in self.cluster.members.values():
+            assert isinstance(member, SnapshotMember)
+            if sim.seed == 0:
+                member.sync_seconds, member.compact_every = FAST_DISK, COMPACT_EVERY
+        self.trap, self._late = Trap(sim, self._identify), Held(sim)
+
+    def _new_cluster(self) -> CompactingCluster:
+        return CompactingCluster(self.sim)
+
+    def play(self, k: int) -> bool:
+        sim, cluster = self.sim, self.cluster
+        leader = cluster.await_leader()
+        self._write(1)
+        self.begin(leader, k)
+        sprung = self.trap.sprung
+        if sprung and self.way == NEW_LEADER:
+            text = f"{describe(sprung, k)}, and so are those to and from {leader.name}, until another member leads"
+            sim.scene(text, "partition")
+            sim.run(ELECTION_SECONDS, lambda: cluster.leader() not in (None, leader))
+        elif sprung:
+            sim.scene(describe(sprung, k) + (", and so is all that follows it" if self.way == STALLED else ""), "loss")
+        if sprung:
+            self.meanwhile()
+            sim.scene("the messages that were held back arrive")
+        self.trap.clear()
+        self._late.deliver()
+        self.finish()
+        return sprung is not None
+
+    def begin(self, leader: Member, k: int) -> None:
+        """Sets the trap and begins the operation, and waits until the trap springs or the operation is over."""
+        sim = self.sim
+        if self.kind == "write":
+            sim.scene(f"{leader.name} gets a write")
+            self._set_trap(leader, k)
+            self.cluster.write(leader)
+        else:
+            behind = sim.rng.choice([member for member in self.cluster.voters_of(leader) if member is not leader])
+            behind.crash()
+            self._write(2 * COMPACT_EVERY)
+            sim.run(0.06)  # A compaction may take that long.
+            sim.scene(f"{behind.name} restarts behind the snapshot of {leader.name}")
+            self._set_trap(leader, k)
+            behind.boot()
+            sim.run(2 * OPERATION_SECONDS, lambda: self.trap.sprung or len(behind.applied) >= len(leader.applied))
+        sim.run(HEARTBEAT / 3, lambda: self.trap.sprung)
+
+    def meanwhile(self) -> None:
+        self.sim.scene("further writes are made, and the members compact their logs")
+        for _ in range(2):
+            self._write(COMPACT_EVERY)
+            self.sim.run(HEARTBEAT)
+
+    def finish(self) -> None:
+        self.cluster.finish()
+
+    def _write(self, count: int) -> None:
+        if leader := self.cluster.leader():
+            values = [self.cluster.write(leader) for _ in range(count)]
+            self.sim.run(HEARTBEAT, partial(self.cluster.answered.get, values[-1]))
+
+    def _set_trap(self, leader: Member, k: int) -> None:
+        self.trap.set(k, partial(self._sort, leader.name))
+
+    def _identify(self, parcel: Parcel) -> Hashable:
+        """Returns None for a heartbeat, and one value for all that repeat an Append or a reply."""
+        message, link = parcel.message, (parcel.src, parcel.dst, parcel.kind)
+        if type(message) is Append:
+            return (link, message.term, message.prev_index + len(message.entries)) if message.entries else None
+        if type(message) is AppendReply:
+            return link, message.term, message.index, message.rejected
+        return link, parcel.time
+
+    def _sort(self, leader: str, parcel: Parcel) -> Held | None:
+        sprung = self.trap.sprung
+        assert sprung is not None
+        cut_off = self.way == NEW_LEADER and leader in (parcel.src, parcel.dst)
+        follows = self.way == STALLED and (parcel.src, parcel.dst) == (sprung.src, sprung.dst)
+        return self._late if parcel is sprung or cut_off or follows else None
+
+
+class HeldChanges(HeldSnapshots):
+    """Each case begins with four voters, and asks for another change while a message is held."""
+
+    KINDS = dict.fromkeys(range(STALLED + 1), ("add", "remove", "resign"))
+    """A new member gets a snapshot first. `resign` removes the leader."""
+    cluster: ChangingCluster
+
+    def _new_cluster(self) -> ChangingCluster:
+        return ChangingCluster(self.sim)
+
+    def begin(self, leader: Member, k: int) -> None:
+        sim, cluster = self.sim, self.cluster
+        self._voters = [member.name for member in cluster.voters_of(leader)]
+        self._followers = sim.rng.sample([name for name in self._voters if name != leader.name], len(self._voters) - 1)
+        wanted = self._followers
+        if self.kind == "add":
+            self._write(COMPACT_EVERY)
+            wanted = [*self._voters, next(name for name in HOSTS[:RUNNING] if name not in self._voters)]
+        elif self.kind == "remove":
+            wanted = [leader.name, *self._followers[1:]]
+        self._set_trap(leader, k)
+        cluster.want(wanted)
+        sim.run(2 * OPERATION_SECONDS, lambda: self.trap.sprung or cluster.has_changed())
+        sim.run(HEARTBEAT / 3, lambda: self.trap.sprung)
+
+    def meanwhile(self) -> None:
+        self._write(1)
+        self.cluster.want([name for name in self._voters if name != self._followers[-1]])
+        self.sim.run(OPERATION_SECONDS, self.cluster.has_changed)
+        self._write(COMPACT_EVERY)
+
+    def finish(self) -> None:
+        self.cluster.want(self._voters)
+        self.cluster.await_change()
+        super().finish()

@@ -1,0 +1,102 @@
+"""The rows that the sweep of each lab plays, the cheapest first."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
+from typing import Protocol
+
+from cluster._course.labs.search.held_raft import HeldChanges, HeldSnapshots
+from cluster._course.labs.search.held_service import HeldShards, HeldStore
+from cluster._course.labs.search.holding import NEW_LEADER, Case, Row
+from cluster._course.labs.simulation import Simulation
+from cluster._course.labs.trials import bounds
+from cluster._course.labs.trials.bounds import Dialect
+from cluster._course.labs.trials.member_cases import long_log_of_changes
+from cluster._course.labs.trials.snapshot_cases import long_log
+from cluster._course.labs.trials.snapshot_runs import CompactingStore
+
+_OWNERS = (["a", "b", "a", "b", "c"], ["c", "a", "a", "b", "c"])
+
+
+class _Stage(Protocol):
+    def play(self, k: int) -> bool: ...
+
+
+def _held(
+    what: str, stage: Callable[[Simulation, str, int], _Stage], kinds: Mapping[int, Sequence[str]]
+) -> Iterator[Row]:
+    def begin(kind: str, way: int, sim: Simulation) -> Case:
+        return stage(sim, kind, way).play
+
+    topic = f"each message of {what} is held back, also across a change of leader"
+    for way in kinds:
+        for kind in kinds[way]:
+            yield Row(kind, way, topic, partial(begin, kind, way))
+
+
+def _rising(word: str, way: int, topic: str, module: str, scene: Callable[[Simulation, int], None]) -> Row:
+    """Returns a row that plays the scene with each of the counts that the module calls for."""
+
+    def begin(sim: Simulation) -> Case:
+        counts = bounds.counts(sim, module)
+
+        def play(number: int) -> bool:
+            if 1 <= number <= len(counts):
+                scene(sim, counts[number - 1])
+            return 1 <= number <= len(counts)
+
+        return play
+
+    return Row(word, way, topic, begin)
+
+
+def _single(word: str, way: int, topic: str, scene: Callable[[Simulation], None]) -> Row:
+    def play(sim: Simulation, number: int) -> bool:
+        if number == 1:
+            scene(sim)
+        return number == 1
+
+    return Row(word, way, topic, lambda sim: partial(play, sim))
+
+
+def _bounds(dialect: Dialect, way: int = 0) -> Iterator[Row]:
+    topic = f"a client waits while {bounds.COUNTS[-1]:,} or more clients or operations pass, or a day"
+    yield _rising("clients", way, topic, dialect.module, lambda sim, n: bounds.many_clients(sim, dialect, n))
+    yield _rising("operations", way, topic, dialect.module, lambda sim, n: bounds.many_operations(sim, dialect, n))
+    yield _single("day", way, topic, partial(bounds.long_absence, dialect=dialect))
+    yield _single("twins", way, "two clients draw the same numbers", partial(bounds.equal_draws, dialect=dialect))
+
+
+def _compacting_store(sim: Simulation) -> CompactingStore:
+    store = CompactingStore(sim)
+    store.compact_every(2)
+    return store
+
+
+_LONG_LOG = f"a log has {bounds.COUNTS[-1]:,} or more entries"
+PLANS: Mapping[str, Sequence[Row]] = {
+    "kv": [
+        *_bounds(Dialect("kv", ("x",))),
+        *_held("each kind of operation", HeldStore, HeldStore.KINDS),
+    ],
+    "snapshots": [
+        _rising("entries", 0, _LONG_LOG, "raft", long_log),
+        *_bounds(Dialect("kv", ("x",), snapshots=True)),
+        *_held("a snapshot or a write", HeldSnapshots, HeldSnapshots.KINDS),
+        *_held(
+            "each kind of operation",
+            partial(HeldStore, start=_compacting_store),
+            {NEW_LEADER: HeldStore.KINDS[NEW_LEADER]},
+        ),
+    ],
+    "members": [
+        _rising("entries", 0, _LONG_LOG, "raft", long_log_of_changes),
+        *_held("each kind of change", HeldChanges, HeldChanges.KINDS),
+    ],
+    "shards": [
+        *_bounds(Dialect("shards", ("0k0",), _OWNERS)),
+        *_bounds(Dialect("shards", ("0k0", "1k1"), _OWNERS), 1),
+        *_held("each kind of transaction or a move", HeldShards, HeldShards.KINDS),
+    ],
+}

@@ -1,0 +1,106 @@
+"""The search of labs 12 to 15: held messages and exceeded bounds. `test_course.py` has it find the labs' mistakes."""
+
+from pathlib import Path
+from random import Random
+
+import msgpack
+import pytest
+
+from cluster._base.errors import UsageError
+from cluster._course.labs.definition import edited, shipped_lab
+from cluster._course.labs.process.client import SolutionProcess
+from cluster._course.labs.search import explore
+from cluster._course.labs.simulation import Solution
+from cluster._course.labs.trials.bounds import ID_BITS, ID_SAMPLES, variety
+from tests.cluster.course.labs.folders import solve
+
+
+@pytest.fixture(scope="module")
+def process():
+    with SolutionProcess(600) as started:
+        yield started
+
+
+def solution(process, number, changes=None):
+    lab = shipped_lab(number)
+    parameters = {**lab.settings, **{name: choices[0] for name, choices in lab.parameters.items()}}
+    return Solution(lab, edited(lab.files("reference", parameters), changes or {}, "test"), parameters, process)
+
+
+def broken(solution, order):
+    sim, _ = explore.replay(solution, order)
+    assert sim.error == ""
+    return list(sim.failures)
+
+
+@pytest.mark.parametrize(
+    ("number", "wrong", "order"),
+    [
+        ("12", "get-waits-for-an-earlier-command", "put.0.3"),
+        ("12", "ids-of-32-bits", "twins.0.1"),
+        ("13", "hundred-sessions-in-a-snapshot", "clients.0.2"),
+        ("14", "change-sought-among-the-last-entries", "entries.0.3"),
+        ("15", "reads-take-no-lock", "reads.2.3"),
+    ],
+)
+def test_a_case_tells_a_mistake_from_the_reference(process, number, wrong, order):
+    lab = shipped_lab(number)
+    (rule,) = broken(solution(process, number, lab.wrong[wrong].replace), order)
+    assert explore.check_of(lab, rule) == lab.wrong[wrong].check
+    assert broken(solution(process, number), order) == []
+
+
+@pytest.mark.parametrize(
+    ("number", "order", "held"), [("13", "snapshot.1.2", "InstallSnapshot"), ("14", "remove.0.1", "Append")]
+)
+def test_the_messages_of_a_snapshot_and_of_a_change_are_held(process, number, order, held):
+    sim, steps = explore.replay(solution(process, number), order)
+    assert (sim.error, sim.failures) == ("", {})
+    assert any(f"the {held} from" in step for step in steps)
+
+
+def test_ids_of_64_random_bits_are_enough(process):
+    changes = shipped_lab("12").wrong["ids-of-32-bits"].replace
+    changes = {old: new.replace("getrandbits(32)", "getrandbits(64)") for old, new in changes.items()}
+    sim, steps = explore.replay(solution(process, "12", changes), "twins.0.1")
+    assert (sim.error, sim.failures) == ("", {})
+    assert "the servers take the two for one" in steps[-1]
+
+
+@pytest.mark.parametrize("spell", [int, str, hex, lambda number: number.to_bytes(5)])
+def test_the_fewest_ids_that_the_text_allows_are_measured_as_enough(spell):
+    rng = Random(0)
+    samples = [msgpack.packb([spell(rng.getrandbits(ID_BITS)), 1]) for _ in range(ID_SAMPLES)]
+    assert variety(samples) >= 2 ** (ID_BITS - 1)
+
+
+def test_a_session_that_ends_after_an_hour_is_found(process):
+    changes = {
+        "self.sessions = host, {}, {}": "self.sessions, self.seen = host, {}, {}, {}",
+        "        if client not in": "        age = self.host.now - self.seen.setdefault(client, self.host.now)\n"
+        "        if age > 3600 or client not in",
+    }
+    assert broken(solution(process, "12", changes), "day.0.1") == ["applied-once"]
+
+
+@pytest.mark.parametrize("order", ["start", "put", "put.0", "put.9.1", "elect.0.1", "put.0.1,get.0.1", "put.0.1.0.0"])
+def test_an_order_of_no_row_is_refused(process, order):
+    with pytest.raises(UsageError, match="not an order of the search of lab 12-kv"):
+        explore.replay(solution(process, "12"), order)
+
+
+def test_the_command_of_a_failure_replays_it(lab):
+    lab("start 12 mine --student ada")
+    solve("mine", "12", "ada", "five-hundred-sessions")
+    text = lab("check mine --order clients.0.3", 1)
+    assert "--order clients.0.3 --open" in text
+    assert "1,100 other clients come" in Path("mine/trace.txt").read_text()
+
+
+@pytest.mark.parametrize("name", ["kv", "shards"])
+def test_another_design_passes_the_whole_search(process, name):
+    ours = solution(process, name)
+    design = (Path(__file__).with_name("other_designs") / f"{name}.py").read_text()
+    outcome = explore.search(Solution(ours.lab, {**ours.files, f"{name}.py": design}, ours.parameters, process), 1)
+    assert (outcome.found, outcome.doubt) == (None, "")
+    assert sum(outcome.cases.values()) > 50
