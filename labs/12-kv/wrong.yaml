@@ -115,3 +115,8 @@ ids-of-32-bits:
     "[self.number, self.operation]": "[self.id, self.number, self.operation]"
     "client, number, operation = command": "src, client, number, operation = command"
     "self.host.send(client,": "self.host.send(src,"
+only-recent-results-kept:
+  check: own-answer
+  says: with None after 150 clients, not True
+  search: true
+  replace: {"        if self.host.leads:": "        for old in [*self.sessions.values()][-101:-100]:\n            old[1] = None\n        if self.host.leads:"}

@@ -6,7 +6,7 @@ builds_on: {raft.py: 04-disks, kv.py: 12-kv}
 imports: [cluster.labs.raft]
 trials: [snapshot-cases, snapshot-run, kv-snapshots, election-cases, log-cases, disk-cases]
 search: snapshots
-public: 25
+public: 30
 settings: {members: 4, disks: true, earlier_trials: [election-cases, log-cases, disk-cases]}
 parameters:
   tie_breaker: [store-0, store-1, store-2, store-3]

@@ -64,7 +64,7 @@ def _bounds(dialect: Dialect, way: int = 0) -> Iterator[Row]:
     topic = f"a client waits while {bounds.COUNTS[-1]:,} or more clients or operations pass, or a day"
     yield _rising("clients", way, topic, dialect.module, lambda sim, n: bounds.many_clients(sim, dialect, n))
     yield _rising("operations", way, topic, dialect.module, lambda sim, n: bounds.many_operations(sim, dialect, n))
-    yield _single("day", way, topic, partial(bounds.long_absence, dialect=dialect))
+    yield _rising("day", way, topic, dialect.module, lambda sim, n: bounds.long_absence(sim, dialect, n))
     yield _single("twins", way, "two clients draw the same numbers", partial(bounds.equal_draws, dialect=dialect))
 
 

@@ -39,7 +39,8 @@ class CrowdShell(Shell):
         self._answers: dict[str, list[Any]] = {}
         self._configurations: list[list[str]] = []
         self._requests: list[tuple[str, str, bytes]] = []
-        self._deaf = self._mute = ""
+        self._deaf: set[str] = set()
+        self._mute: set[str] = set()
         with muted():
             for names in groups.values():
                 for name in names:
@@ -95,17 +96,19 @@ class CrowdShell(Shell):
 
     def strand(self, name: str, operation: Any) -> None:
         """Lets a client begin an operation and hear nothing, and then cuts it off."""
-        self._deaf = name
+        self._deaf.add(name)
         with muted():
             self._ask(name, operation)
         self.wait(0.3)
-        self._mute = name
+        self._mute.add(name)
 
-    def rescue(self) -> bool:
-        """Lets the stranded client reach the servers again. Returns whether it gets its answer."""
-        name, self._deaf, self._mute = self._deaf, "", ""
+    def rescue(self, name: str) -> list[Any]:
+        """Lets all stranded clients reach the servers again. Returns the answers that this one gets."""
+        self._deaf.clear()
+        self._mute.clear()
         with muted():
-            return self._await(name)
+            self._await(name)
+        return self._answers[name]
 
     def repeat_requests(self) -> None:
         for src, dst, data in self._requests[:: len(self._requests) // COPIES + 1]:
@@ -168,7 +171,7 @@ class CrowdShell(Shell):
             if turn.timer < inf:
                 self._later(turn.timer - self._now + 1e-9, self._tick, name, turn.timer)
         for send in turn.sends:
-            if name == self._mute or send.dst == self._deaf:
+            if name in self._mute or send.dst in self._deaf:
                 continue
             data = pack(send.message)
             if name in self._clients:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from math import prod
+from math import ceil, prod
 from typing import Any
 
 from cluster._course.labs.process.client import OutOfCpuError, SolutionError
@@ -58,6 +58,8 @@ class Crowd:
     def __init__(self, sim: Simulation, dialect: Dialect) -> None:
         self.sim, self.dialect = sim, dialect
         self._appended = self._joined = 0
+        self._stranded: list[tuple[str, list[Any], Any]] = []
+        """The name, the operation and the right result of each client that is cut off."""
         groups = {"": list(member_names(sim))}
         if dialect.owners:
             groups = {group: [f"{group}-{name}" for name in member_names(sim)] for group in "abc"}
@@ -105,16 +107,29 @@ class Crowd:
             done = len(self.shell.work(name, batch))
             self.insist_answered(done == len(batch), name, f"its operation number {first + done + 1}")
 
-    def strand(self) -> str:
+    def strand(self) -> None:
+        """Cuts off two clients before their answers: one appends, and one has a result that the servers must keep."""
+        self._stranded = [self._strand(None), self._strand(self._telling_operation())]
+
+    def _strand(self, case: tuple[list[Any], Any] | None) -> tuple[str, list[Any], Any]:
         name = self.join()
         self.work(name, 1)  # It finds the leader now, since it could not do so without answers.
-        operation = self.next_append()
+        nothing = [None] * len(self.dialect.keys) if self.dialect.owners else None
+        operation, result = case or (self.next_append(), nothing)
         self.sim.scene(f"{name} begins {brief(operation)}, gets no answer, and is cut off")
         self.shell.strand(name, operation)
-        return name
+        return name, operation, result
 
-    def rescue(self, name: str) -> None:
-        """Lets the sessions travel, if they can, and then judges that the stranded client is still known."""
+    def _telling_operation(self) -> tuple[list[Any], Any]:
+        """Returns an operation and its result, which is another one the second time."""
+        if not self.dialect.owners:
+            return ["cas", "y", "", "taken"], True
+        keys = [key.replace("k", "y") for key in self.dialect.keys]
+        steps = [*(["append", key, "once"] for key in keys), *(["get", key] for key in keys)]
+        return steps, [None] * len(keys) + ["once"] * len(keys)
+
+    def finish(self, after: str) -> None:
+        """Lets the sessions travel, if they can, and then judges that the stranded clients are still known."""
         if self.dialect.snapshots:
             self.sim.scene("all servers restart from their snapshots")
             self.shell.restart_from_snapshots()
@@ -123,9 +138,17 @@ class Crowd:
             self.sim.scene("the shards move to other groups")
             self.shell.configure(self.dialect.owners[1])
             self.shell.wait(5)
-        self.sim.scene(f"{name} reaches the servers again, and copies of old requests arrive")
-        self.insist_answered(self.shell.rescue(), name, "the append during which it was cut off")
+        self.sim.scene("the two clients reach the servers again, and copies of old requests arrive")
+        results = []
+        for name, operation, _ in self._stranded:
+            answers = self.shell.rescue(name)
+            self.insist_answered(answers, name, f"{brief(operation)} after {after}")
+            results.append(answers[0])
         self.shell.repeat_requests()
+        self._judge_keys(after)
+        for (name, operation, expected), result in zip(self._stranded, results, strict=True):
+            text = f"{name} answered {brief(operation)} with {brief(result)} after {after}, not {brief(expected)}"
+            self.sim.insist(result == expected, "own-answer", text, f"{name} got a wrong result")
 
     def read(self, key: str) -> list[Any]:
         return [["get", key]] if self.dialect.owners else ["get", key]
@@ -138,7 +161,7 @@ class Crowd:
         found = Counter(part.partition(">")[0] for part in str(results[0]).split("<"))
         return name, [found[str(number)] for number in range(1, self._appended + 1)]
 
-    def judge(self, after: str) -> None:
+    def _judge_keys(self, after: str) -> None:
         for key in self.dialect.keys:
             name, times = self.tally(key)
             read = f"{name} read {key!r} after {after}"
@@ -152,31 +175,30 @@ class Crowd:
 
 def many_clients(sim: Simulation, dialect: Dialect, clients: int) -> None:
     crowd = Crowd(sim, dialect)
-    away = crowd.strand()
+    crowd.strand()
     sim.scene(f"{clients:,} other clients come, append once and go")
     crowd.visit(clients, crowd.next_append)
-    crowd.rescue(away)
-    crowd.judge(f"{clients:,} clients")
+    crowd.finish(f"{clients:,} clients")
 
 
 def many_operations(sim: Simulation, dialect: Dialect, operations: int) -> None:
     crowd = Crowd(sim, dialect)
-    away, busy = crowd.strand(), crowd.join()
+    crowd.strand()
+    busy = crowd.join()
     sim.scene(f"{busy} appends {operations:,} times")
     crowd.work(busy, operations)
-    crowd.rescue(away)
-    crowd.judge(f"{operations:,} operations")
+    crowd.finish(f"{operations:,} operations")
 
 
-def long_absence(sim: Simulation, dialect: Dialect) -> None:
+def long_absence(sim: Simulation, dialect: Dialect, clients: int) -> None:
+    """Shows sessions that end with time, also if that happens only when there are many."""
     crowd = Crowd(sim, dialect)
-    away = crowd.strand()
-    sim.scene("a day passes, and other clients come and go")
+    crowd.strand()
+    sim.scene(f"a day passes, while {clients:,} other clients come and go")
     for _ in range(3):
         crowd.shell.skip(DAY / 3)
-        crowd.visit(2, crowd.next_append)
-    crowd.rescue(away)
-    crowd.judge("a day")
+        crowd.visit(ceil(clients / 3), crowd.next_append)
+    crowd.finish(f"a day and {clients:,} clients")
 
 
 def equal_draws(sim: Simulation, dialect: Dialect) -> None:
