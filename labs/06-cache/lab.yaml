@@ -1,8 +1,9 @@
 format: 1
 title: A cache that lists, watches and begins again
-version: 2
+version: 3
 hours: 4
 trials: [cache, cache-orders]
+search: cache
 parameters:
   namespace: [shop, billing, search, mail]
 requires: caches-follow

@@ -2,6 +2,18 @@ missed-deletions:
   check: caches-follow
   says: but it was deleted at revision
   replace: {self.objects | listed: listed}
+remembers-five-hundred-responses:
+  check: never-back-in-time
+  says: of each of 1,100 pods
+  search: true
+  replace:
+    "self.ahead[name] = revision": "self.ahead[name] = revision\n        if len(self.ahead) > 500:\n            del self.ahead[next(iter(self.ahead))]"
+list-ends-the-memory-of-a-deletion:
+  check: never-back-in-time
+  says: went back
+  search: true
+  replace:
+    "listed.get(name), revision)": "listed.get(name), revision)\n        self.ahead = {n: at for n, at in self.ahead.items() if n in self.objects or n in listed}"
 goes-back-in-time:
   check: never-back-in-time
   says: went back

@@ -1,10 +1,11 @@
 format: 1
 title: One pod on each node
-version: 2
+version: 3
 hours: 5
 hidden: 100
 imports: [cluster.controllers.plan]
 trials: [daemonset, daemonset-varied]
+search: daemonset
 parameters:
   spare_label: [spare, reserved, maintenance, quarantine]
 requires: daemonset-coverage

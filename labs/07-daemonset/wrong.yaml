@@ -4,7 +4,7 @@ daemon-names-random:
   replace: {"{name}-{node}": "{name}-{ctx.rng.getrandbits(20):x}"}
 delete-without-uid:
   check: deletes-what-it-saw
-  says: the successor of the pod in its cache
+  says: without naming its uid
   replace: {', pod["metadata"]["uid"])': ")"}
 evicts-from-silent-node:
   check: keeps-good-pods
@@ -42,3 +42,22 @@ every-pod-counts-as-running:
   check: status-true
   says: of them with a running pod
   replace: {"len(covered)": 'len(view.owned_by(daemonset["metadata"]["uid"], "Pod"))'}
+no-uid-when-the-node-is-gone:
+  check: deletes-what-it-saw
+  says: without naming its uid
+  replace: {'pod["metadata"]["uid"])': 'pod["metadata"]["uid"] if view.get("Node", "", pod["spec"]["nodeName"]) else None)'}
+names-joined-without-a-mark:
+  check: daemonset-coverage
+  says: with the pods \[\]
+  search: true
+  replace: {"{name}-{node}": "{name}{node}"}
+names-from-a-short-digest:
+  check: daemonset-coverage
+  says: with the pods \[\]
+  search: true
+  replace: {"{name}-{node}": "{name}-{sha256(node.encode()).hexdigest()[:3]}", "SPARE_LABEL =": "from hashlib import sha256\nSPARE_LABEL ="}
+new-name-after-a-failed-pod:
+  check: created-once
+  says: runs already
+  search: true
+  replace: {"{name}-{node}": "{name}-{node}-{len(actions)}"}

@@ -1,9 +1,10 @@
 format: 1
 title: Place pods on nodes
-version: 2
+version: 3
 hours: 5
 hidden: 100
 trials: [scheduler, scheduler-varied]
+search: scheduler
 parameters:
   reserved_millicores: [100, 200, 300, 400]
 requires: scheduled-if-it-fits

@@ -38,3 +38,12 @@ first-condition-is-ready:
   check: scheduled-if-it-fits
   says: which fits on worker
   replace: {'node["status"]["conditions"]': 'node["status"]["conditions"][:1]'}
+pod-first-seen-ending-weighs-nothing:
+  check: no-overcommit
+  says: \(ending\)
+  replace: {'elif new["spec"].get("nodeName"):': 'elif new["spec"].get("nodeName") and (old or "deletionTimestamp" not in new["metadata"]):'}
+looks-at-five-hundred-nodes:
+  check: scheduled-if-it-fits
+  says: which fits on worker-1099
+  search: true
+  replace: {self.nodes.items(): "list(self.nodes.items())[:500]"}

@@ -1,10 +1,11 @@
 format: 1
 title: Lost nodes, and a leader with a lease
-version: 2
+version: 3
 hours: 6
 hidden: 100
 imports: [cluster.controllers.plan]
 trials: [lease, lease-cases, lost-nodes, lost-nodes-varied]
+search: failover
 parameters:
   grace_seconds: [20, 30, 40, 50]
 requires: lease-taken-over

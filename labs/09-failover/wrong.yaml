@@ -44,3 +44,13 @@ measures-on-the-wall-clock:
   check: lost-in-time
   says: after its last renewal
   replace: {"(stamp, ctx.monotonic)": "(stamp, ctx.now)", "ctx.monotonic - ": "ctx.now - "}
+departed-nodes-count-as-alive:
+  check: no-mass-eviction
+  says: while all nodes were silent
+  search: true
+  replace: {"min(lost_for.values()) < 0": "any(ctx.monotonic - at < GRACE_SECONDS for _, at in ctx.memory.values())"}
+remembers-a-hundred-nodes:
+  check: lost-in-time
+  says: as Ready=True
+  search: true
+  replace: {"- GRACE_SECONDS": "- GRACE_SECONDS\n        if len(ctx.memory) > 100:\n            del ctx.memory[name]"}

@@ -1,6 +1,6 @@
 format: 1
 title: The proxy behind a Service
-version: 2
+version: 3
 hours: 4
 hidden: 100
 imports:
@@ -9,6 +9,7 @@ imports:
   - nodes.proxy.table:ForwardingRule
   - nodes.proxy.table:ServiceAddress
 trials: [proxy, proxy-varied]
+search: proxy
 parameters:
   affinity_seconds: [10, 20, 40, 80]
 requires: proxies-follow

@@ -38,3 +38,13 @@ every-port-is-tcp:
   check: proxies-follow
   says: where Service and slices say
   replace: {'port["protocol"]': '"TCP"'}
+remembers-two-thousand-clients:
+  check: clients-stick
+  says: one of 2,200 with affinity
+  search: true
+  replace: {"= (endpoint, now)": "= (endpoint, now)\n        if len(self.clients) > 2000:\n            del self.clients[next(iter(self.clients))]"}
+turns-of-a-hundred-rules:
+  check: even-shares
+  says: one of 150 rules
+  search: true
+  replace: {"turn % len(rule.endpoints)]": "turn % len(rule.endpoints)]\n        if len(self.turns) > 100:\n            self.turns.clear()"}

@@ -4,8 +4,9 @@
     explore.py    the breadth-first search, and the replay of an order; words.py reports them
     raft.py       the world of Raft's members; raft_host.py has one member
     once.py       the world of clients and a server
-    sweep.py      the search of labs 12 to 15, which plays rows of cases; plans.py lists the rows of each lab
+    sweep.py      the search of labs 6 to 10 and 12 to 15, which plays the rows of cases that plans.py lists
     holding.py    holds back the k-th message of an operation, for held_service.py and held_raft.py
+    fresh_rows.py makes the rows of the other held_*.py, whose cases each start a controller anew
 
 A lab names its world in lab.yaml, as `search`. A new world is a subclass of `World` and an entry in `explore.WORLDS`.
 It may name an entry of `plans.PLANS` instead.

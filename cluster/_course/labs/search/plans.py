@@ -6,11 +6,12 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Protocol
 
+from cluster._course.labs.search import held_cache, held_daemonset, held_failover, held_proxy, held_scheduler
 from cluster._course.labs.search.held_raft import HeldChanges, HeldSnapshots
 from cluster._course.labs.search.held_service import HeldShards, HeldStore
 from cluster._course.labs.search.holding import NEW_LEADER, Case, Row
 from cluster._course.labs.simulation import Simulation
-from cluster._course.labs.trials import bounds
+from cluster._course.labs.trials import bounds, crowds
 from cluster._course.labs.trials.bounds import Dialect
 from cluster._course.labs.trials.member_cases import long_log_of_changes
 from cluster._course.labs.trials.snapshot_cases import long_log
@@ -74,8 +75,23 @@ def _compacting_store(sim: Simulation) -> CompactingStore:
     return store
 
 
+def _crowds(module: str) -> Iterator[Row]:
+    topic = f"there are {bounds.COUNTS[-1]:,} or more objects or clients"
+    for word, scene in crowds.SCENES[module].items():
+        yield _rising(word, 0, topic, module, scene)
+
+
 _LONG_LOG = f"a log has {bounds.COUNTS[-1]:,} or more entries"
 PLANS: Mapping[str, Sequence[Row]] = {
+    "cache": [*_crowds("cache"), *held_cache.ROWS],
+    "daemonset": [
+        _single("names", 0, "sets and nodes have long and similar names", crowds.alike_names),
+        *_crowds("daemonset"),
+        *held_daemonset.ROWS,
+    ],
+    "scheduler": [*_crowds("scheduler"), *held_scheduler.ROWS],
+    "failover": [*_crowds("lifecycle"), *held_failover.ROWS],
+    "proxy": [*_crowds("proxy"), *held_proxy.ROWS],
     "kv": [
         *_bounds(Dialect("kv", ("x",))),
         *_held("each kind of operation", HeldStore, HeldStore.KINDS),

@@ -39,6 +39,17 @@ class CacheShell(Shell):
         (self._cache.record_delete if type == "DELETED" else self._cache.record_write)(obj)
         return self._look()
 
+    def feed(self, type: str, objects: list[Object], as_events: bool) -> None:
+        """Gives the cache many events or responses, and does not look at it in between."""
+        for obj in objects:
+            if as_events:
+                self._cache.apply_event("Pod", type, obj)
+            else:
+                (self._cache.record_delete if type == "DELETED" else self._cache.record_write)(obj)
+
+    def versions(self) -> list[str]:
+        return self._look().objects
+
     def specs(self) -> dict[str, Any]:
         """Returns the `spec` of each object in the cache, by the object's version."""
         return {version_of(obj): obj.get("spec") for obj in self._cache.list("Pod")}

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from random import Random
+from typing import Any
 
 from cluster._base.config import Timing
 from cluster._course.labs.shells import Object, Shell
 from cluster._kubernetes.client.cache import Cache, Scope
 from cluster._kubernetes.controllers.controller import Context
+from cluster.controllers import plan
 from cluster.controllers.plan import Create, Update
 
 EPOCH = 1_900_000_000
@@ -43,4 +45,11 @@ class ControllerShell(Shell):
             view.track(kind, Scope())
             view.replace(kind, listed, 0)
         context = Context(EPOCH + now + self._offset, self._timing, self._rng, now, memory=self._memory)
-        return list(self._reconcile(view, key, context).actions)
+        return [_with_text_as_uid(action) for action in self._reconcile(view, key, context).actions]
+
+
+def _with_text_as_uid(action: Any) -> Any:
+    """Returns the action, in which `uid=None` has become the empty uid that it stands for."""
+    if isinstance(action, plan.Delete) and not action.uid:
+        return replace(action, uid="")
+    return action

@@ -95,11 +95,9 @@ class DaemonCluster:
     def reconcile(self, *, faults: bool) -> int:
         """Lets the controller look once, and returns the number of writes that it planned."""
         sim, rng = self.sim, self.sim.rng
-        sim.run(1)
         for objects, at in self.cached.items():
             self.cached[objects] = rng.randint(at, objects.revision) if faults else objects.revision
-        view = {objects.kind: list(objects.at(at).values()) for objects, at in self.cached.items()}
-        actions = self.shell.reconcile(f"{self._namespace}/{self._name}", sim.now, view)
+        actions = self._plan()
         for action in actions:
             if not self._execute(action):
                 break
@@ -109,6 +107,11 @@ class DaemonCluster:
                 self.boot()
                 break
         return len(actions)
+
+    def _plan(self) -> list[Create | Update | Delete]:
+        self.sim.run(1)
+        view = {objects.kind: list(objects.at(at).values()) for objects, at in self.cached.items()}
+        return self.shell.reconcile(f"{self._namespace}/{self._name}", self.sim.now, view)
 
     def _execute(self, action: Create | Update | Delete) -> bool:
         if isinstance(action, Create):
@@ -156,13 +159,17 @@ class DaemonCluster:
 
     def _delete(self, action: Delete) -> bool:
         pod, seen = self.pods.now.get(action.name), self.pods.at(self.cached[self.pods]).get(action.name)
+        same = pod and seen and uid_of(seen) == uid_of(pod)
+        # A delete without a uid breaks the rule even if it does no harm. One that does harm is reported below.
+        if pod is None or same:
+            text = f"{HOST} deletes {action.name} without naming its uid"
+            self.sim.require(action.uid, "deletes-what-it-saw", text)
         if pod is None or action.namespace != self._namespace or action.uid not in ("", uid_of(pod)):
             self.counts["refused-deletes"] += 1
             return False
         node = pod["spec"]["nodeName"]
         text, saw = f"{HOST} deleted {action.name} on {node}", f"a pod on {node} vanishes"
         self.sim.insist(self._owns(pod), "keeps-good-pods", f"{text}, which is not the set's", saw)
-        same = seen and uid_of(seen) == uid_of(pod)
         if self.sim.require(same, "deletes-what-it-saw", f"{text}: the successor of the pod in its cache", saw):
             good = pod["status"]["phase"] == "Running" and node in self.eligible(self.cached[self.nodes])
             self.sim.require(not good, "keeps-good-pods", f"{text}, which was running on an eligible node", saw)

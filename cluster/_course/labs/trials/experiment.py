@@ -58,8 +58,13 @@ def _parse(text: str) -> tuple[Experiment, list[Fault]]:
         for word in words:
             if word not in CHOICES[name]:
                 raise SolutionError(f"{FILE}: {name}: no {word!r}; one of {', '.join(CHOICES[name])}")
-    if len(faults) > MAX_FAULTS or not all(0 <= f.at < f.at + f.seconds <= MAX_SECONDS for f in faults):
-        raise SolutionError(f"{FILE}: at most {MAX_FAULTS} faults, each for some time between 0 and {MAX_SECONDS} s")
+    if len(faults) > MAX_FAULTS:
+        raise SolutionError(f"{FILE}: {len(faults)} faults are too many to run; the lab asks for at most three")
+    for number, fault in enumerate(faults, 1):
+        end = fault.at + fault.seconds
+        if not 0 <= fault.at < end <= MAX_SECONDS:
+            remedy = f"it must last for some time between 0 and {MAX_SECONDS} s"
+            raise SolutionError(f"{FILE}: fault {number} lasts from {fault.at:g} to {end:g} s; {remedy}")
     return experiment, faults
 
 

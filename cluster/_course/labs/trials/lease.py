@@ -21,7 +21,7 @@ RULES = {
     "lease-on-time": ("A candidate waits no longer, and leads no shorter, than the rules say", "the lab's text"),
 }
 DURATION, RENEW_DEADLINE, RETRY = 15.0, 10.0, 2.0
-_HOST, _RIVALS = "manager-1", ("manager-0", "manager-10", "manager")
+HOST, RIVALS = "manager-1", ("manager-0", "manager-10", "manager")
 _ROUNDING = 1e-6
 
 
@@ -79,7 +79,7 @@ def lease(sim: Simulation) -> None:
     sim.run(DURATION)
 
 
-class _Candidate:
+class Candidate:
     """One candidate, with what the rules let it conclude from the Leases that it was shown.
 
     Both answers are right at the very moment at which a wait ends.
@@ -92,8 +92,8 @@ class _Candidate:
         self.boot()
 
     def boot(self) -> None:
-        self._shell = self.sim.start(_HOST, LeaseShell)
-        self._shell.boot(_HOST, float(self.duration), float(self.deadline))
+        self._shell = self.sim.start(HOST, LeaseShell)
+        self._shell.boot(HOST, float(self.duration), float(self.deadline))
         self._offset = self.sim.rng.choice((0, 3, 5000)) - self.sim.now
         self._seen: Object | None = None
         self.changed, self._sent, self._deposed = self.sim.now, -inf, False
@@ -112,50 +112,57 @@ class _Candidate:
     def disturb(self) -> None:
         rng, choice = self.sim.rng, self.sim.rng.random()
         if choice < 0.1:
-            self.sim.scene(f"{_HOST} restarts", "kill", 0)
+            self.sim.scene(f"{HOST} restarts", "kill", 0)
             self.boot()
         elif choice < 0.2 and self.holder:
             self.sim.scene("a user deletes the Lease")
             self.leases.delete("manager")
-        elif self.holder in _RIVALS and choice < 0.7:
+        elif self.holder in RIVALS and choice < 0.7:
             step = rng.choice((2, 2, 0.25, -120))
             self.sim.scene(f"{self.holder} renews the Lease" + ", and its clock has gone back" * (step < 0))
             self.write(self.holder, step)
         else:
-            rival = rng.choice([name for name in _RIVALS if name != self.holder])
+            rival = rng.choice([name for name in RIVALS if name != self.holder])
             self.sim.scene(f"{rival} takes the Lease")
             self.write(rival, rng.choice((-300, 0, 300)))
 
     def look(self) -> bool:
         """Returns whether the candidate would take the Lease now."""
-        sim, lease = self.sim, self.leases.now.get("manager")
+        return self.show(self.leases.now.get("manager"))
+
+    def show(self, lease: Object | None) -> bool:
+        """Returns whether the candidate would take this Lease, which is the answer to its read."""
+        sim, holder = self.sim, lease["spec"]["holderIdentity"] if lease else ""
         if (lease and lease["spec"]) != (self._seen and self._seen["spec"]):
             self.changed = sim.now
-        self._seen, self._deposed = lease, self._deposed or self.holder != _HOST
+        self._seen, self._deposed = lease, self._deposed or holder != HOST
         takes, waited = self._shell.may_take(lease, sim.now + self._offset), sim.now - self.changed
-        if self.holder in _RIVALS:
-            text = f"the Lease of {self.holder}, which it has seen unchanged for {waited:g} s of {self.duration} s"
+        if holder in RIVALS:
+            text = f"the Lease of {holder}, which it has seen unchanged for {waited:g} s of {self.duration} s"
             early, late = takes and waited < self.duration, not takes and waited > self.duration
-            sim.require(not early, "one-holder-per-lease", f"{_HOST} takes {text}", "two managers write as leader")
-            sim.require(not late, "lease-on-time", f"{_HOST} does not take {text}", "no controller works")
+            sim.require(not early, "one-holder-per-lease", f"{HOST} takes {text}", "two managers write as leader")
+            sim.require(not late, "lease-on-time", f"{HOST} does not take {text}", "no controller works")
         else:
-            text = f"{_HOST} does not take {'its own Lease' if lease else 'the Lease, although there is none'}"
+            text = f"{HOST} does not take {'its own Lease' if lease else 'the Lease, although there is none'}"
             sim.require(takes, "lease-on-time", text, "no controller works")
         self._judge_leading(self._shell.leading_until())
         return takes
 
     def renew(self, delay: float) -> None:
-        sent, self._seen = self.sim.now, self.write(_HOST, 2)
-        self.sim.scene(f"{_HOST} writes the Lease, and the answer takes {delay:g} s")
+        sent, written = self.sim.now, self.write(HOST, 2)
+        self.sim.scene(f"{HOST} writes the Lease, and the answer takes {delay:g} s")
         self.sim.run(delay)
-        self._sent, self._deposed = sent, False
-        self._judge_leading(self._shell.record_renewal(self._seen, sent + self._offset, self.sim.now + self._offset))
+        self.answer(written, sent)
+
+    def answer(self, written: Object, sent: float) -> None:
+        self._seen, self._sent, self._deposed = written, sent, False
+        self._judge_leading(self._shell.record_renewal(written, sent + self._offset, self.sim.now + self._offset))
 
     def _judge_leading(self, until: float) -> None:
         """A leader may stop early once it has seen that the Lease is no longer its own."""
         now = self.sim.now
         left, right = max(0, until - self._offset - now), max(0, self._sent + self.deadline - now)
-        text = f"{_HOST} leads for {left:g} s more "
+        text = f"{HOST} leads for {left:g} s more "
         if self._sent > -inf:
             text += f"by a renewal that it sent {now - self._sent:g} s ago; the renew deadline is {self.deadline} s"
         else:
@@ -166,7 +173,7 @@ class _Candidate:
 
 def _cases(sim: Simulation) -> None:
     """Asks one candidate just before and after each limit. Times are multiples of 1/8 s, which floats add exactly."""
-    candidate, rng = _Candidate(sim), sim.rng
+    candidate, rng = Candidate(sim), sim.rng
     duration, deadline = candidate.duration, candidate.deadline
     for _ in range(20):
         if rng.random() < 0.45:
@@ -176,8 +183,8 @@ def _cases(sim: Simulation) -> None:
             if rng.random() < 0.8:
                 candidate.renew(delay)
             else:
-                sim.scene(f"{_HOST} writes the Lease, and the answer is lost")
-                candidate.write(_HOST, 2)
+                sim.scene(f"{HOST} writes the Lease, and the answer is lost")
+                candidate.write(HOST, 2)
         limit = candidate.changed + rng.choice((deadline, duration, duration)) + rng.choice((-0.125, 0.125)) - sim.now
         sim.run(limit if limit > 0 and rng.random() < 0.6 else RETRY)
 

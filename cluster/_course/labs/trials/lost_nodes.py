@@ -54,11 +54,9 @@ class NodeCluster:
         rng = self.sim.rng
         self._skew = dict(zip(WORKERS, rng.sample((-300, 0, 300), 3), strict=True))
         for node in WORKERS:
-            self.nodes.put(node, status={"conditions": [{"type": "Ready", "status": "True"}]})
+            self.add_node(node)
             for seconds in (rng.choice((0, 10, 15)), rng.choice((20, 60, inf))):
-                toleration = {"key": UNREACHABLE, **({"tolerationSeconds": seconds} if seconds < inf else {})}
-                spec = {"nodeName": node, "tolerations": [toleration] * bool(seconds)}
-                self.pods.put(f"pod-{self.pods.revision}", spec=spec)
+                self.add_tolerant_pod(node, seconds)
 
     def _lost_for(self, node: str) -> float:
         return float(self.sim.now - self._renewed[node] - self.grace)
@@ -66,17 +64,34 @@ class NodeCluster:
     def _all_pods(self) -> list[Object]:
         return [pod for pods in self._namespaces.values() for pod in pods.now.values()]
 
+    def add_node(self, node: str) -> None:
+        self._skew.setdefault(node, 0)
+        self.nodes.put(node, status={"conditions": [{"type": "Ready", "status": "True"}]})
+
+    def add_tolerant_pod(self, node: str, seconds: float) -> None:
+        toleration = {"key": UNREACHABLE, **({"tolerationSeconds": seconds} if seconds < inf else {})}
+        spec = {"nodeName": node, "tolerations": [toleration] * bool(seconds)}
+        self.pods.put(f"pod-{self.pods.revision}", spec=spec)
+
+    def leave(self, node: str) -> None:
+        for pod in self._all_pods():
+            if pod["spec"]["nodeName"] == node:
+                self._namespaces[namespace_of(pod)].delete(name_of(pod))
+        self.nodes.delete(node)
+        self.leases.delete(node)
+
     def run(self, seconds: int, silent: list[str]) -> None:
         sim = self.sim
         if silent:
-            sim.scene(f"the renewals of {', '.join(silent)} stop", "pause")
+            names = ", ".join(silent) if len(silent) <= len(_MANY_WORKERS) else f"{len(silent):,} nodes"
+            sim.scene(f"the renewals of {names} stop", "pause")
         else:
             sim.scene("all nodes renew their Leases")
-        end = sim.now + seconds
+        end, quiet = sim.now + seconds, set(silent)
         while sim.now < end:
             sim.run(self._pause())
             for node in self.nodes.now:
-                if node not in silent or node not in self.leases.now:
+                if node not in quiet or node not in self.leases.now:
                     self._renew(node)
             view = {objects.kind: list(objects.now.values()) for objects in (self.nodes, self.leases)}
             view["Pod"] = self._all_pods()
@@ -157,13 +172,6 @@ class _VariedNodes(NodeCluster):
         stale = [{"type": "Ready", "status": rng.choice(("Unknown", "False"))}]
         conditions = stale if rng.random() < 0.3 else node_conditions(rng, "True")
         self.nodes.put(node, {"labels": node_labels(node)}, spec={}, status={"conditions": conditions})
-
-    def leave(self, node: str) -> None:
-        for pod in self._all_pods():
-            if pod["spec"]["nodeName"] == node:
-                self._namespaces[namespace_of(pod)].delete(name_of(pod))
-        self.nodes.delete(node)
-        self.leases.delete(node)
 
     def add_pod(self, node: str) -> None:
         rng = self.sim.rng

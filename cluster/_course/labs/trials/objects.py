@@ -47,12 +47,16 @@ class Objects:
         fixed = {"name": name, **self._place, "uid": base["metadata"]["uid"], "resourceVersion": str(revision)}
         new = {**base, "metadata": {**base["metadata"], **(metadata or {}), **fixed}, **parts}
         self.changes.append((old, new))
-        self._states.append({**self.now, name: new})
+        self._next_state()[name] = new
         return new
 
     def delete(self, name: str) -> None:
         self.changes.append((self.now[name], None))
-        self._states.append({other: obj for other, obj in self.now.items() if other != name})
+        del self._next_state()[name]
+
+    def _next_state(self) -> dict[str, Object]:
+        self._states.append(dict(self.now))
+        return self.now
 
     def event(self, revision: int) -> tuple[str, Object]:
         """As a watch delivers it."""
@@ -65,3 +69,13 @@ class Objects:
 
     def last_change(self, name: str, revision: int) -> int:
         return next((n for n in range(revision, 0, -1) if name_of(self.event(n)[1]) == name), 0)
+
+
+class PresentObjects(Objects):
+    """Objects that are too many for a copy at each revision. `now` changes in place, and `at` knows no past."""
+
+    def at(self, revision: int) -> dict[str, Object]:
+        return self.now
+
+    def _next_state(self) -> dict[str, Object]:
+        return self.now

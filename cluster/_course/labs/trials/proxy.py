@@ -68,12 +68,15 @@ class Proxy:
             (self.services, service) if rng.random() < 0.3 else (self.slices, service + rng.choice(("-a", "-b")))
         )
         if name in objects.now and rng.random() < 0.3:
-            objects.delete(name)
-            self._deliver(objects)
+            self.delete(objects, name)
         elif objects is self.services:
             self.set_service(name, rng.choice((90, 91)))
         else:
             self.set_slice(name, {number: rng.random() < 0.7 for number in rng.sample(range(1, 7), rng.randint(0, 3))})
+
+    def delete(self, objects: Objects, name: str) -> None:
+        objects.delete(name)
+        self._deliver(objects)
 
     def _deliver(self, objects: Objects) -> None:
         type, obj = objects.event(objects.revision)
@@ -94,8 +97,9 @@ class Proxy:
         return {
             f"{endpoint['addresses'][0]}:{port['port']}": endpoint["nodeName"]
             for obj in self.slices.now.values()
+            if labels_of(obj)[LABEL] == service
             for port in obj["ports"]
-            if (labels_of(obj)[LABEL], port["name"]) == (service, port_name)
+            if port["name"] == port_name
             for endpoint in obj["endpoints"]
             if endpoint["conditions"]["ready"]
         }
@@ -139,7 +143,7 @@ class Proxy:
         self.sim.require(again != [picked[0]] * len(again) or len(again) < 2, "clients-stick", text, "one pod is slow")
 
 
-class _VariedProxy(Proxy):
+class VariedProxy(Proxy):
     """Services and slices of all shapes, and clients that connect to all addresses.
 
     Where the text leaves a choice, any endpoint is right: for a client whose endpoint has left the rule and come back,
@@ -199,8 +203,7 @@ class _VariedProxy(Proxy):
         objects = self.services if rng.random() < 0.35 else self.slices
         old = rng.choice(list(objects.now.values())) if objects.now else None
         if old and rng.random() < 0.25:
-            objects.delete(name_of(old))
-            self._deliver(objects)
+            self.delete(objects, name_of(old))
         elif objects is self.services:
             self.change_service(rng.choice(_SERVICES))
         elif old and rng.random() < 0.6:
@@ -311,7 +314,7 @@ class _VariedProxy(Proxy):
 
 
 def _varied(sim: Simulation) -> None:
-    node, rng = _VariedProxy(sim), sim.rng
+    node, rng = VariedProxy(sim), sim.rng
     first = [(change, name) for name in _SERVICES for change in (node.change_service, node.add_slice)]
     for change, name in rng.sample(first, rng.randint(3, 6)):
         change(name)

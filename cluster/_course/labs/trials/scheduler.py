@@ -26,6 +26,9 @@ _MANY_WORKERS = ["worker-1", "worker-10", "worker-11", "worker-2"]
 _TAINTS = ("dedicated", "dedicated-gpu", "example.com/dedicated")
 _EFFECTS = ("NoSchedule", "NoSchedule", "NoExecute", "PreferNoSchedule")
 _LABELS = {"disk": ("ssd", "ssd", "ssd-old"), "zone": ("a", "a", "ssd"), "node-role.kubernetes.io/edge": ("",)}
+ENDING = {"deletionTimestamp": "2030-01-01T00:00:00Z"}
+OVER, _SURELY_OVER = ("Succeeded", "Failed"), ("Succeeded",)
+"""The phases in which a scheduler may free a pod's room, and those in which it must."""
 
 
 def _cpu(pod: Object) -> int:
@@ -38,6 +41,18 @@ def _ports(pod: Object) -> set[int]:
     return {port["hostPort"] for port in ports}
 
 
+def plain_node(name: str, cpu: int, labels: dict[str, str]) -> Object:
+    """Returns the parts of a Ready node without taints, as `Objects.put` takes them."""
+    status = {"allocatable": {"cpu": f"{cpu}m"}, "conditions": [{"type": "Ready", "status": "True"}]}
+    return {"metadata": {"labels": node_labels(name) | labels}, "spec": {"taints": []}, "status": status}
+
+
+def plain_spec(cpu: int, node: str, *ports: int) -> Object:
+    """Returns the spec of a pod that selects this node."""
+    container = {"resources": {"requests": {"cpu": f"{cpu}m"}}, "ports": [{"hostPort": port} for port in ports]}
+    return {"containers": [container], "tolerations": [], "nodeSelector": node_labels(node)}
+
+
 class Placement:
     """A cluster of three equal nodes and simple pods, so that a student can predict the figures of a run.
 
@@ -48,9 +63,17 @@ class Placement:
         self.sim, self.nodes, self.pods = sim, Objects("Node"), Objects("Pod", "default")
         self.counts = Counter({"placed": 0, "no-room": 0, "most-assumed": 0})
         self._delivered = 0
+        self.boot()
+
+    def boot(self) -> None:
+        """Starts a scheduler, which learns of all that exists as if it were new."""
         self._assumed: dict[str, str] = {}
-        self._shell = sim.start(HOST, SchedulerShell)
-        self._shell.boot(sim.rng.getrandbits(32))
+        self._shell = self.sim.start(HOST, SchedulerShell)
+        self._shell.boot(self.sim.rng.getrandbits(32))
+        for node in self.nodes.now.values():
+            self._shell.node(None, node)
+        for pod in self.pods.at(self._delivered).values():
+            self._shell.pod(None, pod)
 
     def change_node(self, name: str) -> None:
         rng = self.sim.rng
@@ -78,7 +101,7 @@ class Placement:
         elif "deletionTimestamp" in pod["metadata"] or views.pod_phase(pod) == "Succeeded":
             self.pods.delete(name)
         elif self.sim.rng.random() < 0.6:
-            self.pods.put(name, {"deletionTimestamp": "2030-01-01T00:00:00Z"})
+            self.pods.put(name, ENDING)
         else:
             self.pods.put(name, status={"phase": "Succeeded"})
 
@@ -101,22 +124,27 @@ class Placement:
             self._schedule(pod)
 
     def _schedule(self, pod: Object) -> None:
-        sim, name, node = self.sim, name_of(pod), self._shell.schedule(pod)
+        if node := self._decide(pod):
+            self.sim.later(self.sim.rng.uniform(0.01, 1.5), self._bind, pod, node)
+
+    def _decide(self, pod: Object) -> str:
+        """Judges the scheduler's choice, and returns the node or "". A failed pod counts as suits that choice."""
+        name, node = name_of(pod), self._shell.schedule(pod)
         if not node:
-            fitting = [other for other in sorted(self.nodes.now) if not any(self._objections(pod, other))]
+            fitting = [other for other in sorted(self.nodes.now) if not any(self._objections(pod, other, _SURELY_OVER))]
             text = f"{HOST} found no node for {name} ({_cpu(pod)}m), which fits on {', '.join(fitting)}"
             self.sim.require(not fitting, "scheduled-if-it-fits", text, f"{name} stays Pending")
             self.counts["no-room"] += 1
-            return
+            return ""
         if node not in self.nodes.now:
             raise SolutionError(f"answers nonsense: there is no node {node!r} ({HOST}, schedule)")
-        objections = dict(reversed(list(self._objections(pod, node))))
+        objections = dict(reversed(list(self._objections(pod, node, OVER))))
         for rule in RULES:
             text = f"{HOST} put {name} on {node}, {objections.get(rule)}"
             self.sim.require(rule not in objections, rule, text, f"{name} is where it cannot run")
         self._assumed[name] = node
         self.counts["most-assumed"] = max(self.counts["most-assumed"], len(self._assumed))
-        sim.later(sim.rng.uniform(0.01, 1.5), self._bind, pod, node)
+        return node
 
     def _bind(self, pod: Object, node: str) -> None:
         if self.sim.rng.random() < 0.25 or name_of(pod) not in self.pods.now:
@@ -130,18 +158,22 @@ class Placement:
     def _place(self, pod: Object, node: str) -> None:
         self.pods.put(name_of(pod), spec={**pod["spec"], "nodeName": node}, status={"phase": "Running"})
 
-    def _pods_on(self, node: str) -> dict[str, Object]:
+    def _pods_on(self, node: str, over: tuple[str, ...]) -> dict[str, Object]:
         known = self.pods.at(self._delivered)
         there = {name: pod for name, pod in known.items() if self._assumed.get(name, views.pod_node(pod)) == node}
-        return {name: pod for name, pod in there.items() if views.pod_phase(pod) != "Succeeded"}
+        return {name: pod for name, pod in there.items() if views.pod_phase(pod) not in over}
 
-    def _room(self, node: str) -> int:
+    def _room(self, node: str, over: tuple[str, ...]) -> int:
         allocatable = int(self.nodes.now[node]["status"]["allocatable"]["cpu"][:-1])
         reserved: int = self.sim.parameters.get("reserved_millicores", 0)
-        return allocatable - reserved - sum(map(_cpu, self._pods_on(node).values()))
+        return allocatable - reserved - sum(map(_cpu, self._pods_on(node, over).values()))
 
-    def _objections(self, pod: Object, name: str) -> Iterator[tuple[str, str]]:
-        node, there, left = self.nodes.now[name], self._pods_on(name), self._room(name)
+    def _probing_cpu(self, node: str, fits: bool) -> int:
+        """Returns the largest request that must fit on the node, or the smallest that must not."""
+        return max(0, self._room(node, _SURELY_OVER) if fits else self._room(node, OVER) + 1)
+
+    def _objections(self, pod: Object, name: str, over: tuple[str, ...]) -> Iterator[tuple[str, str]]:
+        node, there, left = self.nodes.now[name], self._pods_on(name, over), self._room(name, over)
         if _cpu(pod) > left:
             states = {n: " (ending)" * ("deletionTimestamp" in p["metadata"]) for n, p in there.items()}
             listed = ", ".join(n + (" (assumed)" if n in self._assumed else state) for n, state in states.items())
@@ -201,9 +233,12 @@ class _VariedPlacement(Placement):
         keys = some(rng, (*_TAINTS, "node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"), 5)
         tolerations = [{"key": key, **rng.choice(kinds)} for key in keys]
         spec = {"containers": containers, "tolerations": tolerations, "nodeSelector": self._labels(self._selectors)}
-        phase = rng.choice(("Pending", "Running", "Running", "Succeeded")) if node else "Pending"
+        phase = rng.choice(("Pending", "Running", "Running", "Running", *OVER)) if node else "Pending"
         placed = {"nodeName": node} if node else {}
-        return self.pods.put(f"pod-{self.pods.revision}", spec=spec | placed | fields, status={"phase": phase})
+        # A watch that begins late reports a pod first in any state of its life.
+        metadata = ENDING if node and rng.random() < 0.3 else {}
+        name = f"pod-{self.pods.revision}"
+        return self.pods.put(name, metadata, spec=spec | placed | fields, status={"phase": phase})
 
     def _choice_of_others(self) -> str:
         """Returns the node that another scheduler chooses."""
@@ -220,7 +255,7 @@ class _VariedPlacement(Placement):
         self._deliver(self.pods.revision)
         node = rng.choice(list(self.nodes.now))
         tolerations = [{"key": key, "operator": "Exists"} for key in _TAINTS]
-        cpu = max(0, self._room(node) + rng.randrange(2))
+        cpu = self._probing_cpu(node, fits=rng.random() < 0.5)
         pod = self._new_pod(cpu, tolerations=tolerations, nodeSelector=node_labels(node))
         self._deliver(self.pods.revision)
         self._schedule(pod)
@@ -242,9 +277,11 @@ class _VariedPlacement(Placement):
         elif not views.pod_node(pod):
             self._place(pod, self._choice_of_others())
         elif choice < 0.65:
-            self.pods.put(name, {"deletionTimestamp": "2030-01-01T00:00:00Z"})
+            self.pods.put(name, ENDING)
+        elif phase == "Pending" and choice < 0.85:
+            self.pods.put(name, status={"phase": "Running"})
         else:
-            self.pods.put(name, status={"phase": "Running" if phase == "Pending" and choice < 0.85 else "Succeeded"})
+            self.pods.put(name, status={"phase": phase if phase in OVER else rng.choice(("Succeeded", *OVER))})
 
 
 def _varied(sim: Simulation) -> None:

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from cluster._entrances.cli.main import main
-from tests.cluster.course.labs.folders import change
+from tests.cluster.course.labs.folders import change, drop_search
 
 
 @pytest.fixture
@@ -26,4 +26,5 @@ def lab(tmp_path, monkeypatch, capsys):
 @pytest.fixture
 def short(lab):
     lab("new short --from 6")
+    drop_search("short")
     change("short/lab.yaml", "hours: 4", "hidden: 5")

@@ -1,6 +1,7 @@
 """Helpers that write and edit students' folders."""
 
 import io
+import re
 import zipfile
 from pathlib import Path
 
@@ -17,6 +18,14 @@ def solve(folder, number, student, wrong=""):
 def change(file, old, new):
     assert old in Path(file).read_text()
     Path(file).write_text(Path(file).read_text().replace(old, new))
+
+
+def drop_search(folder):
+    """Takes the search from a copy of lab 6, since it would cost each of a test's grades a second."""
+    change(f"{folder}/lab.yaml", "search: cache\n", "")
+    wrong = Path(folder, "wrong.yaml")
+    entries = re.split(r"(?m)^(?=\S)", wrong.read_text())
+    wrong.write_text("".join(entry for entry in entries if "search: true" not in entry))
 
 
 def zipped(files, method=zipfile.ZIP_DEFLATED):

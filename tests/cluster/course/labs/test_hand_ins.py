@@ -17,7 +17,7 @@ from cluster._course.labs.handins.exports import hand_ins, one_hand_in
 from cluster._course.labs.handins.roster import parse_roster
 from cluster._course.labs.submission import read_submission, submission_of
 from cluster._course.labs.trials.registry import TRIALS
-from tests.cluster.course.labs.folders import change, solve, write, zipped
+from tests.cluster.course.labs.folders import change, drop_search, solve, write, zipped
 
 LAB = shipped_lab("6")
 
@@ -30,6 +30,7 @@ def solution(student, folder=""):
 @pytest.fixture
 def grade(lab):
     lab("new short --from 6")
+    drop_search("short")
     change("short/lab.yaml", "hours: 4", "hidden: 2")
 
     def rows(line, status):

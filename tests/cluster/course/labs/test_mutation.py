@@ -10,7 +10,7 @@ from cluster._course.labs.definition import shipped_folders, shipped_lab
 from cluster._course.labs.mutation import CPU_SECONDS, SEEDS, Mutation
 from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.trials.registry import TRIALS
-from tests.cluster.course.labs.folders import change
+from tests.cluster.course.labs.folders import change, drop_search
 
 LABS = [folder.name for folder in shipped_folders()]
 SAMPLE = 4
@@ -44,6 +44,7 @@ def test_a_sample_of_mutants_loses_points(name, process):
 def verify(lab):
     """Runs `lab verify` on a copy of lab 6 in the folder `mine`."""
     lab("new mine --from 6")
+    drop_search("mine")
     change("mine/lab.yaml", "[cache, cache-orders]", "[cache]")
     return lambda options, status=0: lab(f"verify mine --mutants-only --mutant-seeds 1 {options}", status)
 

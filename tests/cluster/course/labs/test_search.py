@@ -160,8 +160,8 @@ def test_a_process_that_has_used_up_its_cpu_time_ends_the_search(solution):
         ("2", "--order start --seed 1", "not both"),
         ("2", "--order start --search 2", "go without them"),
         ("2", "--search nan", "not a number"),
-        ("6", "--search 2", "has no search"),
-        ("6", "--order start", "has no search"),
+        ("11", "--search 2", "has no search"),
+        ("11", "--order start", "has no search"),
     ],
 )
 def test_bad_options_are_refused(lab, number, options, text):

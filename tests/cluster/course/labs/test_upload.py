@@ -15,7 +15,7 @@ from cluster._course.labs.handins.exports import HandIn
 from cluster._course.labs.handins.gradebook import column_for
 from cluster._course.labs.handins.matching import match
 from cluster._course.labs.handins.roster import parse_roster
-from tests.cluster.course.labs.folders import change, write, zipped
+from tests.cluster.course.labs.folders import change, drop_search, write, zipped
 from tests.cluster.course.labs.test_hand_ins import solution, tar
 
 OWN = "id,name,login\n1,Student A,sa\n2,Student B,sb\n3,Wei Li,wl\n4,Wei Li,lw\n"
@@ -50,6 +50,7 @@ def test_a_row_is_matched_only_if_name_number_and_login_agree(roster, name, numb
 @pytest.fixture
 def grade(lab):
     lab("new short --from 6")
+    drop_search("short")
     change("short/lab.yaml", "hours: 4", "hidden: 1")
     return lambda line, status: lab(f"grade in.zip --roster class.csv --lab short --key key {line}", status)
 

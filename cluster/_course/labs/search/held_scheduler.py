@@ -1,0 +1,140 @@
+"""The sweep of lab 8: each message of a pod's life is held back while a user or another scheduler acts.
+
+A scheduler cannot tell a late message from a late cause, so a case puts the other's act before the k-th message. From
+then on, probes measure after each message what the scheduler takes for free.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from itertools import product
+
+from cluster._course.labs.search.fresh_rows import counted_row
+from cluster._course.labs.search.holding import Row
+from cluster._course.labs.shells import Object
+from cluster._course.labs.simulation import Simulation
+from cluster._course.labs.trials.scheduler import ENDING, HOST, OVER, WORKERS, Placement, plain_node, plain_spec
+from cluster._kubernetes.api import views
+from cluster._kubernetes.api.meta import name_of
+
+_HOME, _AWAY = WORKERS[:2]
+_POD, _NEIGHBOUR, _PORT = "pod-a", "pod-b", 80
+_LIVES = {
+    "bound": ("is offered", "is bound", "runs", "is ending", "Succeeded", "is deleted"),
+    "refused": ("is offered", "is refused", "is offered", "is bound", "Failed", "is deleted"),
+}
+_OTHERS = (
+    "is labelled",
+    "is deleted",
+    "is ending",
+    "is bound",
+    "is bound away",
+    "gets a neighbour",
+    "sees a new label",
+)
+
+
+class _HeldPlacement(Placement):
+    """Two nodes, and a pod with a port that the solution can only put on the first."""
+
+    def __init__(self, sim: Simulation) -> None:
+        super().__init__(sim)
+        self._probed = [_HOME]
+        for name in (_HOME, _AWAY):
+            self._report_node(name, {})
+        self._put(_POD, spec=plain_spec(300, _HOME, _PORT), status={"phase": "Pending"})
+
+    def _report_node(self, name: str, labels: dict[str, str]) -> None:
+        self.nodes.put(name, **plain_node(name, 2000, labels))
+        self._shell.node(*self.nodes.changes[-1])
+
+    def _put(self, name: str, metadata: Object | None = None, **parts: Object) -> Object:
+        pod = self.pods.put(name, metadata, **parts)
+        self._deliver(self.pods.revision)
+        return pod
+
+    def remove(self, name: str) -> None:
+        self.pods.delete(name)
+        self._deliver(self.pods.revision)
+
+    def happen(self, what: str) -> None:
+        """Lets this happen to the pod, if it can in the pod's state."""
+        pod = self.pods.now.get(_POD)
+        if what == "gets a neighbour":
+            self.sim.scene(f"another scheduler binds {_NEIGHBOUR}, which has the same port, to {_HOME}")
+            spec = {**plain_spec(500, _HOME, _PORT), "nodeName": _HOME}
+            self._put(_NEIGHBOUR, spec=spec, status={"phase": "Running"})
+        elif what == "sees a new label":
+            self.sim.scene(f"{_HOME} gets a label")
+            self._report_node(_HOME, {"changed": "true"})
+        elif pod is None:
+            return
+        elif what == "is deleted":
+            self.sim.scene(f"{_POD} is deleted")
+            self.remove(_POD)
+        elif what in ("is labelled", "is ending"):
+            self.sim.scene(f"{_POD} {what}")
+            self._put(_POD, ENDING if what == "is ending" else {"labels": {"changed": "true"}})
+        elif not views.pod_node(pod):
+            self._happen_to_unbound(pod, what)
+        elif what in ("runs", *OVER):
+            phase = "Running" if what == "runs" else what
+            self.sim.scene(f"{_POD} has the phase {phase}")
+            self._put(_POD, status={"phase": phase})
+
+    def _happen_to_unbound(self, pod: Object, what: str) -> None:
+        if what == "is offered" and "deletionTimestamp" not in pod["metadata"]:
+            self.sim.scene(f"{HOST} is asked for a node for {_POD}")
+            self._decide(pod)
+        if what in ("is refused", "is bound away") and _POD in self._assumed:
+            del self._assumed[_POD]
+            self.sim.scene(f"the bind of {_POD} fails")
+            self._shell.forget(pod)
+        if what in ("is bound", "is bound away"):
+            node = _HOME if what == "is bound" else _AWAY
+            self.sim.scene(f"{_POD} is reported as bound to {node}")
+            self._put(_POD, spec={**pod["spec"], "nodeName": node})
+            self._probed = sorted({_HOME, node})
+
+    def probe(self) -> None:
+        """Offers a pod that just fits, one that just does not, and one that needs the port, and deletes each."""
+        for node in self._probed:
+            specs = [plain_spec(self._probing_cpu(node, fits), node) for fits in (True, False)]
+            for spec in (*specs, plain_spec(0, node, _PORT)):
+                pod = self._put(f"probe-{self.pods.revision}", spec=spec, status={"phase": "Pending"})
+                self._decide(pod)
+                self.remove(name_of(pod))
+
+
+def _play(life: tuple[str, ...], other: str, restarts: bool, sim: Simulation, k: int) -> bool:
+    if k > len(life):
+        return False
+    placement = _HeldPlacement(sim)
+    for what in life[: k - 1]:
+        placement.happen(what)
+    placement.happen(other)
+    if restarts:
+        sim.scene(f"{HOST} restarts, and all nodes and pods are reported as new", "kill", 0)
+        placement.boot()
+    placement.probe()
+    for what in life[k - 1 :]:
+        earlier = len(sim.scenes)
+        placement.happen(what)
+        if len(sim.scenes) > earlier:
+            placement.probe()
+    if _NEIGHBOUR in placement.pods.now:
+        sim.scene(f"{_NEIGHBOUR} is deleted")
+        placement.remove(_NEIGHBOUR)
+        placement.probe()
+    return True
+
+
+def _rows() -> Iterator[Row]:
+    topic = "each message of a pod's life is held back while another client acts, also across a restart"
+    for word, life in _LIVES.items():
+        for way, (other, restarts) in enumerate(product(_OTHERS, (True, False))):
+            yield counted_row(word, way, topic, partial(_play, life, other, restarts))
+
+
+ROWS = list(_rows())
