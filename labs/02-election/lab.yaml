@@ -1,10 +1,10 @@
 format: 1
 title: Elect a leader
-version: 2
+version: 3
 hours: 6
 imports: [cluster.labs.raft]
-trials: [election-cases, election-run]
-settings: {members: 4, failover_seconds: 3}
+trials: [election-cases, election-run, election-histories, election-bounds]
+settings: {members: 4, failover_seconds: 3, most_seeds: {election-histories: 10}}
 parameters:
   tie_breaker: [store-0, store-1, store-2, store-3]
 search: elections

@@ -58,3 +58,14 @@ heartbeat-not-answered:
   check: requests-answered
   says: did not answer a heartbeat of its leader
   replace: {"self.send(AppendReply": "current or self.send(AppendReply"}
+backs-off-after-many-campaigns:
+  check: election-timer
+  says: campaigned \S+ s after its campaign number
+  replace: {"uniform(1, 2)": "uniform(1, 2.5 if self.role == 'candidate' and self.term > 40 else 2)"}
+gives-up-a-silent-peer:
+  check: regular-heartbeats
+  says: no Append for \d+
+  replace:
+    "self.outbox, self.written = [], stored.hard": "self.outbox, self.written, self.heard = [], stored.hard, {}"
+    "        current = ": "        self.heard[message.src] = now\n        current = "
+    "self.send(Append, peer": "now > self.heard.get(peer, now) + 60 or self.send(Append, peer"

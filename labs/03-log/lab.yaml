@@ -1,11 +1,14 @@
 format: 1
 title: Replicate one log
-version: 2
+version: 3
 hours: 8
 builds_on: {raft.py: 02-election}
 imports: [cluster.labs.raft]
-trials: [election-cases, log-cases, log-run]
-settings: {members: 4, earlier_trials: [election-cases]}
+trials: [election-cases, log-cases, log-run, log-histories, election-bounds, log-bounds]
+settings:
+  members: 4
+  earlier_trials: [election-cases]
+  most_seeds: {election-cases: 8, log-cases: 10, log-histories: 30}
 parameters:
   tie_breaker: [store-0, store-1, store-2, store-3]
 search: log

@@ -40,11 +40,11 @@ match-kept-from-older-term:
   replace: {"self.match = dict": 'self.match = getattr(self, "match", None) or dict'}
 acknowledges-log-length:
   check: ack-what-matches
-  says: acknowledged index \d, though the Append showed that its log matches up to \d
+  says: acknowledged index \d+, though the Append showed that its log matches up to \d
   replace: {"message.src, matched,": "message.src, len(self.log),"}
 heartbeat-unchecked:
   check: log-matching
-  says: accepted a heartbeat with prev_index \d and prev_term 2
+  says: accepted a heartbeat with prev_index \d+ and prev_term \d
   replace: {"self.term_at(prev) != message.prev_term": "prev > len(self.log) or message.entries and self.term_at(prev) != message.prev_term"}
 no-empty-entry:
   check: leader-appends
@@ -70,3 +70,25 @@ refused-vote-restarts-timer:
   check: other-rules
   says: lets (requests|a Vote) that it refuses
   replace: {"    self.restart_timer(now)\n                self.send(VoteReply": "self.restart_timer(now)\n                self.send(VoteReply"}
+copy-known-by-its-first-entry:
+  check: cut-only-conflicts
+  says: has stored the terms
+  replace:
+    "for entry in message.entries:": "new = message.entries\n        copy = new and new[-1].index <= len(self.log) and self.term_at(prev + 1) == new[0].term\n        for entry in () if copy else new:"
+last-term-never-falls:
+  check: other-rules
+  says: sent a Vote with \(term, last_index, last_term\)
+  replace:
+    "self.commit = self.applied =": "self.top = self.commit = self.applied ="
+    "        matched = prev": "        self.top = max(self.top, self.term_at(len(self.log)))\n        matched = prev"
+    "peer, len(self.log), self.term_at(len(self.log)))": "peer, len(self.log), max(self.top, self.term_at(len(self.log))))"
+match-remembered-by-leader:
+  check: commit-what-matches
+  says: has applied \d+ entries after an Append with commit
+  replace:
+    "self.saved = len(self.log)\n": "self.saved, self.known = len(self.log), {}\n"
+    "self.commit = max(self.commit, min(message.commit, matched))": "self.known = {message.src: max(matched, self.known.get(message.src, 0))}\n        self.commit = max(self.commit, min(message.commit, self.known[message.src]))"
+commit-looks-2000-ahead:
+  check: quorum-commits
+  says: commits only 0 entries, though all peers have its 2,2
+  replace: {"index = self.reached(self.match)": "index = min(self.reached(self.match), self.commit + 2000)"}

@@ -1,12 +1,16 @@
 format: 1
 title: Survive the loss of power
-version: 2
+version: 3
 hours: 8
 extends: 03-log
 builds_on: {raft.py: 03-log}
 imports: [cluster.labs.raft]
-trials: [wal, election-cases, log-cases, disk-cases, log-run]
-settings: {members: 4, disks: true, earlier_trials: [election-cases, log-cases]}
+trials: [wal, election-cases, log-cases, disk-cases, log-run, log-histories, election-bounds, log-bounds, wal-bounds]
+settings:
+  members: 4
+  disks: true
+  earlier_trials: [election-cases, log-cases]
+  most_seeds: {election-cases: 5, log-cases: 5, disk-cases: 20, log-histories: 20}
 parameters:
   tie_breaker: [store-0, store-1, store-2, store-3]
 search: log

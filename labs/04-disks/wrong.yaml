@@ -44,5 +44,9 @@ log-stored-again:
   replace: {"self.saved = len(self.log)\n": "self.saved = 0\n"}
 commits-to-log-end:
   check: other-rules
-  says: only 1 is known to match
+  says: only 1 is known to match|has applied \d+ entries after an Append with commit \d+ that matches up to
   replace: {"min(message.commit, matched)": "min(message.commit, len(self.log))"}
+reads-at-most-4-mib:
+  check: records-kept
+  says: recovered 41 of 47 acknowledged records
+  replace: {"self.disk.read(), 0": "self.disk.read()[: 4 << 20], 0"}

@@ -1,17 +1,19 @@
 format: 1
 title: Reads, and both answers to a partition
-version: 2
+version: 3
 hours: 6
 extends: 03-log
 builds_on: {raft.py: 04-disks}
 imports: [cluster.labs.raft]
-trials: [replicas, election-cases, log-cases, disk-cases, read-cases, log-run]
+trials: [replicas, election-cases, log-cases, disk-cases, read-cases, log-run, log-histories, election-bounds, log-bounds, read-bounds,
+  replica-bounds]
 settings:
   members: 4
   disks: true
   reads: true
   module: reads
   earlier_trials: [election-cases, log-cases, disk-cases]
+  most_seeds: {election-cases: 5, log-cases: 5, disk-cases: 5, read-cases: 20, log-histories: 15}
 parameters:
   tie_breaker: [store-0, store-1, store-2, store-3]
   concurrent_winner: [highest, lowest]

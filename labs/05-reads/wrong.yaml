@@ -38,3 +38,15 @@ tie-by-value:
   check: tie-by-name
   says: not the '\w+' of replica-.
   replace: {"choose(own, row)": "choose(own, row, key=lambda row: (row[0], row[2]))"}
+round-of-an-earlier-term-repeated:
+  check: rounds-repeated
+  says: repeats the round of an earlier term
+  replace: {"message.src, 0, True)": "message.src, 0, True, round=message.round)"}
+send-times-in-a-ring:
+  check: lease-bounded
+  says: has a lease \S+ s after the last answer
+  replace: {"self.began[self.round]": "self.began[self.round % 64]", "self.began[confirmed]": "self.began[confirmed % 64]"}
+tie-by-length-of-name:
+  check: tie-by-name
+  says: not the '\w+' of (store-|Zone|area|a?b)
+  replace: {"choose(own, row)": "choose(own, row, key=lambda row: (row[0], len(row[1]), row[1]))"}

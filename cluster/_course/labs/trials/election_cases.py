@@ -41,7 +41,7 @@ def _become(c: Case, role: str) -> int:
     return c.elect() if role == "leader" else c.campaign()
 
 
-def _view(c: Case) -> str:
+def view(c: Case) -> str:
     node = c.member.node
     return f"is {node.role} in term {node.term} with leader {node.leader!r}"
 
@@ -50,11 +50,11 @@ def _start(sim: Simulation) -> None:
     for pace in variants(sim, PACES):
         with case(sim, "a member starts, and no other answers", pace=pace) as c:
             node, since = c.member.node, sim.now
-            c.require((node.role, node.term) == ("follower", 0), "steps-down", f"{_view(c)} at its first start")
-            c.require(not node.leader, "leader-known", f"{_view(c)} at its first start")
+            c.require((node.role, node.term) == ("follower", 0), "steps-down", f"{view(c)} at its first start")
+            c.require(not node.leader, "leader-known", f"{view(c)} at its first start")
             waits: list[float] = []
             while len(set(waits)) < 2 and len(waits) < DRAWS:
-                waits.append(_await_campaign(c, since, "its last campaign" if waits else "its start"))
+                waits.append(await_campaign(c, since, "its last campaign" if waits else "its start"))
                 since = sim.now
             c.require(len(set(waits)) > 1, "election-timer", f"waited the same {waits[0]:.3f} s before each campaign")
     with case(sim, "a member is started again and again with an empty disk") as c:
@@ -66,20 +66,20 @@ def _start(sim: Simulation) -> None:
         _require_drawn(c, deadlines, sim.now, "each start")
 
 
-def _await_campaign(c: Case, since: float, event: str, other: str = "") -> float:
-    """Judges the next campaign, whose timer began at `event`, and returns the wait. `other` has happened since."""
+def await_campaign(c: Case, since: float, event: str, other: str = "", *, grace: float = 0.0) -> float:
+    """Judges the next campaign, whose timer began at `event`, and returns the wait. `other` has happened since.
+
+    The timer may also have begun up to `grace` seconds later."""
     before, least = c.member.node.term, c.member.election_seconds
     term = c.campaign()
     wait = round(c.sim.now - since, 6)
     text = f"campaigned {wait:.3f} s after {event}, with election_seconds {least:g}"
     if other and wait > least:
         text = f"{other}: it {text}"
-    c.require(least <= wait <= 2 * least + SLACK, "election-timer", text)
+    c.require(least <= wait <= 2 * least + grace + SLACK, "election-timer", text)
     node = c.member.node
-    c.require(
-        (node.role, term) == ("candidate", before + 1), "true-requests", f"{_view(c)} after leaving term {before}"
-    )
-    c.require(not node.leader, "leader-known", f"{_view(c)} after it began a campaign")
+    c.require((node.role, term) == ("candidate", before + 1), "true-requests", f"{view(c)} after leaving term {before}")
+    c.require(not node.leader, "leader-known", f"{view(c)} after it began a campaign")
     for peer in c.peers:
         votes = [(m.term, m.last_index, m.last_term) for m in c.sent if type(m) is Vote and m.dst == peer]
         c.insist(votes, "true-requests", f"campaigned in term {term}, and sent {peer} no Vote")
@@ -93,7 +93,7 @@ def _require_drawn(c: Case, deadlines: set[float], since: float, event: str) -> 
 
     Equal deadlines alone prove nothing, since a solution may wake up before its timer ends."""
     if len(deadlines) == 1:
-        wait = _await_campaign(c, since, event)
+        wait = await_campaign(c, since, event)
         same = abs(wait - min(deadlines)) < 1e-5
         c.require(not same, "election-timer", f"sets its timer to the same {wait:.3f} s at {event}")
 
@@ -104,7 +104,7 @@ def _votes(sim: Simulation) -> None:
         reply = c.ask(Vote(c.a, c.name, 2, 0, 0), VoteReply)
         granted = reply and reply.granted and reply.term == 2
         c.insist(granted, "leader-elected", f"did not grant {c.a} its free vote of term 2")
-        c.require(not c.member.node.leader, "leader-known", f"{_view(c)} after a Vote, and before any Append")
+        c.require(not c.member.node.leader, "leader-known", f"{view(c)} after a Vote, and before any Append")
         reply = c.ask(Vote(c.b, c.name, 2, 0, 0), VoteReply)
         c.require(not reply or reply.term == 2, "requests-answered", f"is in term 2, and answered {c.b} in another")
         c.ask_vote(c.a, 2)
@@ -117,7 +117,7 @@ def _votes(sim: Simulation) -> None:
         with case(sim, f"a {role} is asked for the vote of its own term") as c:
             term = _become(c, role)
             c.ask_vote(c.b, term, *c.log_end())
-            c.require(c.member.node.role == role, "steps-down", f"was {role}, and {_view(c)} after a Vote of that term")
+            c.require(c.member.node.role == role, "steps-down", f"was {role}, and {view(c)} after a Vote of that term")
 
 
 def _earlier_terms(sim: Simulation) -> None:
@@ -133,12 +133,12 @@ def _earlier_terms(sim: Simulation) -> None:
             message = MESSAGES[what](c, term - 1)
             if type(message) is Vote:
                 c.outlast_promise()
-            before = _view(c)
+            before = view(c)
             if isinstance(message, Vote | Append):
                 _require_refusal(c, message, what, term)
             else:
                 c.give(message)
-            c.require(_view(c) == before, "older-term-refused", f"{_view(c)} because of {what} of term {term - 1}")
+            c.require(view(c) == before, "older-term-refused", f"{view(c)} because of {what} of term {term - 1}")
 
 
 def _require_refusal(c: Case, request: Vote | Append, what: str, term: int) -> None:
@@ -167,7 +167,7 @@ def _later_terms(sim: Simulation) -> None:
                 c.require(granted, "vote-granted", f"did not grant {c.b} its free vote of term {term}")
             else:
                 c.give(message)
-            node, text = c.member.node, f"{_view(c)} after {what} of term {term}"
+            node, text = c.member.node, f"{view(c)} after {what} of term {term}"
             c.insist((node.role, node.term) == ("follower", term), "steps-down", text)
             c.require(node.leader == (c.b if type(message) is Append else ""), "leader-known", text)
             if isinstance(message, VoteReply | AppendReply):
@@ -199,9 +199,9 @@ def _timer(sim: Simulation) -> None:
             if c.member.leads:
                 raise EndCase
             if restarts:
-                _await_campaign(c, c.arrived, event)
+                await_campaign(c, c.arrived, event)
             else:
-                _await_campaign(c, since, began, f"lets {event} restart its timer")
+                await_campaign(c, since, began, f"lets {event} restart its timer")
     for what in variants(sim, ("an Append", "a Vote")):
         with case(sim, f"a follower gets {what} again and again, each of a later term") as c:
             c.outlast_promise()
@@ -217,7 +217,7 @@ def _timer(sim: Simulation) -> None:
             c.follow(0.7 * c.member.election_seconds)
             c.give(MESSAGES[what](c, c.member.node.term + 1))
             if not c.member.leads:
-                _await_campaign(c, c.arrived, "it ceased to lead")
+                await_campaign(c, c.arrived, "it ceased to lead")
 
 
 _EVENTS: dict[str, tuple[bool, Callable[[Case, int], Message]]] = {
@@ -246,7 +246,7 @@ def _quorums(sim: Simulation) -> None:
             c.require(
                 c.member.leads, "leader-elected", f"does not lead with the votes of {c.name}, {', '.join(voters)}"
             )
-            c.require(c.member.node.leader in ("", c.name), "leader-known", _view(c))
+            c.require(c.member.node.leader in ("", c.name), "leader-known", view(c))
     with case(sim, "a candidate gets one vote in each of two campaigns, and a refusal", seatings(sim)[-1]) as c:
         if not c.with_self([c.a]):
             c.give(VoteReply(c.a, c.name, c.campaign(), True))
@@ -305,12 +305,12 @@ def _following(sim: Simulation) -> None:
                 reply = c.ask(Append(c.a, c.name, term, 0, 0, (), 0), AppendReply)
                 node = c.member.node
                 c.insist(node.role == "follower", "steps-down", f"is still {node.role} after an Append of its own term")
-                c.require(node.leader == c.a, "leader-known", f"{_view(c)} after an Append of {c.a}")
+                c.require(node.leader == c.a, "leader-known", f"{view(c)} after an Append of {c.a}")
                 c.insist(reply, "requests-answered", f"did not answer a heartbeat of its leader {c.a}")
                 fields = reply and (reply.term, reply.index, reply.rejected)
                 text = f"answered a heartbeat with (term, index, rejected) {fields}, not {(term, 0, False)}"
                 c.require(fields == (term, 0, False), "requests-answered", text)
             c.give(VoteReply(c.b, c.name, 1, True))
-            c.require(c.member.node.role == "follower", "steps-down", f"{_view(c)}, though {c.a} leads term {term}")
+            c.require(c.member.node.role == "follower", "steps-down", f"{view(c)}, though {c.a} leads term {term}")
             c.outlast_promise()
             c.ask_vote(c.peers[-1], term)

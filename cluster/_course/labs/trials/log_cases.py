@@ -130,39 +130,48 @@ def _require_stored_once(c: Case) -> None:
 
 
 def replicate(c: Case, sent: Sent) -> None:
-    """Gives an Append, and judges the member's reply, its log and what it applies."""
-    member, theirs = c.member, entries_of(sent.terms)
-    before, applied, stale = list(member.log), len(member.applied), sent.term < member.node.term
+    """Gives and judges an Append of a script."""
+    theirs = entries_of(sent.terms)
     prev_term, entries = sent.terms[sent.prev - 1] if sent.prev else 0, theirs[sent.prev : sent.last]
     append = Append(c.peers[sent.term % 2], c.name, sent.term, sent.prev, prev_term, tuple(entries), sent.commit)
-    what = f"{'an Append' if entries else 'a heartbeat'} with prev_index {sent.prev} and prev_term {prev_term}"
+    judge_append(c, append, theirs)
+
+
+def judge_append(c: Case, append: Append, log: Sequence[Entry]) -> AppendReply:
+    """Gives the Append of a leader with this log. Judges the member's reply, its log and what it applies."""
+    member, theirs, prev = c.member, list(log), append.prev_index
+    before, applied, stale = list(member.log), len(member.applied), append.term < member.node.term
+    last = prev + len(append.entries)
+    what = f"{'an Append' if append.entries else 'a heartbeat'} with prev_index {prev} and prev_term {append.prev_term}"
+    if stale:
+        what = f"an Append of term {append.term} in term {member.node.term}"
     reply = c.ask(append, AppendReply)
     c.insist(reply, "requests-answered", f"did not answer {what}")
     assert reply is not None
-    what += f", when its log had the terms {_terms(before)}"
-    if stale or before[: sent.prev] != theirs[: sent.prev]:
+    if not stale:
+        what += f", when its log had the terms {_terms(before)}"
+    if stale or before[:prev] != theirs[:prev]:
         rule = "older-term-refused" if stale else "log-matching"
-        if stale:
-            what = f"an Append of term {sent.term} in term {member.node.term}"
         c.insist(reply.rejected, rule, f"accepted {what}")
         c.insist(member.log == before, rule, f"refused, and yet changed its log for {what}")
         c.insist(len(member.applied) == applied, "commit-what-matches", f"refused, and yet applied entries for {what}")
         if not stale:
             _judge_refusal(c, append, reply, what)
-        return
+        return reply
     c.insist(not reply.rejected, "ack-what-matches", f"refused {what}")
-    wanted = before if before[: sent.last] == theirs[: sent.last] else theirs[: sent.last]
+    wanted = before if before[:last] == theirs[:last] else theirs[:last]
     text = f"has stored the terms {_terms(member.log)}, not {_terms(wanted)}, after {what}"
     c.insist(_terms(member.log) == _terms(wanted), "cut-only-conflicts", text)
     c.insist(member.log == wanted, "log-matching", "has stored other entries than the leader sent")
     common = len(list(takewhile(lambda pair: pair[0] == pair[1], zip(wanted, theirs, strict=False))))
-    text = f"acknowledged index {reply.index}, though the Append showed that its log matches up to {sent.last}"
-    c.require(sent.last <= reply.index <= common, "ack-what-matches", text)
+    text = f"acknowledged index {reply.index}, though the Append showed that its log matches up to {last}"
+    c.require(last <= reply.index <= common, "ack-what-matches", text)
     count = len(member.applied)
-    text = f"has applied {count} entries after an Append with commit {sent.commit} that matches up to {sent.last}"
-    bounded = min(sent.commit, sent.last) <= count <= max(applied, min(sent.commit, common))
+    text = f"has applied {count} entries after an Append with commit {append.commit} that matches up to {last}"
+    bounded = min(append.commit, last) <= count <= max(applied, min(append.commit, common))
     c.insist(bounded, "commit-what-matches", text)
     c.insist(member.applied == wanted[:count], "apply-in-order", "applied other entries than its log begins with")
+    return reply
 
 
 def _terms(log: Sequence[Entry]) -> list[int]:
@@ -170,13 +179,15 @@ def _terms(log: Sequence[Entry]) -> list[int]:
 
 
 def _judge_refusal(c: Case, append: Append, reply: AppendReply, what: str) -> None:
-    """A hint may also skip the rest of the term that conflicts, as section 5.3 of the Raft paper has it."""
+    """Judges a refusal. Its hint may also be that of section 5.3 of the Raft paper, or lie between the two.
+
+    That one skips the term that conflicts, or is the end of a log that is too short."""
     terms, prev = [0, *_terms(c.member.log)], append.prev_index
     hint = max(index for index, term in enumerate(terms[:prev]) if term <= append.prev_term)
-    lowest = min(hint, terms.index(terms[prev]) - 1) if prev < len(terms) else hint
+    papers = terms.index(terms[prev]) - 1 if prev < len(terms) else len(terms) - 1
     c.require(reply.index == prev, "quick-catch-up", f"has index {reply.index} in its refusal of {what}")
     text = f"gave the hint {reply.hint_index}, not {hint}, for {what}"
-    c.require(lowest <= reply.hint_index <= hint, "quick-catch-up", text)
+    c.require(min(hint, papers) <= reply.hint_index <= max(hint, papers), "quick-catch-up", text)
     node = c.member.node
     text = f"has the leader {node.leader!r} after an Append of {append.src} that did not match"
     c.require(node.leader == append.src, "leader-known", text)

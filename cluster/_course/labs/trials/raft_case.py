@@ -10,6 +10,7 @@ from typing import TypeVar
 
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.raft_member import Member, is_quorum, member_names
+from cluster._course.labs.trials.rationing import among_first
 from cluster.labs.raft import Ready
 from store.raft.messages import Append, AppendReply, Entry, Message, PreVote, Vote, VoteReply
 
@@ -35,10 +36,26 @@ def variants(sim: Simulation, items: Sequence[T]) -> Sequence[T]:
 
 
 def sampled(trial: Callable[[Simulation], None]) -> Callable[[Simulation], None]:
-    """Returns a trial that plays only the thorough seeds of a lab that lists it in the setting `earlier_trials`."""
+    """Returns a trial that plays only the thorough seeds of a lab that lists it in the setting `earlier_trials`.
+
+    The setting `most_seeds` may give it a number: it then plays only so many thorough seeds, and so many others.
+    """
 
     def play(sim: Simulation) -> None:
-        if thorough(sim) or sim.trial not in sim.parameters.get("earlier_trials", ()):
+        if not thorough(sim) and sim.trial in sim.parameters.get("earlier_trials", ()):
+            return
+        most = sim.parameters.get("most_seeds", {}).get(sim.trial)
+        if most is None or among_first(sim, most, thorough(sim)):
+            trial(sim)
+
+    return play
+
+
+def only_once(trial: Callable[[Simulation], None]) -> Callable[[Simulation], None]:
+    """Returns a trial that plays only the first thorough seed of a check or a grade."""
+
+    def play(sim: Simulation) -> None:
+        if thorough(sim) and among_first(sim, 1):
             trial(sim)
 
     return play
@@ -72,6 +89,8 @@ class Case:
         self.a, self.b = self.peers[:2]
         self.logs: dict[str, list[Entry]] = {peer: [] for peer in self.peers}
         """The logs of the peers that `follow` plays."""
+        self.acknowledged: Counter[str] = Counter()
+        """The highest index that each of these peers has acknowledged, in any term."""
         self.stored: Counter[Entry] = Counter()
         self.read_states: list[tuple[int | None, ...]] = []
         self.arrived = self._promised = sim.now
@@ -103,8 +122,12 @@ class Case:
             self._promised = self.sim.now
         self.member.receive(message)
 
-    def give(self, message: Message) -> None:
+    def post(self, message: Message) -> None:
+        """Sends the member a message, and does not wait for its arrival."""
         self.sim.send(message.src, self.name, f"raft.{type(message).__name__}", message, self._arrive)
+
+    def give(self, message: Message) -> None:
+        self.post(message)
         self._wait(0.006)
 
     def _wait(self, seconds: float, until: Callable[[], object] = bool) -> None:
@@ -152,6 +175,10 @@ class Case:
         """Returns the index and the term of the last stored entry."""
         log = self.member.log
         return len(log), log[-1].term if log else 0
+
+    def end_at_next_campaign(self) -> None:
+        """Makes the case end if the member's timer ends while it gets a message."""
+        self._may_campaign = True
 
     def outlast_promise(self) -> None:
         """Waits until the member must consider a Vote. Its timer can end from then on, which ends the case."""
@@ -253,12 +280,19 @@ class Case:
         while self.sim.now < end and not until() and self.sim.run(end - self.sim.now, lambda: self.sent):
             for append in self.take_appends():
                 if self.sim.now < end + SLACK and (not peers or append.dst in peers):
-                    self.give(self._reply_to(append))
+                    self.give(self.reply_to(append))
+
+    def reply_to(self, append: Append) -> AppendReply:
+        """Lets a peer take the Append into its log in `logs`, and returns its reply without sending it."""
+        reply = self._reply_to(append)
+        if not reply.rejected:
+            self.acknowledged[reply.src] = max(self.acknowledged[reply.src], reply.index)
+        return reply
 
     def _reply_to(self, append: Append) -> AppendReply:
         log, prev = self.logs[append.dst], append.prev_index
-        terms = [0, *(entry.term for entry in log)]
-        if terms[prev : prev + 1] != [append.prev_term]:
+        if prev > len(log) or append.prev_term != (log[prev - 1].term if prev else 0):
+            terms = [0, *(entry.term for entry in log)]
             hint = max((n for n, term in enumerate(terms[:prev]) if term <= append.prev_term), default=0)
             return AppendReply(append.dst, self.name, append.term, prev, True, hint, terms[hint], append.round)
         for entry in append.entries:

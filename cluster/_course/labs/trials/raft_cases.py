@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from cluster._course.labs.trials.disk_cases import disk_cases
 from cluster._course.labs.trials.election_cases import election_cases
 from cluster._course.labs.trials.log_cases import log_cases
-from cluster._course.labs.trials.raft_case import Case, sampled
+from cluster._course.labs.trials.raft_bounds import election_bounds, log_bounds, read_bounds
+from cluster._course.labs.trials.raft_case import Case, only_once, sampled
+from cluster._course.labs.trials.raft_history import histories
 from cluster._course.labs.trials.read_cases import read_cases
 
 __all__ = ["RULES", "TRIALS", "Case", "disk_cases", "election_cases", "log_cases", "read_cases"]
@@ -78,4 +82,9 @@ TRIALS = {
     "log-cases": sampled(log_cases),
     "disk-cases": sampled(disk_cases),
     "read-cases": sampled(read_cases),
+    "election-histories": sampled(partial(histories, writes=False)),
+    "log-histories": sampled(partial(histories, writes=True)),
+    "election-bounds": only_once(election_bounds),
+    "log-bounds": only_once(log_bounds),
+    "read-bounds": only_once(read_bounds),
 }

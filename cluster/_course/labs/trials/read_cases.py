@@ -25,15 +25,21 @@ def read_cases(sim: Simulation) -> None:
             # The highest round so far says the same, since an answer to a round confirms the earlier ones.
             text = f"{'refused' if reply.rejected else 'accepted'} an Append of round {number} with round {reply.round}"
             c.require(reply.round in (number, max(number, 7 if number == 5 else 0)), "rounds-repeated", text)
+    # Its sender may lead again by now, and would take the round for one of its new term.
+    with case(sim, "a follower refuses an Append that its leader sent in an earlier term") as c:
+        c.append(c.a, 3)
+        refusal = c.ask(Append(c.a, c.name, 1, 0, 0, (), 0, 40), AppendReply)
+        text = "repeats the round of an earlier term in its refusal, which confirms a round that it has not seen"
+        c.require(not refusal or refusal.round != 40, "rounds-repeated", text)
 
 
-def _read(c: Case, context: int) -> None:
+def begin_read(c: Case, context: int) -> None:
     if not c.member.leads:
         raise EndCase
     c.member.take(c.member.shell.read_index(context, c.member.now()))
 
 
-def _lease(c: Case) -> int | None:
+def lease_of(c: Case) -> int | None:
     if not c.member.leads:
         raise EndCase
     return c.member.shell.lease_read(c.member.now())
@@ -65,7 +71,7 @@ def _confirmation(sim: Simulation) -> None:
     with case(sim, "a read arrives, and then the answers to Appends that were sent before it") as c:
         c.settle()
         earlier = c.next_appends()
-        _read(c, 1)
+        begin_read(c, 1)
         c.acknowledge(earlier)
         c.require(c.member.reads.get(1) is None, "read-confirmed", early)
         c.follow(2 * c.member.heartbeat_seconds, until=lambda: c.read_states)
@@ -74,7 +80,7 @@ def _confirmation(sim: Simulation) -> None:
         with case(sim, "followers answer the round of a read one by one, twice and out of order", seating) as c:
             c.settle()
             earlier, index = c.next_appends(), len(c.member.applied)
-            _read(c, 0)
+            begin_read(c, 0)
             later = c.next_appends()
             for peer in c.fewest():
                 _require_waiting(c, 0, early)
@@ -83,7 +89,7 @@ def _confirmation(sim: Simulation) -> None:
     with case(sim, "one follower answers the round of a read, and others only a later one", seatings(sim)[-1]) as c:
         c.settle()
         c.next_appends()
-        _read(c, 1)
+        begin_read(c, 1)
         index, first, second = len(c.member.applied), c.next_appends(), c.next_appends()
         c.acknowledge(first, by=[c.a])
         c.acknowledge(second, by=c.fewest()[1:] or [c.a])
@@ -95,25 +101,27 @@ def _confirmation(sim: Simulation) -> None:
         sim.run(SLACK)
         c.take_appends()
         for context in (7, 5):
-            _read(c, context)
+            begin_read(c, context)
         sim.run(SLACK)
         c.take_appends()
         appends = c.next_appends()
-        _read(c, 6)
+        begin_read(c, 6)
         c.acknowledge(appends, at_most=index)
         for context in (7, 5):
             _require_served(c, context, index, c.peers)
         _require_waiting(c, 6, early)
-        text = f"has the commit index {index}, and lease_read returns {(found := _lease(c))}"
+        text = f"has the commit index {index}, and lease_read returns {(found := lease_of(c))}"
         c.require(found in (None, index), "lease-bounded", text)
         c.follow(2 * c.member.heartbeat_seconds + SLACK)
         for context in (7, 5, 6):
             count = len(_answers(c, context))
             c.require(count == 1, "reads-settled", f"answered read {context} {count} times")
-        _read(c, 8)
+        begin_read(c, 8)
         c.follow(c.member.heartbeat_seconds + SLACK, until=lambda: _answers(c, 8))
         _require_served(c, 8, index + 1, c.peers)
-        text = f"has the commit index {index + 1} and a confirmed round, and lease_read returns {(found := _lease(c))}"
+        text = (
+            f"has the commit index {index + 1} and a confirmed round, and lease_read returns {(found := lease_of(c))}"
+        )
         c.require(found == index + 1, "lease-bounded", text)
 
 
@@ -122,17 +130,17 @@ def _first_commit(sim: Simulation) -> None:
         with case(sim, "a new leader is confirmed, but has committed nothing in its term") as c:
             c.append(c.a, 1, [1, 1], commit=commit)
             c.elect()
-            _read(c, 1)
+            begin_read(c, 1)
             for _ in range(2):
                 c.acknowledge(c.next_appends(), at_most=2)
-            for index in (c.member.reads.get(1), _lease(c)):
+            for index in (c.member.reads.get(1), lease_of(c)):
                 text = f"served a read at index {index}, before it had committed an entry of its own term"
                 c.insist(index is None or index > 2, "read-confirmed", text)
             c.logs = {peer: entries_of([1, 1]) for peer in c.peers}
             context = 1
             if _answers(c, 1) == [None] and not c.member.applied[2:]:
                 c.follow(3 * c.member.heartbeat_seconds, until=lambda: c.member.applied[2:])
-                _read(c, context := 2)
+                begin_read(c, context := 2)
             c.follow(3 * c.member.heartbeat_seconds, until=partial(_answers, c, context))
             _require_served(c, context, 3, c.peers)
 
@@ -148,7 +156,7 @@ def _lost_lead(sim: Simulation) -> None:
         with case(sim, f"two reads wait when {what} of a later term arrives") as c:
             c.settle()
             for context in (1, 2):
-                _read(c, context)
+                begin_read(c, context)
             c.give(news[what](c, c.member.node.term + 1))
             if c.member.leads:
                 raise EndCase
@@ -160,35 +168,17 @@ def _lost_lead(sim: Simulation) -> None:
     with case(sim, "a member leads for a second time, and late answers to its first term arrive") as c:
         c.settle()
         for context in range(10, 18):
-            _read(c, context)
+            begin_read(c, context)
             c.follow(0.02)
         old = c.next_appends()
         c.append(c.a, c.member.node.term + 1)
         c.elect()
-        c.require(_lease(c) is None, "lease-bounded", "has a lease in a new term, before any answer to its Appends")
+        c.require(lease_of(c) is None, "lease-bounded", "has a lease in a new term, before any answer to its Appends")
         c.follow(2 * SLACK)
-        _read(c, 1)
+        begin_read(c, 1)
         c.acknowledge(old)
         sim.run(SLACK)
         _require_waiting(c, 1, "served a read that only answers of an earlier term have confirmed")
-    # Repeating the round of an earlier term does harm only together with a leader that takes it for its own.
-    with case(sim, "a leader restarts and leads again; peers that answer as it does refuse its old Appends") as c:
-        c.append(c.a, 2)
-        refusal = c.ask(Append(c.b, c.name, 1, 0, 0, (), 0, 40), AppendReply)
-        if not refusal or refusal.round != 40:
-            raise EndCase
-        c.settle()
-        for context in range(10, 18):
-            _read(c, context)
-        old = c.next_appends()[-1:]
-        c.restart()
-        c.settle()
-        _read(c, 1)
-        for peer, append in product(c.peers, old):
-            c.give(AppendReply(peer, c.name, c.member.node.term, refusal.index, True, round=append.round))
-        sim.run(SLACK)
-        text = "repeats the round of an earlier term in its refusals, and served a read that only such ones confirmed"
-        _require_waiting(c, 1, text)
 
 
 def _leases(sim: Simulation) -> None:
@@ -200,17 +190,17 @@ def _leases(sim: Simulation) -> None:
             seconds = member.election_seconds / (1 + member.clock_error)
             sim.run(0.2)
             c.acknowledge([*appends, *earlier], by=c.fewest())
-            c.require(_lease(c) is not None, "lease-bounded", "has no lease, though confirmed")
+            c.require(lease_of(c) is not None, "lease-bounded", "has no lease, though confirmed")
             sim.run(sent + 0.85 * seconds - sim.now)
             text = f"has no lease {sim.now - sent:.3f} s after it sent a heartbeat that a quorum has answered"
-            c.require(_lease(c) is not None, "lease-bounded", text)
+            c.require(lease_of(c) is not None, "lease-bounded", text)
             if minority := c.fewest()[:-1]:
                 c.acknowledge(c.take_appends()[-len(c.peers) :], by=minority)
             sim.run(sent + seconds + 0.001 - sim.now)
             text = f"still has a lease {sim.now - sent:.3f} s after it sent the heartbeat"
-            c.require(_lease(c) is None, "lease-bounded", text)
+            c.require(lease_of(c) is None, "lease-bounded", text)
             c.acknowledge(c.next_appends())
-            c.require(_lease(c) is not None, "lease-bounded", "has no new lease, though all answered a new round")
+            c.require(lease_of(c) is not None, "lease-bounded", "has no new lease, though all answered a new round")
 
 
 def _require_ignored(c: Case, since: float, when: str) -> None:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import partial
-from itertools import combinations, permutations
+from itertools import combinations, permutations, product
 from typing import Any
 
 from cluster._course.labs.shells.replica import ReplicaShell
 from cluster._course.labs.simulation import Simulation
-from cluster._course.labs.trials.raft_case import variants
+from cluster._course.labs.trials.raft_bounds import replica_bounds
+from cluster._course.labs.trials.raft_case import only_once, variants
 
 RULES = {
     "later-write-wins": ("A write replaces the writes of its key that its replica had seen", "Lamport 1978"),
@@ -16,15 +18,17 @@ RULES = {
     "tie-by-name": ("The replicas' names decide between writes that are otherwise equal", "the lab's text"),
 }
 NAMES, KEYS = ["replica-0", "replica-1", "replica-2"], ["x", "y"]
+ODD_NAMES = [("store-1", "store-10"), ("store-10", "store-9"), ("Zone", "area"), ("ab", "b"), ("az", "ba")]
+"""Pairs whose order as texts is not that of their lengths, numbers, small letters, last characters or sums."""
 
 
 class Replicas:
     """A value begins with its key. `seen`: by replica, the writes that have reached it."""
 
-    def __init__(self, sim: Simulation) -> None:
+    def __init__(self, sim: Simulation, names: Sequence[str] = NAMES) -> None:
         self.sim = sim
-        self.shells = {name: sim.start(name, ReplicaShell) for name in NAMES}
-        self.seen: dict[str, frozenset[str]] = dict.fromkeys(NAMES, frozenset())
+        self.shells = {name: sim.start(name, ReplicaShell) for name in names}
+        self.seen: dict[str, frozenset[str]] = dict.fromkeys(names, frozenset())
         self.latest: dict[str, str] = {}
         self._replaces: dict[str, frozenset[str]] = {}
         self._answers: dict[tuple[str, ...], tuple[str, str | None]] = {}
@@ -92,8 +96,8 @@ def replicas(sim: Simulation) -> None:
     _relay(sim)
 
 
-def _start(sim: Simulation) -> dict[str, ReplicaShell]:
-    shells = Replicas(sim).shells
+def _start(sim: Simulation, names: Sequence[str] = NAMES) -> dict[str, ReplicaShell]:
+    shells = Replicas(sim, names).shells
     for name, shell in shells.items():
         shell.merge(shell.state())
         (found,) = shell.read(["x"])
@@ -104,9 +108,11 @@ def _start(sim: Simulation) -> dict[str, ReplicaShell]:
 def _ties(sim: Simulation) -> None:
     """Plays ties of two replicas, with values that sort as their names do, and the other way."""
     choose = min if sim.parameters.get("concurrent_winner") == "lowest" else max
-    for pair, values in variants(sim, [(pair, values) for pair in combinations(NAMES, 2) for values in ("ab", "ba")]):
+    pairs = [*combinations(NAMES, 2), *ODD_NAMES]
+    for pair, values in variants(sim, list(product(pairs, ("ab", "ba")))):
         sim.scene(f"{' and '.join(pair)} are new, and write x at the same time")
-        shells, written = _start(sim), dict(zip(pair, values, strict=True))
+        names = [*pair, next(name for name in NAMES if name not in pair)]
+        shells, written = _start(sim, names), dict(zip(pair, values, strict=True))
         for name, value in written.items():
             shells[name].write("x", value, 1000.0)
         states = [shells[name].state() for name in pair]
@@ -149,4 +155,4 @@ def _relay(sim: Simulation) -> None:
     sim.require(found == "a", "replicas-agree", text, "the answer depends on the replica")
 
 
-TRIALS = {"replicas": replicas}
+TRIALS = {"replicas": replicas, "replica-bounds": only_once(replica_bounds)}

@@ -6,7 +6,8 @@ from collections.abc import Callable, Sequence
 
 from cluster._course.labs.shells.wal import WalShell
 from cluster._course.labs.simulation import Simulation
-from cluster._course.labs.trials.raft_case import thorough, variants
+from cluster._course.labs.trials.raft_case import only_once, thorough, variants
+from cluster._course.labs.trials.wal_bounds import wal_bounds
 
 RULES = {
     "records-kept": ("A record whose append has returned is found after every restart", "the lab's text"),
@@ -129,4 +130,4 @@ def _flips(sim: Simulation) -> None:
         _recover(sim, after[:at] + rng.randbytes(3) + after[at + 3 :], [], unsure)
 
 
-TRIALS = {"wal": wal}
+TRIALS = {"wal": wal, "wal-bounds": only_once(wal_bounds)}

@@ -8,7 +8,8 @@ import pytest
 from cluster._course.labs import grading
 from cluster._course.labs.definition import edited, shipped_lab
 from cluster._course.labs.process.client import SolutionProcess
-from cluster._course.labs.simulation import Solution
+from cluster._course.labs.simulation import Simulation, Solution
+from cluster._course.labs.trials.raft_case import only_once, sampled
 from cluster._course.labs.trials.raft_duties import CoreDuties
 from cluster.labs.raft import AppendReply, Entry, HardState, Ready
 from store.raft.messages import SnapshotMeta
@@ -173,16 +174,20 @@ def findings(process, lab, changes, trials=(), files=None, seeds=SEEDS):
     return found
 
 
+def cases_of(lab):
+    return [trial for trial in lab.trials if trial.endswith("-cases")]
+
+
 @pytest.mark.parametrize("name", RAFTS)
 def test_an_unusual_raft_keeps_its_points(process, name):
-    assert findings(process, shipped_lab("4"), RAFTS[name], shipped_lab("4").trials[1:]) == []
-    assert findings(process, shipped_lab("5"), RAFTS[name], ["read-cases"]) == []
+    assert findings(process, shipped_lab("4"), RAFTS[name], [*cases_of(shipped_lab("4")), "log-run"]) == []
+    assert findings(process, shipped_lab("5"), RAFTS[name], ["read-cases", "log-histories"]) == []
 
 
 @pytest.mark.parametrize("name", READS)
 def test_unusual_reads_keep_their_points(process, name):
-    trials = () if name == "leader-ignores-votes" else ["replicas", "read-cases", "log-run"]
-    assert findings(process, shipped_lab("5"), READS[name], trials) == []
+    cases = [*cases_of(shipped_lab("5")), "log-histories"] if name == "leader-ignores-votes" else ["read-cases"]
+    assert findings(process, shipped_lab("5"), READS[name], ["replicas", *cases, "log-run"]) == []
 
 
 def test_a_raft_with_a_log_keeps_its_points_in_the_first_lab(process):
@@ -206,7 +211,7 @@ def test_a_leader_may_apply_earlier_entries_first_when_a_quorum_has_its_own(ackn
 @pytest.mark.parametrize("timeouts", ["1, 1.001", "1.045, 1.08", "1.999, 2"])
 def test_no_case_depends_on_a_lucky_timeout(process, timeouts):
     lab = shipped_lab("5")
-    assert findings(process, lab, {"uniform(1, 2)": f"uniform({timeouts})"}, lab.trials[1:-1]) == []
+    assert findings(process, lab, {"uniform(1, 2)": f"uniform({timeouts})"}, [*cases_of(lab), "log-histories"]) == []
 
 
 @pytest.mark.parametrize(("copies", "broken"), [(1, []), (2, ["few-messages"])])
@@ -290,11 +295,31 @@ def test_messages_that_answer_each_other_name_a_rule(process, changes, sentence)
 def test_the_cases_hold_for_other_sizes_without_a_tie_breaker(process, members):
     lab = shipped_lab("5")
     lab = replace(lab, settings=lab.settings | {"members": members}, parameters={})
-    assert findings(process, lab, {"2 if name == TIE_BREAKER else 1": "1"}, lab.trials[1:-1]) == []
+    assert findings(process, lab, {"2 if name == TIE_BREAKER else 1": "1"}, [*cases_of(lab), "log-histories"]) == []
 
 
 def test_a_later_lab_plays_the_earlier_cases_in_every_tenth_seed(process):
     lab = shipped_lab("5")
     solution = Solution(lab, lab.files("reference", lab.parameters_of("0")), lab.parameters_of("0"), process)
     played = [[sim.trial for sim in grading.play(solution, seed) if sim.judged] for seed in (0, 1)]
-    assert played == [lab.trials, ["replicas", "read-cases", "log-run"]]
+    assert played == [lab.trials, ["replicas", "read-cases", "log-run", "log-histories"]]
+
+
+def test_rationed_trials_play_the_first_seeds_of_each_solution_and_play_them_again(process):
+    lab = replace(shipped_lab("2"), settings={"most_seeds": {"cases": 2}})
+
+    def played(wrap, seeds):
+        found, solution = [], Solution(lab, {}, lab.settings, process)
+        for seed in seeds:
+            wrap(lambda sim: found.append(sim.seed))(Simulation(solution, "cases", seed, None))
+        return found
+
+    assert played(sampled, [7, 30, 3, 5, 10, 20, 7]) == [7, 30, 3, 10, 7]
+    assert played(sampled, [5]) == [5]
+    assert played(only_once, [7, 30, 10, 30]) == [30, 30]
+    assert played(only_once, [10]) == [10]
+
+
+def test_a_log_that_exceeds_the_limits_of_a_call_keeps_its_points(process):
+    changes = {"self.disk.sync()": "self.disk.sync(), bytes(1 << 31)"}
+    assert findings(process, shipped_lab("4"), changes, ["wal-bounds"]) == []

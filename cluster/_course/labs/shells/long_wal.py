@@ -1,0 +1,67 @@
+"""Around a write-ahead log whose file is too large to be sent, so that the records are made and compared here."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from cluster._course.labs.shells import Shell
+
+
+class _Disk:
+    """A file whose appends take no longer as it grows, and which never loses power."""
+
+    def __init__(self) -> None:
+        self._data = bytearray()
+
+    def read(self) -> bytes:
+        return bytes(self._data)
+
+    def append(self, data: bytes) -> None:
+        self._data += data
+
+    def truncate(self, size: int) -> None:
+        del self._data[size:]
+
+    def sync(self) -> None:
+        """Does nothing, since all that was appended is kept."""
+
+
+class LongWalShell(Shell):
+    """`restart` and `append` return the exception that the log has raised as a text, or ""."""
+
+    def boot(self) -> None:
+        self._disk = _Disk()
+        self._written: list[bytes] = []
+        self._found: list[bytes] = []
+
+    def restart(self) -> str:
+        def recover() -> None:
+            self._log = self.load("wal").Log(self._disk)
+            self._found = list(self._log.recover())
+
+        return _raised_by(recover)
+
+    def append(self, batches: int, records: int, size: int) -> str:
+        def write() -> None:
+            for _ in range(batches):
+                first = len(self._written)
+                batch = [bytes([number % 251]) * size for number in range(first, first + records)]
+                self._written += batch
+                self._log.append(batch)
+
+        return _raised_by(write)
+
+    def recovered(self) -> list[int]:
+        """Returns the numbers of records that were written, that were recovered in their place, and in all."""
+        same = sum(a == b for a, b in zip(self._written, self._found, strict=False))
+        return [len(self._written), same, len(self._found)]
+
+
+def _raised_by(action: Callable[[], None]) -> str:
+    try:
+        action()
+    except MemoryError:
+        raise
+    except Exception as error:
+        return f"{type(error).__name__}: {error}"
+    return ""
