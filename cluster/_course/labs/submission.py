@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import islice
 from pathlib import Path
@@ -16,7 +17,7 @@ from cluster._course.labs import grading
 from cluster._course.labs.definition import COURSE, Lab, is_source, parse_mapping, require_small, source_text
 from cluster._course.labs.handins.exports import HandIn, one_hand_in
 from cluster._course.labs.handins.parameters import best_fit, in_constants
-from cluster._course.labs.handins.tree import File, Name
+from cluster._course.labs.handins.tree import File, Name, Tree, is_archive
 from cluster._course.labs.ours import imported, with_ours
 from cluster._course.labs.process.client import SolutionProcess, one_line
 from cluster._course.labs.rubrics import POINTS, RUBRICS
@@ -108,6 +109,9 @@ def submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
     except UsageError as error:
         return Submission(place, {}, "", name, str(error), anonymous=True)
     notes = [f"{_shown([inside])} was graded, and not {_shown(others)}"] * bool(others)
+    archives = [path for path in hand_in.files if is_archive(path[-1])]
+    if archives and not others and not any(map(is_archive, inside)):
+        notes.append(f"{_shown([inside])} was graded, and nothing in {_shown(archives)}")
     for wanted in lab.files("skeleton", lab.parameters_of("")) if lab else ():
         copies = [other for other in sources if _COPY.sub("", other.lower()) == wanted]
         if wanted not in sources and len(copies) == 1:
@@ -152,13 +156,22 @@ def _shown(folders: Sequence[Name]) -> str:
     return one_line(", ".join("/".join(folder) or "the top folder" for folder in folders[:5]), 300)
 
 
+def _searched(hand_in: HandIn, wanted: set[str]) -> Tree:
+    """Returns the files among which the solution is looked for. An archive beside a whole lab folder is not opened,
+    and a damaged one beside a loose solution cannot harm the grade."""
+    loose = [path for path in hand_in.files if path[-1] in wanted]
+    if not loose or any(file.refusal for file in hand_in.files.values()):
+        return hand_in.opened()
+    if not any((*path[:-1], IDENTITY) in hand_in.files for path in loose):
+        with suppress(UsageError):
+            return hand_in.opened()
+    return hand_in.files
+
+
 def _solution_folder(hand_in: HandIn, lab: Lab | None) -> tuple[Name, dict[str, File], list[Name]]:
     """Returns the folder that holds the solution, its source files, and deeper folders that would have done too."""
     wanted = set(lab.files("skeleton", lab.parameters_of(""))) if lab else {IDENTITY}
-    tree = hand_in.files
-    # A zip that lies beside a solution is not opened, so it cannot harm the grade.
-    if any(file.refusal for file in tree.values()) or not any(path[-1] in wanted for path in tree):
-        tree = hand_in.opened()
+    tree = _searched(hand_in, wanted)
     folders: dict[Name, dict[str, File]] = defaultdict(dict)
     for path, file in tree.items():
         if is_source(path[-1]):
@@ -213,6 +226,7 @@ def grade_submission(
     answers = _read_answers(submission.files.get(ANSWERS, ""))
     if problem:
         grade = grading.ungraded(lab, student, problem)
+        notes += _notes_on_lab(lab, submission)
     else:
         if submission.anonymous and student == submission.student:
             known = submission.known_parameters(lab, student)
@@ -246,10 +260,14 @@ def _read_answers(text: str) -> dict[str, Any]:
         return {name: value.strip() or None for name, value in lines}
 
 
-def _notes_on_identity(lab: Lab, submission: Submission, student: str) -> list[str]:
-    notes = []
+def _notes_on_lab(lab: Lab, submission: Submission) -> list[str]:
     if submission.lab and Path(submission.lab).name != lab.name:
-        notes.append(one_line(f"the folder was started for lab {Path(submission.lab).name}"))
+        return [one_line(f"the folder was started for lab {Path(submission.lab).name}")]
+    return []
+
+
+def _notes_on_identity(lab: Lab, submission: Submission, student: str) -> list[str]:
+    notes = _notes_on_lab(lab, submission)
     if submission.anonymous and submission.files:
         values = ", ".join(f"{name} {value}" for name, value in submission.chosen.items())
         fitting = f", with the parameters that fit the solution best ({values})" * bool(values)

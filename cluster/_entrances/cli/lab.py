@@ -40,6 +40,7 @@ from cluster._entrances.cli.lab_options import (
     key_option,
     lab_option,
     require_folders,
+    require_not_inputs,
     rubric_option,
     run_option,
     student_option,
@@ -288,6 +289,7 @@ def gradescope_command(
         raise UsageError("--rubric goes with a lab", remedy="a challenge has its own bars, so leave it out")
     file = file or Path("autograder.zip")
     require_folders(file)
+    require_not_inputs([file], [])
     if challenge:
         data = _challenge_zip(challenge, key, start, build, packages)
     else:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext
+from dataclasses import replace
 from pathlib import Path
 
 import click
@@ -37,6 +38,7 @@ from cluster._entrances.cli.lab_options import (
     key_option,
     lab_option,
     require_folders,
+    require_not_inputs,
     rubric_option,
     run_option,
     student_option,
@@ -94,6 +96,7 @@ def grade_command(
     `check` would have.
     """
     require_folders(table, junit, gradescope)
+    require_not_inputs([table, junit, gradescope], [roster, *folders])
     if name if challenge else start or build:
         raise UsageError("--run and --build go with --challenge, and --lab goes without it")
     if challenge and (rubric or jobs):
@@ -110,22 +113,25 @@ def grade_command(
     else:
         lab = checked_lab(name) if name else _common_lab([submission_of(hand_in, None) for hand_in in hand_ins])
     rows = rows_of(lab, hand_ins, listed, student)
-    require_matches(rows, trusts_export=trust_export or not upload)
+    if listed:
+        require_matches(rows, listed, trusts_export=trust_export or not upload)
     way_back = Upload(upload, lab, listed, column) if upload and listed else None
 
     judging: AbstractContextManager[Judge]
     if challenge:
         judging = nullcontext(ChallengeJudge(CHALLENGES[challenge], key, command, wrapper, builder))
     else:
-        compare(lab, rows)
+        compare(lab, rows, listed)
         _warn_of_rubrics(lab, rows, rubric)
         judging = lab_judge(lab, key, wrapper, rubric or "", jobs, len(hand_ins))
     remedy = f"unless `{wrap}` takes them away" if wrap else "--wrap CMD starts them in a container or another account"
     click.echo(f"Solutions run with your rights, this is no sandbox; {remedy}.", err=True)
     with judging as judge:
-        graded = grade_class(lab, rows, judge, has_roster=bool(listed))
-        grades = [_shown(grade, earlier, is_alone=len(rows) == 1 and not listed) for grade in graded]
-    _write_results(grades, table, junit, gradescope)
+        grades = []
+        for grade in grade_class(lab, rows, judge, has_roster=bool(listed)):
+            _show(_with_changes(grade, earlier), is_alone=len(rows) == 1 and not listed)
+            grades.append(grade)
+    _write_results([_with_changes(grade, earlier) for grade in grades], table, junit, gradescope)
     if way_back:
         click.echo("\n".join(["", *way_back.write(rows, grades)]))
     return max(map(exit_status.of_grade, grades))
@@ -140,16 +146,18 @@ def _warn_of_rubrics(lab: Lab, rows: Sequence[Row], chosen: str | None) -> None:
         click.echo(f"The hand-ins were started under different rubrics; {remedy}.", err=True)
 
 
-def _shown(grade: grading.Grade, earlier: results.EarlierTable | None, *, is_alone: bool) -> grading.Grade:
+def _with_changes(grade: grading.Grade, earlier: results.EarlierTable | None) -> grading.Grade:
+    return replace(grade, notes=[*grade.notes, *earlier.changes(grade)]) if earlier else grade
+
+
+def _show(grade: grading.Grade, *, is_alone: bool) -> None:
     """Prints a grade. That of a hand-in that is graded alone can be sent to its student, so copies are kept apart."""
-    grade.notes += earlier.changes(grade) if earlier else []
     if is_alone:
         click.echo(explain.grade_text(grade, None))
         click.echo("".join(f"For the teacher: {remark}.\n" for remark in grade.copies), err=True, nl=False)
     else:
         headline = f"{grade.folder}: {explain.headline(grade)}".removeprefix(": ")
         click.echo("; ".join([headline, *explain.by_rubric(grade), *grade.copies, *grade.notes]))
-    return grade
 
 
 def _write_results(

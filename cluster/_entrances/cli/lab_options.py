@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
 
 import click
@@ -15,6 +16,7 @@ from cluster._course.labs.trials.registry import validate
 from cluster._course.maelstrom.challenges import CHALLENGES
 
 KEY_BYTES = 16
+_KEY_FILE = "capstan.lab.key"
 HAND_IN = click.Path(exists=True, path_type=Path)
 INPUT = click.Path(exists=True, dir_okay=False, path_type=Path)
 OUTPUT = click.Path(dir_okay=False, writable=True, path_type=Path)
@@ -28,6 +30,7 @@ def _name(context: click.Context, option: click.Parameter, value: str) -> str:
 
 
 def _key(context: click.Context, option: click.Parameter, file: Path) -> bytes:
+    context.meta[_KEY_FILE] = file
     with file.open("rb") as stream:
         key = stream.read(4096).strip()
     if len(key) < KEY_BYTES:
@@ -69,6 +72,15 @@ def teachers_lab(name: str) -> Lab:
         remedy = "teachers need the whole Capstan, and not the package for students"
         raise UsageError("has no folder reference", place=f"lab {lab.name}", remedy=remedy)
     return lab
+
+
+def require_not_inputs(outputs: Sequence[Path | None], inputs: Sequence[Path | None]) -> None:
+    """Raises UsageError if a result would replace the key or one of these files."""
+    context = click.get_current_context(silent=True)
+    read = [*inputs, context.meta.get(_KEY_FILE) if context else None]
+    for output in filter(None, outputs):
+        if output.exists() and any(map(output.samefile, filter(None, read))):
+            raise UsageError("the command reads this file", place=str(output), remedy="name another for the result")
 
 
 def require_folders(*files: Path | None) -> None:

@@ -99,8 +99,17 @@ def _at(row: Sequence[str], place: int) -> str:
     return row[place].strip() if place < len(row) else ""
 
 
-def is_excused(table: Table, column: Column, student: Student) -> bool:
-    return _at(table.rows[student.row], column.place).casefold() == _EXCUSED
+def present_mark(table: Table, column: Column, student: Student) -> str:
+    return _at(table.rows[student.row], column.place)
+
+
+def why_closed(table: Table, column: Column, student: Student) -> str:
+    """Returns why the gradebook takes no mark for a student, or ""."""
+    if present_mark(table, column, student).casefold() == _EXCUSED:
+        return "the gradebook excuses the student"
+    locks = (at for at, title in enumerate(table.titles) if title == "grade can be changed")
+    is_locked = any(_at(table.rows[student.row], at).casefold() == "no" for at in locks)
+    return "the worksheet says that the grade cannot be changed" if is_locked else ""
 
 
 def filled(table: Table, column: Column, grades: Mapping[Student, Grade]) -> str:

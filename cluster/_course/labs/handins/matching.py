@@ -47,7 +47,9 @@ def _by_export(
     if not hand_in.id:
         return named or started
     if numbered and named:
-        return [each for each in numbered if each in named] or None
+        both = [each for each in numbered if each in named]
+        is_namesakes = any(each in named for each in started) and not any(each in both for each in started)
+        return None if is_namesakes and not roster.platform else both or None
     if named:
         return None if roster.platform and hand_in.id.isdigit() else named
     is_unconfirmed = any(each.is_named and each not in started for each in numbered)

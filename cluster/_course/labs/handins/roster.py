@@ -119,6 +119,12 @@ class Roster:
     def all_named(self, name: str) -> list[Student]:
         return self._by_name.get(_key(name), []) if _key(name) else []
 
+    def label_of(self, student: Student) -> str:
+        """Returns the student's name, with the login or number if another has that name too."""
+        if len(self.all_named(student.name)) < 2:
+            return student.name
+        return f"{student.name} ({(*student.logins, student.id)[0]})"
+
     def named(self, name: str) -> Student | None:
         """Returns the student of this name, unless several have it."""
         found = self.all_named(name)

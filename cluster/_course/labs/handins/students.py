@@ -35,6 +35,12 @@ class Row:
     def listed(self) -> Student | None:
         return self.match.student
 
+    def label(self, roster: Roster | None) -> str:
+        """Returns the name under which a teacher knows the student or the hand-in."""
+        if roster and self.listed:
+            return one_line(roster.label_of(self.listed), 80)
+        return one_line(self.hand_in.name if self.hand_in else self.student, 80)
+
 
 def rows_of(lab: Lab, hand_ins: Sequence[HandIn], roster: Roster | None, student: str) -> list[Row]:
     """Returns a row for each hand-in, and then one for each listed student without a hand-in.
@@ -68,11 +74,13 @@ def _row(lab: Lab, hand_in: HandIn, roster: Roster | None, student: str) -> Row:
     return row
 
 
-def require_matches(rows: Sequence[Row], *, trusts_export: bool) -> None:
+def require_matches(rows: Sequence[Row], roster: Roster, *, trusts_export: bool) -> None:
     """Raises UsageError if a mark could go to the wrong student."""
     places = [(one_line(row.hand_in.place, 300), row.match) for row in rows if row.hand_in]
     if doubts := [f"\n  {place}: {found.doubt}" for place, found in places if found.doubt]:
         remedy = "\nCorrect the roster. If its numbers are your own, give their column another title than `id`."
+        if roster.platform:
+            remedy = f"\nExport the roster again from {roster.platform}, for the whole class and this assignment."
         raise UsageError(f"nothing is graded, since hand-ins contradict it:{''.join(doubts)}{remedy}", place="--roster")
     others = [f"\n  {place}: {found.other}" for place, found in places if found.other]
     if others and not trusts_export:
@@ -80,12 +88,12 @@ def require_matches(rows: Sequence[Row], *, trusts_export: bool) -> None:
         raise UsageError(f"nothing is graded, since logins contradict it:{''.join(others)}{remedy}", place="--roster")
 
 
-def compare(lab: Lab, rows: Sequence[Row]) -> None:
+def compare(lab: Lab, rows: Sequence[Row], roster: Roster | None) -> None:
     """Gives the rows their remarks on copies."""
-    handed_in = [(row, row.hand_in, row.submission) for row in rows if row.hand_in and row.submission]
-    authors = [one_line(row.listed.name if row.listed else hand_in.name, 80) for row, hand_in, _ in handed_in]
-    remarks = remarks_on_copies(lab, authors, [submission for _, _, submission in handed_in])
-    for (row, _, _), own in zip(handed_in, remarks, strict=True):
+    handed_in = [(row, row.submission) for row in rows if row.submission]
+    authors = [row.label(roster) for row, _ in handed_in]
+    remarks = remarks_on_copies(lab, authors, [submission for _, submission in handed_in])
+    for (row, _), own in zip(handed_in, remarks, strict=True):
         row.copies = list(map(one_line, own))
 
 

@@ -40,28 +40,35 @@ class Upload:
         """Makes the folder, and returns lines that say what it has and what it lacks."""
         counts = Counter(row.listed for row in rows)
         marks: dict[Student, Grade] = {}
-        feedback, left_out = [], dict[str, list[str]]()
+        feedback, remarks = [], dict[str, list[str]]()
         for row, grade in zip(rows, grades, strict=True):
-            if why := self._why_no_mark(row, grade, counts[row.listed]):
-                left_out.setdefault(why, []).append(one_line(row.listed.name if row.listed else grade.folder, 80))
-            elif row.listed and row.hand_in:
-                marks[row.listed] = grade
+            label = row.label(self._roster)
+            if row.listed and row.hand_in and counts[row.listed] == 1 and not grade.postponed:
                 feedback.append((row.hand_in, grade))
+            if why := self._why_no_mark(row, grade, counts[row.listed]):
+                remarks.setdefault(f"no mark, since {why}", []).append(label)
+            elif row.listed:
+                marks[row.listed] = grade
+                if gradebook.present_mark(self._roster.table, self._column, row.listed):
+                    remarks.setdefault("the mark replaces an earlier one", []).append(label)
         with new_folder(self._folder) as draft:
             (draft / GRADEBOOK).write_bytes(gradebook.filled(self._roster.table, self._column, marks).encode())
             (draft / FEEDBACK).write_bytes(feedback_zip(feedback))
-        return [*self._contents(len(marks)), *(f"no mark, since {why}: {_listed(of)}" for why, of in left_out.items())]
+        return [*self._contents(len(marks)), *(f"{remark}: {_listed(names)}" for remark, names in remarks.items())]
 
     def _why_no_mark(self, row: Row, grade: Grade, hand_ins: int) -> str:
         if row.listed is None:
             return "the roster has no such student"
-        if row.hand_in is None:
+        if row.submission is None:
             return "nothing was handed in"
         if hand_ins > 1:
             return "there are several hand-ins"
-        if gradebook.is_excused(self._roster.table, self._column, row.listed):
-            return "the gradebook excuses the student"
-        return "the hand-in could not be graded" if grade.postponed else ""
+        if grade.postponed:
+            return "the grader has failed"
+        # This may as well be the wrong export or the wrong lab, so a person decides whether it is worth a zero.
+        if grade.lab.trials and row.submission.problem(grade.lab, grade.lab.parameters_of(row.student)):
+            return "the hand-in does not have exactly one readable solution"
+        return gradebook.why_closed(self._roster.table, self._column, row.listed)
 
     def _contents(self, marks: int) -> list[str]:
         column, (for_marks, for_feedback) = self._column, _WAYS[self._roster.platform]
@@ -69,7 +76,7 @@ class Upload:
         contents = f"{counted(marks, 'mark')} in the column {one_line(column.title)!r}{scale}"
         return [
             f"{self._folder / GRADEBOOK} has {contents}; upload it{for_marks}",
-            f"{self._folder / FEEDBACK} has the feedback of these students; upload it{for_feedback}",
+            f"{self._folder / FEEDBACK} has a file for each student with a hand-in; upload it{for_feedback}",
         ]
 
 

@@ -35,6 +35,7 @@ OF_CANVAS = 'Student,ID,SIS Login ID,Section\n"A, Student",1,sa,x\n"B, Student",
         (OWN, "Student A", "2", "sa", "doubt"),
         (OWN, "Stranger", "2", "", "doubt"),
         (OWN, "Wei Li", "", "", "doubt"),
+        (OWN, "Wei Li", "3", "lw", "doubt"),
         (OWN, "Student A", "1", "sb", "other"),
         (OF_CANVAS, "marriedname", "2", "", "2"),
         (OF_CANVAS, "astudent", "77", "sa", "doubt"),
@@ -112,7 +113,8 @@ def test_canvas_gets_its_gradebook_back_and_feedback_in_the_place_of_an_upload(g
     assert "no mark, since nothing was handed in: Absent, Di" in text
     files = feedback()
     assert files.keys() <= uploads.keys()
-    ada, bo, cy = files.values()
+    ada, bo, cy, ed = files.values()
+    assert b"there is no cache.py" in zipfile.ZipFile(io.BytesIO(ed)).read("feedback.txt")
     assert b"does not import" in zipfile.ZipFile(io.BytesIO(bo)).read("feedback.txt")
     assert b"cy: 94 of 100" in tarfile.open(fileobj=io.BytesIO(cy)).extractfile("feedback.txt").read()
     assert (b"ada: 94 of 100" in ada, b"equals" in ada, "equals the reference" in text) == (True, False, True)
@@ -151,6 +153,19 @@ def test_the_column_of_a_gradebook_is_never_guessed(titles, wanted, found):
         return
     with pytest.raises(UsageError, match=re.escape(found)):
         column_for(shipped_lab("3"), roster, wanted)
+
+
+def test_a_hand_in_without_one_solution_keeps_its_cell_and_a_replaced_mark_is_named(grade):
+    twice = {f"lovelaceada_11_50{n}_lab{n}.zip": zipped(solution("ada")) for n in (1, 2)}
+    both = {"müllerbo_12_503_cache.py": "", "müllerbo_12_504_final.zip": zipped(solution("bo"))}
+    write({"in.zip": zipped(twice | both), "class.csv": GRADEBOOK})
+    text = grade("--upload out", 2)
+    assert [row[5] for row in marks()[2:4]] == ["", "18.8"]
+    assert "does not have exactly one readable solution: Lovelace, Ada" in text
+    assert "the mark replaces an earlier one: =Müller, Bo" in text
+    assert "the command reads this file" in grade("--csv class.csv", 2)
+    assert Path("class.csv").read_text() == GRADEBOOK
+    assert "the command reads this file" in grade("--junit key", 2)
 
 
 def test_a_workbook_and_a_scale_are_refused_with_a_remedy(grade):
