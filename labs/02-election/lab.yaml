@@ -3,7 +3,8 @@ title: Elect a leader
 version: 3
 hours: 6
 imports: [cluster.labs.raft]
-trials: [election-cases, election-run, election-histories, election-bounds]
+# The run comes last, since the page of a seed without a failure shows the last trial.
+trials: [election-cases, election-histories, election-bounds, election-run]
 settings: {members: 4, failover_seconds: 3, most_seeds: {election-histories: 10}}
 parameters:
   tie_breaker: [store-0, store-1, store-2, store-3]

@@ -4,7 +4,8 @@ version: 3
 hours: 8
 builds_on: {raft.py: 02-election}
 imports: [cluster.labs.raft]
-trials: [election-cases, log-cases, log-run, log-histories, election-bounds, log-bounds]
+# The run comes last, since the page of a seed without a failure shows the last trial.
+trials: [election-cases, log-cases, log-histories, election-bounds, log-bounds, log-run]
 settings:
   members: 4
   earlier_trials: [election-cases]

@@ -88,7 +88,7 @@ match-remembered-by-leader:
   replace:
     "self.saved = len(self.log)\n": "self.saved, self.known = len(self.log), {}\n"
     "self.commit = max(self.commit, min(message.commit, matched))": "self.known = {message.src: max(matched, self.known.get(message.src, 0))}\n        self.commit = max(self.commit, min(message.commit, self.known[message.src]))"
-commit-looks-2000-ahead:
+commit-looks-64-ahead:
   check: quorum-commits
-  says: commits only 0 entries, though all peers have its 2,2
-  replace: {"index = self.reached(self.match)": "index = min(self.reached(self.match), self.commit + 2000)"}
+  says: commits only 0 entries, though all peers have its 1,101
+  replace: {"index = self.reached(self.match)": "index = min(self.reached(self.match), self.commit + 64)"}

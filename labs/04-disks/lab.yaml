@@ -5,7 +5,8 @@ hours: 8
 extends: 03-log
 builds_on: {raft.py: 03-log}
 imports: [cluster.labs.raft]
-trials: [wal, election-cases, log-cases, disk-cases, log-run, log-histories, election-bounds, log-bounds, wal-bounds]
+# The run comes last, since the page of a seed without a failure shows the last trial.
+trials: [wal, election-cases, log-cases, disk-cases, log-histories, election-bounds, log-bounds, wal-bounds, log-run]
 settings:
   members: 4
   disks: true

@@ -5,8 +5,9 @@ hours: 6
 extends: 03-log
 builds_on: {raft.py: 04-disks}
 imports: [cluster.labs.raft]
-trials: [replicas, election-cases, log-cases, disk-cases, read-cases, log-run, log-histories, election-bounds, log-bounds, read-bounds,
-  replica-bounds]
+# The run comes last, since the page of a seed without a failure shows the last trial.
+trials: [replicas, election-cases, log-cases, disk-cases, read-cases, log-histories, election-bounds, log-bounds,
+  read-bounds, replica-bounds, log-run]
 settings:
   members: 4
   disks: true

@@ -302,7 +302,7 @@ def test_a_later_lab_plays_the_earlier_cases_in_every_tenth_seed(process):
     lab = shipped_lab("5")
     solution = Solution(lab, lab.files("reference", lab.parameters_of("0")), lab.parameters_of("0"), process)
     played = [[sim.trial for sim in grading.play(solution, seed) if sim.judged] for seed in (0, 1)]
-    assert played == [lab.trials, ["replicas", "read-cases", "log-run", "log-histories"]]
+    assert played == [lab.trials, ["replicas", "read-cases", "log-histories", "log-run"]]
 
 
 def test_rationed_trials_play_the_first_seeds_of_each_solution_and_play_them_again(process):
