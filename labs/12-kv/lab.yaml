@@ -7,7 +7,7 @@ builds_on: {raft.py: 04-disks}
 imports: [cluster.labs.raft]
 trials: [kv-run, kv-memory, kv-long-faults, election-cases, log-cases, disk-cases]
 search: kv
-public: 40
+public: 20
 effort: 2
 settings: {members: 4, disks: true, earlier_trials: [election-cases, log-cases, disk-cases]}
 parameters:

@@ -120,3 +120,32 @@ only-recent-results-kept:
   says: with None after 150 clients, not True
   search: true
   replace: {"        if self.host.leads:": "        for old in [*self.sessions.values()][-101:-100]:\n            old[1] = None\n        if self.host.leads:"}
+failed-cas-not-recorded:
+  check: one-order
+  says: no order explains
+  search: true
+  replace:
+    "        if client not in self.sessions or": |2-
+              if operation[0] == "cas" and number > self.sessions.get(client, [0])[0] and self.execute("get", operation[1]) != operation[2]:
+                  return self.host.send(client, [number, False]) if self.host.leads else None
+              if client not in self.sessions or
+barriers-counted-anew-after-a-restart:
+  check: one-order
+  says: no order explains
+  search: true
+  replace:
+    "self.sessions = host, {}, {}": "self.sessions, self.count, self.gets = host, {}, {}, 0, {}"
+    "        self.host.propose([src, *message])": |2-
+              if message[1][0] != "get":
+                  self.host.propose([src, *message])
+              elif self.host.leads:
+                  self.count += 1
+                  self.gets[self.count] = [src, *message]
+                  self.host.propose([self.host.name, self.count, None])
+    "        if client not in self.sessions or": |2-
+              if operation is None:
+                  if client == self.host.name and number in self.gets:
+                      reader, serial, get = self.gets.pop(number)
+                      self.host.send(reader, [serial, self.execute(*get)])
+                  return
+              if client not in self.sessions or

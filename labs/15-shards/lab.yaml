@@ -7,7 +7,7 @@ builds_on: {raft.py: 04-disks}
 imports: [cluster.labs.raft]
 trials: [shard-moves, shard-run, shard-long-fault, election-cases, log-cases, disk-cases]
 search: shards
-public: 8
+public: 5
 hidden: 95
 effort: 5
 settings: {members: 4, disks: true, earlier_trials: [election-cases, log-cases, disk-cases]}

@@ -104,3 +104,19 @@ hundred-sessions-move:
   says: after 150 clients and found .* more than once
   search: true
   replace: {"self.host.group, number, shard])": 'self.host.group, number, {**shard, "sessions": dict([*shard["sessions"].items()][-100:])}])'}
+lock-ends-after-an-hour:
+  check: strictly-serializable
+  says: fits no order
+  search: true
+  replace:
+    "                self.pass_on(*shard[\"lock\"])\n": |2
+                      self.pass_on(*shard["lock"])
+                      if self.host.now > self.since.setdefault(str(shard["lock"]), self.host.now) + 3600:
+                          self.host.propose(["abort", index, shard["lock"]])
+    "        self.host = host\n": "        self.host, self.since = host, {}\n"
+    "    def on_drop(": |2-
+          def on_abort(self, index, lock):
+              if index in self.shards and self.shards[index]["lock"] == lock:
+                  self.shards[index]["lock"] = None
+
+          def on_drop(

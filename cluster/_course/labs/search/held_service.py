@@ -52,7 +52,7 @@ class HeldService:
                 server.member.sync_seconds = FAST_DISK
         self.first, *self.others = service.clients
         self.probe = self.others.pop() if way == NEW_LEADER else None
-        self.trap = Trap(self.sim, self._identify)
+        self.trap = Trap(self.sim, self.identify)
         self._late, self._aside = Held(self.sim), Held(self.sim)
         self._old: Server | None = None
         self._probing = False
@@ -78,6 +78,9 @@ class HeldService:
     def judge(self) -> None:
         raise NotImplementedError
 
+    def prepare(self) -> None:
+        """Writes what the operation needs to find."""
+
     def begin(self) -> None:
         """Begins the operation, and waits until the trap springs or the operation is over."""
         operation = self.operation(self.kind)
@@ -90,7 +93,8 @@ class HeldService:
 
     def play(self, k: int) -> bool:
         self._find_leaders()
-        self._pause()
+        self.prepare()
+        self.pause()
         self._old, self._probing = None, False
         self.trap.set(k, self._sort)
         self.begin()
@@ -99,21 +103,29 @@ class HeldService:
             self._hold(sprung, k)
         self.trap.clear()
         self._aside.deliver()
+        self.conclude()
+        return sprung is not None
+
+    def conclude(self) -> None:
+        """Waits for the answers that are due, reads the keys, and judges all that has happened."""
         self.service.await_answers(self.service.clients)
         self.sim.scene("all messages have arrived, and the keys are read")
-        self._pause()
+        self.pause()
         self.service.call(self.first, self.reads()[-1])
         self.judge()
-        return sprung is not None
 
     def _find_leaders(self) -> None:
         if self._knows_leaders:
             return
+        self.introduce([self.first, self.probe] if self.probe else self.service.clients)
+        self._knows_leaders = self.way != NEW_LEADER
+
+    def introduce(self, clients: Sequence[Client]) -> None:
+        """Lets these clients find the leaders, so that their next operations need no retry."""
         self.service.await_leaders()
-        for client in (self.first, self.probe) if self.probe else self.service.clients:
+        for client in clients:
             for operation in self.reads()[:-1] or self.reads():
                 self.service.call(client, operation)
-        self._knows_leaders = self.way != NEW_LEADER
 
     def _hold(self, sprung: Parcel, k: int) -> None:
         sim, old, text = self.sim, self._old, describe(sprung, k)
@@ -128,44 +140,44 @@ class HeldService:
         # In the way OVERTAKEN the held message is to be older than its own client's next operation too.
         workers = [self.first, *self.others] if self.way == OVERTAKEN else self.others
         for operation in self.meanwhile():
-            self._try(workers, operation, BLOCKED_SECONDS if self.way >= STALLED else RETRY_SECONDS)
+            self.attempt(workers, operation, BLOCKED_SECONDS if self.way >= STALLED else RETRY_SECONDS)
             workers = self.others
         if old and self.probe:
             self._probing = True
-            self._try([self.probe], self.question(old), AFTERMATH_SECONDS, f" with the old leader {old.name}")
+            self.attempt([self.probe], self.question(old), AFTERMATH_SECONDS, f" with the old leader {old.name}")
         sim.scene("the messages that were held back arrive")
         self.trap.sort = self._sort_clients
         self._late.deliver()
         sim.run(BLOCKED_SECONDS, lambda: not any(client.operation for client in self.service.clients))
 
-    def _try(self, clients: Sequence[Client], operation: Operation, seconds: float, remark: str = "") -> None:
+    def attempt(self, clients: Sequence[Client], operation: Operation, seconds: float, remark: str = "") -> None:
         """Gives an operation to the first idle client, if there is one."""
         client = next((client for client in clients if not client.operation), None)
         if client is None:
             return
-        self._pause()
+        self.pause()
         self.service.ask(client, operation)
         done = self.sim.run(seconds, lambda: not client.operation)
         result = f"gets {brief(client.result)}" if done else "waits"
         self.sim.scene(f"{client.name} has begun {brief(operation)}{remark}; it {result}")
 
-    def _pause(self) -> None:
+    def pause(self) -> None:
         """Lets time pass, since an operation that begins at the very moment of an answer may be ordered before it."""
         self.sim.run(GAP_SECONDS)
 
     # ── the network ──────────────────────────────────────────────────────────────────────────────────────────
 
-    def _group_of(self, name: str) -> str | None:
+    def group_of(self, name: str) -> str | None:
         host = self.service.hosts[name]
         return host.group.name if isinstance(host, Server) else None
 
-    def _identify(self, parcel: Parcel) -> Hashable:
+    def identify(self, parcel: Parcel) -> Hashable:
         message = parcel.message
         if not is_raft(parcel):
             return parcel.src, self.sim.now
         if self.way == OVERTAKEN:
             return None  # Raft's next message makes up for it, and the service notices nothing.
-        group = self._group_of(parcel.src)
+        group = self.group_of(parcel.src)
         if type(message) is Append:
             return (group, parcel.kind, message.prev_index + len(message.entries)) if message.entries else None
         if type(message) is AppendReply:
@@ -178,12 +190,12 @@ class HeldService:
         sprung = self.trap.sprung
         assert sprung is not None
         if parcel is sprung and self.way == NEW_LEADER:
-            self._old = self._leader_at(sprung)
-        if self._identify(parcel) == self._identify(sprung) and parcel.time == sprung.time:
+            self._old = self.leader_at(sprung)
+        if self.identify(parcel) == self.identify(sprung) and parcel.time == sprung.time:
             return self._late
         if self._old and self._old.name in (parcel.src, parcel.dst) and (is_raft(parcel) or not self._probing):
             return self._late
-        same_round = parcel.kind == sprung.kind and self._group_of(parcel.src) == self._group_of(sprung.src)
+        same_round = parcel.kind == sprung.kind and self.group_of(parcel.src) == self.group_of(sprung.src)
         if self.way >= STALLED and is_raft(sprung) and same_round:
             return self._late
         return self._sort_clients(parcel)
@@ -197,9 +209,9 @@ class HeldService:
             return None
         # A new leader that applies the probe's last request answers it again, from which the probe would learn of it.
         server = parcel.dst if parcel.src == self.probe.name else parcel.src
-        return self._aside if server != old.name and self._group_of(server) == old.group.name else None
+        return self._aside if server != old.name and self.group_of(server) == old.group.name else None
 
-    def _leader_at(self, parcel: Parcel) -> Server | None:
+    def leader_at(self, parcel: Parcel) -> Server | None:
         for name in (parcel.src, parcel.dst):
             host = self.service.hosts[name]
             if isinstance(host, Server) and (leader := host.group.leader()):
@@ -208,29 +220,45 @@ class HeldService:
 
 
 class HeldStore(HeldService):
-    """The store of lab 12. The kind `miss` is a cas that finds another value."""
+    """The store of lab 12, in which each outcome of an operation is a kind of its own.
+
+    A `miss` is a cas that finds another value. `clear` puts the empty value, `take` is a cas to it, and `fill` is a cas
+    from it."""
 
     KINDS: Mapping[int, Sequence[str]] = dict.fromkeys(range(STALLED + 2), ("put", "get", "append", "cas", "miss"))
+    OUTCOMES = (*KINDS[STALLED], "clear", "take", "fill")
 
     def __init__(self, sim: Simulation, kind: str, way: int, start: Callable[[Simulation], Store] = Store) -> None:
         self.store = start(sim)
+        self._before = self._absent = ""
         super().__init__(self.store, kind, way)
 
     def operation(self, kind: str) -> Operation:
         if kind == "get":
             return ["get", REGISTER]
-        if kind in ("cas", "miss"):
-            return ["cas", REGISTER, self.store.latest if kind == "cas" else "other", self.store.next_value()]
-        return [kind, REGISTER, self.store.next_value()]
+        value = "" if kind in ("clear", "take") else self.store.next_value()
+        if kind == "miss":
+            self._absent = f"not {value}"
+            return ["cas", REGISTER, self._absent, value]
+        if kind in ("cas", "take", "fill"):
+            return ["cas", REGISTER, self.store.latest, value]
+        return ["append" if kind == "append" else "put", REGISTER, value]
+
+    def prepare(self) -> None:
+        if self.kind in ("clear", "take", "fill"):
+            self.store.call(self.first, self.operation("clear" if self.kind == "fill" else "put"))
+        self._before = self.store.latest
 
     def meanwhile(self) -> Iterator[Operation]:
         if self.way == STALLED + 1:
             yield from map(self.operation, ("cas", "append", "get"))
             return
-        # A write that takes effect twice shows only if it is seen and undone in between. A cas needs its old value.
-        before = self.store.latest
+        # A write that takes effect twice shows only if it is seen and undone in between. A cas needs what it expects.
         yield self.operation("get")
-        yield ["put", REGISTER, before] if self.kind == "cas" and self.way != NEW_LEADER else self.operation("put")
+        if self.way == NEW_LEADER or self.kind not in ("cas", "miss", "take", "fill"):
+            yield self.operation("put")
+        else:
+            yield ["put", REGISTER, self._absent if self.kind == "miss" else self._before]
 
     def reads(self) -> list[Operation]:
         return [self.operation("get")]
@@ -245,6 +273,7 @@ class HeldStore(HeldService):
 
 _STEPS = {"reads": "rx ry", "writes": "ax ay", "readwrite": "rx ay", "writeread": "ry ax", "get": "rx", "append": "ax"}
 """The transactions by their kind. `rx` reads the key x, and `ay` appends to y."""
+SHARD_OF = {"x": 0, "y": 1, "z": 4}
 _MEANWHILE = {
     NEW_LEADER: ["ax ay"],
     OVERTAKEN: ["ax ay"],
@@ -257,7 +286,7 @@ MOVE_SECONDS = 1.0
 
 
 class HeldShards(HeldService):
-    """The keys x and y lie in shards of two groups, and x in the lower shard. Only that one moves."""
+    """The keys x and y lie in shards of two groups, and x in the lower shard. The key z begins in the third group."""
 
     KINDS: Mapping[int, Sequence[str]] = {
         STALLED: (*_STEPS, "move"),
@@ -271,42 +300,48 @@ class HeldShards(HeldService):
         self.shards = Shards(sim, ["a", "b", "a", "b", "c"])
         super().__init__(self.shards, kind, way)
 
-    def _steps(self, text: str) -> Operation:
+    def steps(self, text: str) -> Operation:
         steps = []
         for verb, name in map(tuple, text.split()):
-            key = self.shards.key("xy".index(name))
+            key = self.shards.key(SHARD_OF[name])
             steps.append(["get", key] if verb == "r" else ["append", key, self.shards.next_value()])
         return steps
 
     def operation(self, kind: str) -> Operation:
-        return self._steps(_STEPS[kind])
+        return self.steps(_STEPS[kind])
 
-    def _move(self) -> None:
-        group = "c" if self.shards.owners[0] == "a" else "a"
-        self.sim.scene(f"shard 0 begins to move to group {group}")
-        self.shards.assign({0: group})
+    def owner(self, name: str) -> str:
+        return self.shards.owners[SHARD_OF[name]]
+
+    def spare(self) -> str:
+        """Returns the group that has neither x nor y."""
+        return next(group for group in self.shards.groups if group not in (self.owner("x"), self.owner("y")))
+
+    def move(self, name: str = "x") -> None:
+        self.sim.scene(f"shard {SHARD_OF[name]} begins to move to group {self.spare()}")
+        self.shards.assign({SHARD_OF[name]: self.spare()})
 
     def begin(self) -> None:
         if self.kind != "move":
             super().begin()
             return
-        self._move()
+        self.move()
         self.sim.run(MOVE_SECONDS, lambda: self.trap.sprung)
 
     def meanwhile(self) -> Iterator[Operation]:
-        yield from map(self._steps, _MEANWHILE[self.way])
+        yield from map(self.steps, _MEANWHILE[self.way])
         if self.way == OVERTAKEN:
-            self._move()
+            self.move()
             self.sim.run(NEWS_SECONDS)
-            yield self._steps("ax")
+            yield self.steps("ax")
 
     def reads(self) -> list[Operation]:
-        return [self._steps("rx"), self._steps("ry"), self._steps("rx ry")]
+        return [self.steps("rx"), self.steps("ry"), self.steps("rx ry")]
 
     def question(self, old: Server) -> Operation:
         if self.kind == "reads":
-            return self._steps("rx ry")
-        return self._steps("ry" if old.group.name == "b" else "rx")
+            return self.steps("rx ry")
+        return self.steps("ry" if old.group.name == self.owner("y") else "rx")
 
     def judge(self) -> None:
         self.shards.judge_history()

@@ -145,7 +145,7 @@ class Service:
         client.operation, client.since = operation, self.sim.now
         client.number = self.record_call(client)
         self._charge(-self.operation_messages)
-        client.take(client.shell.ask(operation, self.sim.now))
+        client.take(client.shell.ask(operation, client.now))
 
     def answered(self, client: Client, result: Any) -> None:
         operation = client.operation

@@ -36,11 +36,21 @@ class Host:
     def __init__(self, service: Surroundings, name: str) -> None:
         self.service, self.sim, self.name = service, service.sim, name
         self.up, self.life, self._timer = False, 0, inf
+        self._ahead = 0.0
+
+    @property
+    def now(self) -> float:
+        return self.sim.now + self._ahead
+
+    def skip(self, seconds: float) -> None:
+        """Moves the clock on, so that a timer in between ends only once. The Raft on the machine notices nothing."""
+        self._ahead += seconds
+        self.sim.later(self._timer - self.now + 1e-9, self._on_timer, self.life, self._timer)
 
     def boot(self) -> None:
         self.up, self._timer = True, inf
         service, sim = self.service, self.sim
-        self.take(self.shell.boot(service.module, self.name, service.servers_of, sim.rng.getrandbits(32), sim.now))
+        self.take(self.shell.boot(service.module, self.name, service.servers_of, sim.rng.getrandbits(32), self.now))
         service.booted(self)
 
     def crash(self) -> None:
@@ -49,14 +59,14 @@ class Host:
 
     def receive(self, src: str, message: Any) -> None:
         if self.up:
-            self.take(self.shell.step(src, message, self.sim.now))
+            self.take(self.shell.step(src, message, self.now))
 
     def take(self, turn: Turn) -> None:
         """Carries out what a call has asked for. An ambush may crash the host between two of its messages."""
         if turn.timer != self._timer:
             self._timer = turn.timer
             # A little after the time, as a real timer: `>` is as right as `>=`.
-            self.sim.later(turn.timer - self.sim.now + 1e-9, self._on_timer, self.life, turn.timer)
+            self.sim.later(turn.timer - self.now + 1e-9, self._on_timer, self.life, turn.timer)
         for send in turn.sends:
             if self.up:
                 self.service.send(self.name, send.dst, send.message)
@@ -64,7 +74,7 @@ class Host:
     def _on_timer(self, life: int, at: float) -> None:
         if (life, at) == (self.life, self._timer):
             self._timer = inf
-            self.take(self.shell.tick(self.sim.now))
+            self.take(self.shell.tick(self.now))
 
 
 class Client(Host):
@@ -125,7 +135,7 @@ class Server(Host):
             if self.member.leads:
                 self.service.committed(self, sum(entry.term < self.member.node.term for entry in entries))
             if self.up:
-                self.take(self.shell.apply([entry.data for entry in entries], self.sim.now))
+                self.take(self.shell.apply([entry.data for entry in entries], self.now))
 
     def take(self, turn: Turn) -> None:
         super().take(turn)
@@ -141,7 +151,7 @@ class Server(Host):
     def _catch_up(self, life: int, ready: Ready) -> None:
         if life == self.life and (role := self._raft_role()) != self._role:
             self._role = role
-            self.take(self.shell.role_changed(*role, self.sim.now))
+            self.take(self.shell.role_changed(*role, self.now))
         if life == self.life:
             self.apply(ready)
 

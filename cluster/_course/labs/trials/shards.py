@@ -110,7 +110,7 @@ class Shards(Service):
     def _inform(self, host: Host, life: int, until: int) -> None:
         while host.up and host.life == life and (number := self._known[host.name]) < until:
             self._known[host.name] += 1
-            host.take(host.shell.configure(number, self.configurations[number], self.sim.now))
+            host.take(host.shell.configure(number, self.configurations[number], host.now))
 
     # ── transactions ─────────────────────────────────────────────────────────────────────────────────────────
 

@@ -39,6 +39,8 @@ def broken(solution, order):
         ("12", "get-waits-for-an-earlier-command", "put.0.3"),
         ("12", "ids-of-32-bits", "twins.0.1"),
         ("13", "hundred-sessions-in-a-snapshot", "clients.0.2"),
+        ("14", "change-outlives-its-log", "undone.0.22"),
+        ("14", "deposed-by-a-late-reply", "removed.0.1"),
         ("14", "change-sought-among-the-last-entries", "entries.0.3"),
         ("15", "reads-take-no-lock", "reads.2.3"),
     ],
@@ -48,6 +50,28 @@ def test_a_case_tells_a_mistake_from_the_reference(process, number, wrong, order
     (rule,) = broken(solution(process, number, lab.wrong[wrong].replace), order)
     assert explore.check_of(lab, rule) == lab.wrong[wrong].check
     assert broken(solution(process, number), order) == []
+
+
+@pytest.mark.parametrize(
+    ("number", "wrong", "order", "rule"),
+    [
+        ("12", "failed-cas-not-recorded", "miss.5.1", "one-order"),
+        ("12", "barriers-counted-anew-after-a-restart", "get.6.1", "one-order"),
+        ("12", "stays-with-the-old-leader", "split.9.1", "answers-resume"),
+        ("15", "lock-ends-after-an-hour", "writes.10.2", "strictly-serializable"),
+        ("15", "lock-stays-behind", "writes.12.3", "strictly-serializable"),
+    ],
+)
+def test_an_upheaval_shows_a_mistake(process, number, wrong, order, rule):
+    assert broken(solution(process, number, shipped_lab(number).wrong[wrong].replace), order) == [rule]
+
+
+def test_a_restore_that_keeps_an_emptied_key_is_found(process):
+    changes = {
+        "return [self.data,": "return [{key: value for key, value in self.data.items() if value},",
+        "self.data, self.sessions = state": "self.data, self.sessions = self.data | state[0], state[1]",
+    }
+    assert broken(solution(process, "13", changes), "clear.8.2") == ["one-order"]
 
 
 @pytest.mark.parametrize(
