@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Protocol
 
-from cluster._course.labs.search import held_cache, held_daemonset, held_failover, held_proxy, held_scheduler
+from cluster._course.labs.search import held_cache, held_daemonset, held_failover, held_proxy, held_scheduler, upheavals
 from cluster._course.labs.search.held_raft import HeldChanges, HeldSnapshots
 from cluster._course.labs.search.held_service import HeldShards, HeldStore
 from cluster._course.labs.search.holding import NEW_LEADER, Case, Row
@@ -95,6 +95,7 @@ PLANS: Mapping[str, Sequence[Row]] = {
     "kv": [
         *_bounds(Dialect("kv", ("x",))),
         *_held("each kind of operation", HeldStore, HeldStore.KINDS),
+        *upheavals.STORE_ROWS,
     ],
     "snapshots": [
         _rising("entries", 0, _LONG_LOG, "raft", long_log),
@@ -105,6 +106,7 @@ PLANS: Mapping[str, Sequence[Row]] = {
             partial(HeldStore, start=_compacting_store),
             {NEW_LEADER: HeldStore.KINDS[NEW_LEADER]},
         ),
+        *upheavals.snapshot_rows(_compacting_store),
     ],
     "members": [
         _rising("entries", 0, _LONG_LOG, "raft", long_log_of_changes),
@@ -114,5 +116,6 @@ PLANS: Mapping[str, Sequence[Row]] = {
         *_bounds(Dialect("shards", ("0k0",), _OWNERS)),
         *_bounds(Dialect("shards", ("0k0", "1k1"), _OWNERS), 1),
         *_held("each kind of transaction or a move", HeldShards, HeldShards.KINDS),
+        *upheavals.SHARD_ROWS,
     ],
 }
