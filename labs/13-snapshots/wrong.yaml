@@ -80,3 +80,14 @@ snapshot-for-a-long-way:
   says: sent a snapshot, though all have entry 3
   search: true
   replace: {"if self.tried[peer] >= snapshot.index:": "if self.tried[peer] >= max(snapshot.index, self.last() - 500):"}
+pause-doubles-without-end:
+  check: catches-up
+  says: has brought store-. to only 0 of its \d+ entries in 10 s
+  search: true
+  replace: {"now + 2 * self.config.election_seconds": "now + 1 + now - vars(self).setdefault('first_sent', now)"}
+gives-up-after-thirty-snapshots:
+  check: catches-up
+  says: has brought store-. to only 0 of its \d+ entries in 10 s
+  search: true
+  replace:
+    "        elif now >= self.next_snapshot[peer]:\n": "        elif now >= self.next_snapshot[peer] and getattr(self, 'tries', 0) < 30:\n            self.tries = getattr(self, 'tries', 0) + 1\n"

@@ -72,7 +72,7 @@ entry-for-each-request:
 removes-in-order-of-names:
   check: change-completes
   says: has not committed the voters store-. in 30 s
-  replace: {"sorted(self.others(), key=lambda name: self.match[name])": "self.others()"}
+  replace: {"sorted(self.others(), key=lambda name: self.heard.get(name, 0))": "self.others()"}
 replaced-write-counts-as-own-copy:
   check: latest-quorum
   says: committed entry 5, known to be durable on none
@@ -82,3 +82,25 @@ change-sought-among-the-last-entries:
   says: its log names the voters
   search: true
   replace: {"reversed(self.log)": "reversed(self.log[-1000:])"}
+change-outlives-its-log:
+  check: change-undone
+  says: its log names the voters
+  search: true
+  replace:
+    "reversed(self.log)": "reversed(getattr(self, 'replaced', []) + self.log)"
+    "        else:\n            self.work.discard,": "        else:\n            self.replaced = self.after(snapshot.index)\n            self.work.discard,"
+deposed-by-a-late-reply:
+  check: no-disruption
+  says: left term \d+ for the AppendReply of the removed store-.
+  search: true
+  replace: {"if message.src not in self.others(*": "if message.term <= self.term and message.src not in self.others(*"}
+later-term-of-a-new-member-ignored:
+  check: change-completes
+  says: in which it can never add store-.
+  search: true
+  replace: {"if self.role == \"leader\" else ()": "if self.role == \"leader\" and message.term <= self.term else ()"}
+removes-the-shortest-log-first:
+  check: change-completes
+  says: has not committed the voters store-. in 30 s
+  search: true
+  replace: {"self.heard.get(name, 0)": "self.match[name]"}

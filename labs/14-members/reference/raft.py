@@ -35,7 +35,7 @@ class Node:
             self.work.discard, self.log = self.last(), []
         self.saved = self.last()
         self.commit = self.applied = snapshot.index
-        self.loyal_until = now
+        self.loyal_until, self.heard = now, {}
         self.restart_timer(now)
 
     def restart_timer(self, now):
@@ -101,6 +101,11 @@ class Node:
     def step(self, message, now):
         if isinstance(message, Vote) and (self.role == "leader" or now < self.loyal_until):
             return
+        if isinstance(message, (VoteReply, AppendReply, SnapshotReply)):
+            # A removed member refuses a late message with the term of its own campaigns.
+            if message.src not in self.others(*(self.joining if self.role == "leader" else ())):
+                return
+            self.heard[message.src] = now
         if message.term > self.term:
             if self.role == "leader":
                 self.restart_timer(now)
@@ -183,7 +188,7 @@ class Node:
             return
         ready = [name for name in self.joining if self.match[name] >= self.joining[name]]
         # A voter that is down goes first, since the fewer voters that remain might have no quorum without it.
-        order = [*sorted(self.others(), key=lambda name: self.match[name]), self.config.id]
+        order = [*sorted(self.others(), key=lambda name: self.heard.get(name, 0)), self.config.id]
         leaving = [name for name in order if name not in voters]
         if ready:
             self.append_voters((*present, ready[0]), now)

@@ -1,15 +1,18 @@
 """The cases in which a message of a write, a snapshot or a change of members is held back while the cluster goes on.
 
-The members' duties judge each step, and in the end all voters must apply one more write.
+The members' duties judge each step, and in the end all voters must apply one more write. The rows at the end
+of this file play one member among scripted peers, which is cheap enough for long times and for many combinations.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
+from itertools import product
 
-from cluster._course.labs.search.holding import FAST_DISK, NEW_LEADER, STALLED, Held, Trap, describe
+from cluster._course.labs.search.holding import FAST_DISK, NEW_LEADER, STALLED, Held, Row, Trap, describe
 from cluster._course.labs.simulation import Parcel, Simulation
+from cluster._course.labs.trials import member_sweeps, snapshot_sweeps
 from cluster._course.labs.trials.changing_member import HOSTS
 from cluster._course.labs.trials.member_runs import RUNNING, ChangingCluster
 from cluster._course.labs.trials.raft_member import HEARTBEAT, Member
@@ -146,3 +149,39 @@ class HeldChanges(HeldSnapshots):
         self.cluster.want(self._voters)
         self.cluster.await_change()
         super().finish()
+
+
+def _counted(word: str, way: int, topic: str, play: Callable[[Simulation, int], bool]) -> Row:
+    return Row(word, way, topic, lambda sim: partial(play, sim))
+
+
+def _listed(word: str, way: int, topic: str, scenes: Sequence[Callable[[Simulation], None]]) -> Row:
+    def play(sim: Simulation, number: int) -> bool:
+        if not 1 <= number <= len(scenes):
+            return False
+        scenes[number - 1](sim)
+        return True
+
+    return _counted(word, way, topic, play)
+
+
+_AGAIN = "a leader is deposed at each message in turn, and is elected again"
+_LONG = "messages are lost, or a member is stuck, for 30 s or more"
+SNAPSHOT_ROWS = [
+    _counted("again", 0, _AGAIN, partial(snapshot_sweeps.second_lead, by_snapshot=False)),
+    _counted("again", 1, _AGAIN, partial(snapshot_sweeps.second_lead, by_snapshot=True)),
+    _listed("outage", 0, _LONG, snapshot_sweeps.OUTAGES),
+]
+CHANGE_ROWS = [
+    *(
+        _listed("undone", way, "an uncommitted change is replaced, and the log goes on", scenes)
+        for way, scenes in enumerate(member_sweeps.REPLACED)
+    ),
+    _listed("removed", 0, "a removed member answers in a later term, and is added again", member_sweeps.REMOVED),
+    _listed("down", 0, "voters are removed while some are down", member_sweeps.SHRINKS),
+    *(
+        _counted("change", way, _AGAIN, partial(member_sweeps.second_change, adds=adds, by_snapshot=by_snapshot))
+        for way, (adds, by_snapshot) in enumerate(product((False, True), repeat=2))
+    ),
+    _listed("wait", 0, _LONG, member_sweeps.LONG_WAITS),
+]

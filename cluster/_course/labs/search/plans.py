@@ -7,7 +7,7 @@ from functools import partial
 from typing import Protocol
 
 from cluster._course.labs.search import held_cache, held_daemonset, held_failover, held_proxy, held_scheduler, upheavals
-from cluster._course.labs.search.held_raft import HeldChanges, HeldSnapshots
+from cluster._course.labs.search.held_raft import CHANGE_ROWS, SNAPSHOT_ROWS, HeldChanges, HeldSnapshots
 from cluster._course.labs.search.held_service import HeldShards, HeldStore
 from cluster._course.labs.search.holding import NEW_LEADER, Case, Row
 from cluster._course.labs.simulation import Simulation
@@ -100,6 +100,7 @@ PLANS: Mapping[str, Sequence[Row]] = {
     "snapshots": [
         _rising("entries", 0, _LONG_LOG, "raft", long_log),
         *_bounds(Dialect("kv", ("x",), snapshots=True)),
+        *SNAPSHOT_ROWS,
         *_held("a snapshot or a write", HeldSnapshots, HeldSnapshots.KINDS),
         *_held(
             "each kind of operation",
@@ -110,6 +111,8 @@ PLANS: Mapping[str, Sequence[Row]] = {
     ],
     "members": [
         _rising("entries", 0, _LONG_LOG, "raft", long_log_of_changes),
+        *SNAPSHOT_ROWS,
+        *CHANGE_ROWS,
         *_held("each kind of change", HeldChanges, HeldChanges.KINDS),
     ],
     "shards": [

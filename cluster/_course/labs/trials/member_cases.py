@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
-from contextlib import AbstractContextManager
 from dataclasses import replace
-from typing import cast
 
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.changing_member import HOSTS, ChangingMember, electorates, has_quorum, names
-from cluster._course.labs.trials.raft_case import SLACK, case, thorough, variants
+from cluster._course.labs.trials.raft_case import SLACK, thorough, variants
 from cluster._course.labs.trials.raft_member import ELECTION, HEARTBEAT, member_names
 from cluster._course.labs.trials.snapshot_cases import SnapshotCase
 from cluster.labs.raft import (
@@ -65,7 +63,9 @@ def log_of(*items: Item, term: int = 1, after: Sequence[Entry] = ()) -> list[Ent
 class MemberCase(SnapshotCase):
     """A case with the founders `name`, `a`, `b` and `c`, and the further hosts `spare`, of which `x` is the first.
 
-    A peer in `limits` stores no entry beyond that index. One in `holding` stops before the next change of voters."""
+    A peer in `limits` stores no entry beyond that index. One in `holding` stops before the next change of voters.
+    One in `terms` has reached that later term, and refuses every Append.
+    """
 
     member_type = ChangingMember
     member: ChangingMember
@@ -78,10 +78,13 @@ class MemberCase(SnapshotCase):
         self.x = self.spare[0]
         self.limits: dict[str, int] = {}
         self.holding: set[str] = set()
+        self.terms: dict[str, int] = {}
         self._answered: dict[str, float] = {}
         self.logs |= {name: [] for name in self.spare}
 
     def answer(self, message: Message) -> Message | None:
+        if message.dst in self.terms and type(message) is Append:
+            return AppendReply(message.dst, self.name, self.terms[message.dst], message.prev_index, True)
         if message.dst in self.holding and type(message) is Append:
             settled = electorates(self.member.configuration_of(self.member.applied))
             for entry in message.entries:
@@ -173,8 +176,7 @@ class MemberCase(SnapshotCase):
         self.require_write(others, "latest-quorum")
 
 
-def _case(sim: Simulation, text: str, seating: Sequence[str] = ()) -> AbstractContextManager[MemberCase]:
-    return cast(AbstractContextManager[MemberCase], case(sim, text, seating, kind=MemberCase))
+_case = MemberCase.play
 
 
 def _change_cases(sim: Simulation) -> None:

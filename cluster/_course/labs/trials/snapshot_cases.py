@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Sequence
 from contextlib import AbstractContextManager
 from itertools import pairwise
-from typing import cast
+from typing import Self, cast
 
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.raft_case import SLACK, Case, case, entries_of, sampled, seatings, thorough, variants
@@ -46,6 +46,13 @@ class SnapshotCase(Case):
     def __init__(self, sim: Simulation, seating: Sequence[str] = ()) -> None:
         super().__init__(sim, seating)
         self.replies: list[Message] = []
+        self.loses: Callable[[Message], bool] | None = None
+        """Says which messages and replies `serve` puts into `lost`, and does not deliver."""
+        self.lost: list[Message] = []
+
+    @classmethod
+    def play(cls, sim: Simulation, text: str, seating: Sequence[str] = ()) -> AbstractContextManager[Self]:
+        return cast(AbstractContextManager[Self], case(sim, text, seating, kind=cls))
 
     def _new_member(self) -> SnapshotMember:
         return self.member_type(self.sim, self.name, self._send, self._observe)
@@ -115,10 +122,19 @@ class SnapshotCase(Case):
             sent = [message for message in self.sent if message.dst not in silent]
             self.take_appends()
             for message in sent:
-                if not (lose_snapshots and type(message) is InstallSnapshot) and (reply := self.answer(message)):
-                    self.replies.append(reply)
-                    self.give(reply)
+                if not (lose_snapshots and type(message) is InstallSnapshot):
+                    self.deliver(message)
         return bool(until())
+
+    def deliver(self, message: Message) -> None:
+        """Delivers a peer's reply, or a message of the member and then the reply to it."""
+        if self.loses and self.loses(message):
+            self.lost.append(message)
+        elif message.dst == self.name:
+            self.replies.append(message)
+            self.give(message)
+        elif reply := self.answer(message):
+            self.deliver(reply)
 
     def answer(self, message: Message) -> Message | None:
         """Lets a peer handle a message as a correct follower, and returns its reply."""
@@ -152,14 +168,19 @@ class SnapshotCase(Case):
             self.give(reply)
         self.serve(HEARTBEAT + SLACK)
 
+    def require_appends(self, since: float) -> None:
+        times = [since, *(time for time in self.append_times(self.b) if time > since), self.sim.now]
+        gap = max(later - earlier for earlier, later in pairwise(times))
+        text = f"sent {self.b} no Append for {gap:.2f} s while it lacked the snapshot"
+        self.require(gap < ELECTION, "catches-up", text)
+
     def require_caught_up(self) -> None:
         done = self.serve(CATCH_UP_SECONDS, lambda: self.logs[self.b] == self.member.log)
         has = f"{len(self.logs[self.b])} of its {len(self.member.log)} entries"
         self.insist(done, "catches-up", f"has brought {self.b} to only {has} in {CATCH_UP_SECONDS:g} s")
 
 
-def _case(sim: Simulation, text: str, seating: Sequence[str] = ()) -> AbstractContextManager[SnapshotCase]:
-    return cast(AbstractContextManager[SnapshotCase], case(sim, text, seating, kind=SnapshotCase))
+_case = SnapshotCase.play
 
 
 def _compaction_cases(sim: Simulation) -> None:
@@ -314,9 +335,7 @@ def _leader_cases(sim: Simulation) -> None:
             c.serve(RESENT_SECONDS / 4, lose_snapshots=True)
         count = len(c.snapshots())
         c.require(count <= RESENT, "few-snapshots", f"sent {count} snapshots to {c.b} in {RESENT_SECONDS:g} s")
-        times = [since, *(t for t, m in c.history if t > since and m.dst == c.b and type(m) is Append), sim.now]
-        gap = max(later - earlier for earlier, later in pairwise(times))
-        c.require(gap < ELECTION, "catches-up", f"sent {c.b} no Append for {gap:.2f} s while it lacked the snapshot")
+        c.require_appends(since)
         c.require_caught_up()
     for again in variants(sim, (False, True)):
         with _case(sim, f"a leader's snapshot is slow to reach a follower{', and it compacts again' * again}") as c:
