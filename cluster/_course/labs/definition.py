@@ -27,7 +27,7 @@ _INSTALLED = Path(__file__).resolve().parents[2] / "labs" / "course"
 COURSE = _INSTALLED if _INSTALLED.is_dir() else _INSTALLED.parents[2] / "labs"
 """The folder of the shipped labs: `labs/` in a checkout, and a copy of it in an installed package."""
 PARTS = "parts"
-"""In a students' package, this folder of the course has what its labs need of earlier ones."""
+"""The folder of a students' package that has what its labs need of earlier ones."""
 FORMAT = 1
 """The version of the form of a lab's folder. `Lab.version` is the teacher's number for its content."""
 OTHER_RULES = "other-rules"

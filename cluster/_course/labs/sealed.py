@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 FILE = "reference.sealed"
-"""It stands in a lab's folder in the place of `reference/`."""
+"""The file that takes the place of `reference/` in a lab's folder."""
 
 
 def seal(files: Mapping[str, str]) -> bytes:

@@ -24,7 +24,7 @@ class Match(NamedTuple):
 
 
 def match(hand_in: HandIn, login: str, roster: Roster) -> Match:
-    """`login` is the name in the hand-in's student.yaml, or ""."""
+    """Returns the hand-in's row. `login` is the name in its student.yaml, or ""."""
     numbered, named = roster.all_with_id(hand_in.id), roster.all_named(hand_in.name)
     started = roster.all_named(login)
     rows = _by_export(hand_in, roster, numbered, named, started)
