@@ -50,3 +50,7 @@ reads-at-most-4-mib:
   check: records-kept
   says: recovered 41 of 47 acknowledged records
   replace: {"self.disk.read(), 0": "self.disk.read()[: 4 << 20], 0"}
+syncs-after-each-mib:
+  check: one-sync-a-batch
+  says: synced \d+ times for \d+ records
+  replace: {"for record in records:": "for number, record in enumerate(records, 1):\n            if len(record) > 1000 and number % 11 == 0:\n                self.disk.sync()"}

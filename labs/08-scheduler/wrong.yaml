@@ -47,3 +47,22 @@ looks-at-five-hundred-nodes:
   says: which fits on worker-1099
   search: true
   replace: {self.nodes.items(): "list(self.nodes.items())[:500]"}
+change-of-allocatable-alone-skipped:
+  check: no-overcommit
+  says: left for its
+  search: true
+  replace: {"self.nodes[name_of(new)] = new": "if not old or old['spec'] != new['spec'] or old['metadata']['labels'] != new['metadata']['labels'] or old['status']['conditions'] != new['status']['conditions']:\n            self.nodes[name_of(new)] = new"}
+no-room-remembered-until-an-event:
+  check: scheduled-if-it-fits
+  says: found no node for waits-for-cpu
+  search: true
+  replace:
+    "self.placed = {}, {}": "self.placed, self.hopeless = {}, {}, set()"
+    "def node(self, old, new):": "def node(self, old, new):\n        self.hopeless.clear()"
+    "def pod(self, old, new):": "def pod(self, old, new):\n        self.hopeless.clear()"
+    "return max(room, key=room.get, default=None)": "if not room:\n            self.hopeless.add(name_of(pod))\n        return None if name_of(pod) in self.hopeless else max(room, key=room.get)"
+resized-pod-keeps-its-weight:
+  check: no-overcommit
+  says: left for its
+  search: true
+  replace: {'elif new["spec"].get("nodeName"):': 'elif new["spec"].get("nodeName") and not (old and old["spec"].get("nodeName")):'}

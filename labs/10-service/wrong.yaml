@@ -48,3 +48,13 @@ turns-of-a-hundred-rules:
   says: one of 150 rules
   search: true
   replace: {"turn % len(rule.endpoints)]": "turn % len(rule.endpoints)]\n        if len(self.turns) > 100:\n            self.turns.clear()"}
+sticks-to-an-old-port:
+  check: only-ready-endpoints
+  says: sent a connection for
+  search: true
+  replace: {endpoint not in rule.endpoints: "endpoint is None or endpoint.ip not in [other.ip for other in rule.endpoints]"}
+change-of-node-alone-skipped:
+  check: proxies-follow
+  says: on worker-2
+  search: true
+  replace: {"if rule != before.get(key)}": "if key not in before or (rule.port_name, rule.affinity_seconds, [(e.ip, e.port) for e in rule.endpoints]) != (before[key].port_name, before[key].affinity_seconds, [(e.ip, e.port) for e in before[key].endpoints])}"}

@@ -107,10 +107,27 @@ class _HeldPlacement(Placement):
                 self.remove(name_of(pod))
 
 
-def _play(life: tuple[str, ...], other: str, restarts: bool, sim: Simulation, k: int) -> bool:
+class _QueuedPlacement(_HeldPlacement):
+    """Probes with pods that keep waiting. The events of new pods would make a scheduler drop an outdated answer."""
+
+    def __init__(self, sim: Simulation) -> None:
+        super().__init__(sim)
+        whole_node = plain_spec(self._probing_cpu(_HOME, fits=True), _HOME)
+        self._queue = {"waits-for-cpu": whole_node, "waits-for-port": plain_spec(0, _HOME, _PORT)}
+        for name, spec in self._queue.items():
+            self._put(name, spec=spec, status={"phase": "Pending"})
+
+    def probe(self) -> None:
+        for name in self._queue:
+            self.offer_in_vain(name)
+
+
+def _play(
+    kind: type[_HeldPlacement], life: tuple[str, ...], other: str, restarts: bool, sim: Simulation, k: int
+) -> bool:
     if k > len(life):
         return False
-    placement = _HeldPlacement(sim)
+    placement = kind(sim)
     for what in life[: k - 1]:
         placement.happen(what)
     placement.happen(other)
@@ -134,7 +151,14 @@ def _rows() -> Iterator[Row]:
     topic = "each message of a pod's life is held back while another client acts, also across a restart"
     for word, life in _LIVES.items():
         for way, (other, restarts) in enumerate(product(_OTHERS, (True, False))):
-            yield counted_row(word, way, topic, partial(_play, life, other, restarts))
+            yield counted_row(word, way, topic, partial(_play, _HeldPlacement, life, other, restarts))
+
+
+def _queue_rows() -> Iterator[Row]:
+    topic = "the same waiting pods are offered after each message of another pod's life"
+    for way, (life, other) in enumerate(product(_LIVES.values(), _OTHERS)):
+        yield counted_row("queue", way, topic, partial(_play, _QueuedPlacement, life, other, False))
 
 
 ROWS = list(_rows())
+QUEUE_ROWS = list(_queue_rows())

@@ -6,7 +6,16 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Protocol
 
-from cluster._course.labs.search import held_cache, held_daemonset, held_failover, held_proxy, held_scheduler, upheavals
+from cluster._course.labs.search import (
+    fields_proxy,
+    fields_scheduler,
+    held_cache,
+    held_daemonset,
+    held_failover,
+    held_proxy,
+    held_scheduler,
+    upheavals,
+)
 from cluster._course.labs.search.held_raft import CHANGE_ROWS, SNAPSHOT_ROWS, HeldChanges, HeldSnapshots
 from cluster._course.labs.search.held_service import HeldShards, HeldStore
 from cluster._course.labs.search.holding import NEW_LEADER, Case, Row
@@ -89,9 +98,9 @@ PLANS: Mapping[str, Sequence[Row]] = {
         *_crowds("daemonset"),
         *held_daemonset.ROWS,
     ],
-    "scheduler": [*_crowds("scheduler"), *held_scheduler.ROWS],
+    "scheduler": [*fields_scheduler.ROWS, *held_scheduler.QUEUE_ROWS, *_crowds("scheduler"), *held_scheduler.ROWS],
     "failover": [*_crowds("lifecycle"), *held_failover.ROWS],
-    "proxy": [*_crowds("proxy"), *held_proxy.ROWS],
+    "proxy": [*_crowds("proxy"), *fields_proxy.ROWS, *held_proxy.ROWS],
     "kv": [
         *_bounds(Dialect("kv", ("x",))),
         *_held("each kind of operation", HeldStore, HeldStore.KINDS),

@@ -12,6 +12,7 @@ class _Disk:
 
     def __init__(self) -> None:
         self._data = bytearray()
+        self.syncs = 0
 
     def read(self) -> bytes:
         return bytes(self._data)
@@ -23,7 +24,7 @@ class _Disk:
         del self._data[size:]
 
     def sync(self) -> None:
-        """Does nothing, since all that was appended is kept."""
+        self.syncs += 1
 
 
 class LongWalShell(Shell):
@@ -33,6 +34,7 @@ class LongWalShell(Shell):
         self._disk = _Disk()
         self._written: list[bytes] = []
         self._found: list[bytes] = []
+        self._most_syncs = 0
 
     def restart(self) -> str:
         def recover() -> None:
@@ -47,9 +49,15 @@ class LongWalShell(Shell):
                 first = len(self._written)
                 batch = [bytes([number % 251]) * size for number in range(first, first + records)]
                 self._written += batch
+                self._disk.syncs = 0
                 self._log.append(batch)
+                self._most_syncs = max(self._most_syncs, self._disk.syncs)
 
         return _raised_by(write)
+
+    def most_syncs(self) -> int:
+        """Returns the largest number of syncs in one append."""
+        return self._most_syncs
 
     def recovered(self) -> list[int]:
         """Returns the numbers of records that were written, that were recovered in their place, and in all."""

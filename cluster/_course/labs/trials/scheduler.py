@@ -127,6 +127,14 @@ class Placement:
         if node := self._decide(pod):
             self.sim.later(self.sim.rng.uniform(0.01, 1.5), self._bind, pod, node)
 
+    def offer_in_vain(self, name: str) -> None:
+        """Offers a waiting pod and lets its bind fail, so that it can be offered again without an event between."""
+        pod = self.pods.now[name]
+        if node := self._decide(pod):
+            self.sim.scene(f"the bind of {name} to {node} fails")
+            del self._assumed[name]
+            self._shell.forget(pod)
+
     def _decide(self, pod: Object) -> str:
         """Judges the scheduler's choice, and returns the node or "". A failed pod counts as suits that choice."""
         name, node = name_of(pod), self._shell.schedule(pod)

@@ -37,6 +37,8 @@ def _require_kept(sim: Simulation, batches: int, records: int, size: int) -> Non
     log.boot()
     raised = log.restart() or log.append(batches, records, size) or log.restart()
     sim.insist(not raised, "records-kept", f"{HOST} raised {raised}", "the member stops")
+    syncs = log.most_syncs()
+    sim.require(syncs <= 1, "one-sync-a-batch", f"{HOST} synced {syncs:,} times for {records:,} records")
     written, same, found = log.recovered()
     text = f"{HOST} recovered {same:,} of {written:,} acknowledged records"
     sim.insist(same == written, "records-kept", text, "an acknowledged write is gone")

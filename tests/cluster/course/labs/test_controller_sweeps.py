@@ -37,6 +37,8 @@ def broken(solution, order):
         ("8", "old-event-ends-assumption", "bound.1.2"),
         ("8", "pod-first-seen-ending-weighs-nothing", "bound.0.5"),
         ("8", "assumes-nothing", "assumed.0.1"),
+        ("8", "change-of-allocatable-alone-skipped", "fields.0.1"),
+        ("8", "no-room-remembered-until-an-event", "queue.7.1"),
         ("9", "woken-not-fenced", "lease.11.3"),
         ("10", "endpoints-never-leave", "events.0.1"),
     ],

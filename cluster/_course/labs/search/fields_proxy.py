@@ -1,0 +1,113 @@
+"""A sweep of lab 10: one field of a Service or a slice changes alone, and changes back, while clients connect."""
+
+from __future__ import annotations
+
+from itertools import product
+
+from cluster._course.labs.search.fields import FieldChange, store
+from cluster._course.labs.search.fresh_rows import listed_rows
+from cluster._course.labs.shells import Object
+from cluster._course.labs.simulation import Simulation
+from cluster._course.labs.trials.proxy import IPS, LABEL, VariedProxy
+from cluster._kubernetes.api.meta import name_of
+
+_CLIENTS = [f"10.3.0.{number}" for number in range(1, 5)]
+"""They are as many as a rule has endpoints at first, so that each endpoint has a client when the field changes."""
+
+
+def _ports(**numbers: int) -> list[Object]:
+    return [{"name": name, "port": number, "protocol": "TCP"} for name, number in numbers.items()]
+
+
+def _endpoints(*numbers: int) -> list[Object]:
+    return [{"addresses": [f"10.1.0.{n}"], "conditions": {"ready": True}, "nodeName": "worker-1"} for n in numbers]
+
+
+_CHANGES = [
+    FieldChange("web", "spec clusterIP", "10.96.0.10"),
+    FieldChange("web", "spec sessionAffinity", "None"),
+    FieldChange("web", "spec ports 0 port", 81),
+    FieldChange("web", "spec ports 1 port", 91),
+    FieldChange("web", "spec ports 0 protocol", "UDP"),
+    FieldChange("web", "spec ports 0 name", "spare"),
+    FieldChange("web", "spec ports 0", None),
+    FieldChange("web", "spec ports", []),
+    FieldChange("web", "spec ports", _ports(admin=90, http=80)),
+    FieldChange("web", "spec ports", _ports(admin=80, http=90)),
+    FieldChange("web", "metadata labels", {"changed": "true"}),
+    FieldChange("web-a", f"metadata labels {LABEL}", "cart"),
+    FieldChange("web-a", f"metadata labels {LABEL}", "unknown"),
+    FieldChange("web-a", "metadata labels changed", "true"),
+    FieldChange("web-a", "ports 0 port", 8081),
+    FieldChange("web-a", "ports 1 port", 9091),
+    FieldChange("web-a", "ports", _ports(admin=9090, http=8080, spare=7070)),
+    FieldChange("web-a", "ports", _ports(admin=8080, http=9090, spare=7070)),
+    FieldChange("web-a", "endpoints 0 addresses", ["10.1.0.10"]),
+    FieldChange("web-a", "endpoints 1 addresses", ["10.1.0.3"]),
+    FieldChange("web-a", "endpoints 0 conditions ready", False),
+    FieldChange("web-a", "endpoints 1 conditions ready", False),
+    FieldChange("web-a", "endpoints 0 nodeName", "worker-2"),
+    FieldChange("web-a", "endpoints 0", None),
+    FieldChange("web-a", "endpoints", []),
+    FieldChange("web-a", "endpoints", _endpoints(2, 1)),
+    # The slices web-b and web-c have the same endpoint.
+    FieldChange("web-b", "endpoints 0 conditions ready", False),
+    FieldChange("web-c", "endpoints 0 conditions ready", False),
+    FieldChange("web-c", "endpoints 0", None),
+]
+
+
+def _service(name: str, ports: list[Object], seconds: int) -> Object:
+    affinity = {"sessionAffinity": "ClientIP", "sessionAffinityConfig": {"clientIP": {"timeoutSeconds": seconds}}}
+    return {"metadata": {"name": name, "labels": {}}, "spec": {"clusterIP": IPS[name], "ports": ports, **affinity}}
+
+
+def _slice(name: str, *numbers: int) -> Object:
+    metadata = {"name": name, "labels": {LABEL: "web"}}
+    ports = _ports(http=8080, admin=9090, spare=7070)
+    return {"metadata": metadata, "addressType": "IPv4", "ports": ports, "endpoints": _endpoints(*numbers)}
+
+
+class _ChangedProxy(VariedProxy):
+    def report(self, obj: Object) -> None:
+        objects, earlier = self.services if name_of(obj) in IPS else self.slices, self._labels
+        store(objects, obj)
+        self._deliver(objects)
+        # An endpoint on another node may count as a new one.
+        for (address, client), (endpoint, _) in self._visits.items():
+            gone = set(earlier.get(address, ())) - set(self._labels.get(address, ()))
+            if any(label.startswith(f"{endpoint} on ") for label in gone):
+                self._free.add((address, client))
+
+    def connect_all(self) -> None:
+        """Connects the regular clients in a new order, in which turns cannot pass for affinity, and then a new one."""
+        for address in self.rules:
+            for client in (*self.sim.rng.sample(_CLIENTS, len(_CLIENTS)), next(self._clients)):
+                self.connect(address, client)
+        self.sim.run(0.5)
+
+
+def _play(sim: Simulation, case: tuple[FieldChange, bool]) -> None:
+    change, begins_changed = case
+    proxy = _ChangedProxy(sim)
+    objects = {
+        "web": _service("web", _ports(http=80, admin=90), proxy.affinity),
+        "cart": _service("cart", _ports(http=80), proxy.affinity),
+        "web-a": _slice("web-a", 1, 2),
+        "web-b": _slice("web-b", 3, 4),
+        "web-c": _slice("web-c", 3),
+    }
+    states = change.there_and_back(sim, objects[change.name], begins_changed)
+    objects[change.name] = next(states)
+    for obj in objects.values():
+        proxy.report(obj)
+    proxy.connect_all()
+    for obj in states:
+        proxy.report(obj)
+        proxy.connect_all()
+        if change.path == "spec sessionAffinity":
+            proxy.connect_all()  # only a client's second connection shows an affinity that has just begun
+
+
+_TOPIC = "one field of a Service or a slice changes alone"
+ROWS = list(listed_rows("fields", _TOPIC, _play, list(product(_CHANGES, (False, True)))))
