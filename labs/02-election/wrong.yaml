@@ -66,6 +66,6 @@ gives-up-a-silent-peer:
   check: regular-heartbeats
   says: no Append for \d+
   replace:
-    "self.outbox, self.written = [], stored.hard": "self.outbox, self.written, self.heard = [], stored.hard, {}"
-    "        current = ": "        self.heard[message.src] = now\n        current = "
-    "self.send(Append, peer": "now > self.heard.get(peer, now) + 60 or self.send(Append, peer"
+    "self.outbox, self.written = [], stored.hard": "self.outbox, self.written, self.seen_at = [], stored.hard, {}"
+    "        current = ": "        self.seen_at[message.src] = now\n        current = "
+    "self.send(Append, peer": "now > self.seen_at.get(peer, now) + 60 or self.send(Append, peer"

@@ -39,7 +39,7 @@ class Watch:
     def __init__(self, c: Case) -> None:
         self._c = c
         self._taken: set[int] = set()
-        """The terms in which the member has voted or has heard a leader, so that it may refuse a Vote."""
+        """The terms in which the member has voted or has followed a leader, so that it may refuse a Vote."""
         self._rounds: Counter[int] = Counter()
         """The highest round that it has seen in each term."""
         self._restart_timer("its start", c.sim.now)
@@ -190,8 +190,8 @@ class History:
         leader = self._leader = self._draw_leader()
         log = c.logs[leader] = list(c.logs[leader])
         has_other_entries = self._common(log) < len(c.member.log)
-        heard = rng.random() < (0.9 if self._differs(log) else 0.2 if has_other_entries else 0.55)
-        self._post_votes(leader, 0.3 * heard)
+        is_reached = rng.random() < (0.9 if self._differs(log) else 0.2 if has_other_entries else 0.55)
+        self._post_votes(leader, 0.3 * is_reached)
         # A leader that reaches few peers leaves entries to be replaced. One that reaches all commits other entries
         # at their indexes, which tempts the member to apply its own.
         reaches_all = rng.random() < (0.65 if has_other_entries else 0.15)
@@ -205,9 +205,9 @@ class History:
             for _ in range(2):
                 number += bool(c.sim.parameters.get("reads"))
                 has_fallen = _end(c.member.log) < end
-                self._post(Letter(self._draw_append(leader, number), log), heard * (0.2 if has_fallen else 0.9))
+                self._post(Letter(self._draw_append(leader, number), log), is_reached * (0.2 if has_fallen else 0.9))
         c.logs[leader] = list(log)  # Its letters keep the log of this term.
-        return heard
+        return is_reached
 
     def _draw_leader(self) -> str:
         """Returns a peer that can win. The member's last leader is more likely, and so is a log that conflicts."""
