@@ -21,6 +21,8 @@ _FATAL = (
     re.compile(r"^(?=\S).*(?:error|exception|corrupt|assert|abort|fail|fatal|cannot|can't|unable)", re.IGNORECASE),
 )
 """The lines in which programs say why they end. Those of the first kind are often followed by many others."""
+_HARMLESS = re.compile(r"(?!.*\b(?:FATAL|PANIC|ERROR)\b).*(?:\b(?:WARN|WARNING|NOTICE|INFO)\b|level\W+(?:warn|info))")
+"""A program goes on after a line of such a level, whatever failure that speaks of."""
 _LONGEST_LINE = 200
 
 
@@ -92,8 +94,9 @@ def fatal_line(logs: Iterable[ContainerLog], crash: Crash) -> str:
 
 def error_line(lines: Sequence[str]) -> str:
     """Returns the last line that reads like a program's error, or ""."""
+    serious = [line for line in lines if not _HARMLESS.match(line)]
     for pattern in _FATAL:
-        if line := next(filter(pattern.search, reversed(lines)), ""):
+        if line := next(filter(pattern.search, reversed(serious)), ""):
             return _shortened(line.rstrip())
     return ""
 

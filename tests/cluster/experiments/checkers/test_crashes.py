@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._experiments.checkers.crashes import Crash, crashes_in, fatal_line
+from cluster._experiments.checkers.crashes import Crash, crashes_in, error_line, fatal_line
 from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.history.run import AskedCondition, ContainerLog, TimelineEvent
@@ -133,3 +133,10 @@ def test_a_dead_program_gets_the_longest_wait_once_and_a_slow_one_gets_every_wai
 
 def test_a_dead_program_is_waited_for_anew_after_a_fault():
     assert waits("exit 3", [{"restart": "pod:db-0"}])[0] == 1 + 10 + 25
+
+
+def test_a_warning_is_never_taken_for_the_error():
+    warnings = ["1:M # WARNING a save may fail under low memory", '{"level":"warn","msg":"cannot renew"}']
+    assert error_line(warnings) == ""
+    assert error_line(["error: the log is torn", *warnings]) == "error: the log is torn"
+    assert error_line(["ERROR cannot parse INFO", *warnings]) == "ERROR cannot parse INFO"
