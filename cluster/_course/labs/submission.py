@@ -108,10 +108,7 @@ def submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
         require_small([file.size for file in sources.values()], "/".join(inside) or place.name)
     except UsageError as error:
         return Submission(place, {}, "", name, str(error), anonymous=True)
-    notes = [f"{_shown([inside])} was graded, and not {_shown(others)}"] * bool(others)
-    archives = [path for path in hand_in.files if is_archive(path[-1])]
-    if archives and not others and not any(map(is_archive, inside)):
-        notes.append(f"{_shown([inside])} was graded, and nothing in {_shown(archives)}")
+    notes = _notes_on_choice(hand_in, inside, others)
     for wanted in lab.files("skeleton", lab.parameters_of("")) if lab else ():
         copies = [other for other in sources if _COPY.sub("", other.lower()) == wanted]
         if wanted not in sources and len(copies) == 1:
@@ -133,6 +130,15 @@ def submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
     seen = list(sources) or [path[-1] for path in islice(hand_in.files, 5)]
     found = Submission(place, files, named, student or name, "", unreadable, notes, inside, not student, ours, seen)
     return replace(found, rubric=_rubric_in(identity))
+
+
+def _notes_on_choice(hand_in: HandIn, chosen: Name, others: Sequence[Name]) -> list[str]:
+    if others:
+        return [f"{_shown([chosen])} was graded, and not {_shown(others)}"]
+    archives = [path for path in hand_in.files if is_archive(path[-1])]
+    if archives and not any(map(is_archive, chosen)):
+        return [f"{_shown([chosen])} was graded, and nothing in {_shown(archives)}"]
+    return []
 
 
 def _rubric_in(identity: Mapping[str, Any]) -> str:

@@ -209,7 +209,7 @@ def test_broken_manifests_among_those_taken_are_refused_all_at_once_and_others_a
     assert files == ["latin.yaml", "syntax.yaml", "two.yaml", "two.yaml", "version.yaml", "absent.yaml"]
 
 
-def test_a_folder_with_only_a_compose_file_is_told_to_convert_it():
+def test_a_folder_with_only_a_compose_file_gets_the_advice_to_convert_it():
     write("shop/compose.yaml", NEIGHBOURS["compose"][0])
     assert "shop/compose.yaml. To try one, convert it with `kompose convert`" in refusal("shop")
 
