@@ -149,3 +149,20 @@ barriers-counted-anew-after-a-restart:
                       self.host.send(reader, [serial, self.execute(*get)])
                   return
               if client not in self.sessions or
+put-of-the-same-value-skips-the-log:
+  check: minority-silent
+  says: although it reached only
+  search: true
+  replace:
+    "        self.host.propose([src, *message])": |2-
+              name, key, *values = message[1]
+              if self.host.leads and name == "put" and [self.data.get(key)] == values:
+                  return self.host.send(src, [message[0], None])
+              self.host.propose([src, *message])
+pause-grows-slowly:
+  check: answers-resume
+  says: still waits for the answer to .* after a long fault
+  search: true
+  replace:
+    "        self.number += 1\n": "        self.number += 1\n        self.pause = RETRY_SECONDS\n"
+    "        self.host.set_timer(RETRY_SECONDS)": "        self.pause += 0.01\n        self.host.set_timer(self.pause)"

@@ -120,3 +120,30 @@ lock-ends-after-an-hour:
                   self.shards[index]["lock"] = None
 
           def on_drop(
+reads-in-one-group-ignore-a-lock:
+  check: strictly-serializable
+  says: fits no order
+  search: true
+  replace:
+    "            if index < max(shards_of(steps)):\n": |2
+                  higher = max(shards_of(steps))
+                  if index < higher and higher in self.shards and all(step[0] == "get" for step in steps):
+                      self.execute(higher, client, number, steps, [None] * len(steps))
+                      self.execute(index, client, number, steps, self.shards[higher]["sessions"][client][1])
+                      return self.answer(shard, client)
+                  if index < higher:
+one-shard-leaves-at-a-time:
+  check: others-go-on
+  says: still waits for the answer
+  search: true
+  replace: {"        if index in self.shards and number >": "        if not self.leaving and index in self.shards and number >"}
+new-leader-drops-the-move:
+  check: answers-resume
+  says: still waits for the answer
+  search: true
+  replace:
+    "        self.host = host\n": "        self.host, self.followed = host, set()\n"
+    "        for index in self.leaving:\n": "        for index in sorted(self.leaving.keys() - self.followed):\n"
+    "self.shards.pop(index)]\n": |2
+      self.shards.pop(index)]
+                  self.followed = self.followed - {index} if self.host.leads else self.followed | {index}

@@ -283,10 +283,14 @@ _MEANWHILE = {
 }
 MOVE_SECONDS = 1.0
 """The messages of this time belong to a move."""
+LATEST_MOVE = 4.0
+"""The further seconds for which the first message of a move is awaited."""
 
 
 class HeldShards(HeldService):
-    """The keys x and y lie in shards of two groups, and x in the lower shard. The key z begins in the third group."""
+    """The keys x and y lie in shards of two groups, and x in the lower shard. The key z begins in the third group.
+
+    `shard_of` and `owners` replace this layout."""
 
     KINDS: Mapping[int, Sequence[str]] = {
         STALLED: (*_STEPS, "move"),
@@ -296,14 +300,16 @@ class HeldShards(HeldService):
         NEW_LEADER: ("append", "get", "move", "writes", "reads"),
     }
 
-    def __init__(self, sim: Simulation, kind: str, way: int) -> None:
-        self.shards = Shards(sim, ["a", "b", "a", "b", "c"])
+    def __init__(
+        self, sim: Simulation, kind: str, way: int, shard_of: Mapping[str, int] = SHARD_OF, owners: str = "ababc"
+    ) -> None:
+        self.shards, self._shard_of = Shards(sim, list(owners)), shard_of
         super().__init__(self.shards, kind, way)
 
     def steps(self, text: str) -> Operation:
         steps = []
         for verb, name in map(tuple, text.split()):
-            key = self.shards.key(SHARD_OF[name])
+            key = self.shards.key(self._shard_of[name])
             steps.append(["get", key] if verb == "r" else ["append", key, self.shards.next_value()])
         return steps
 
@@ -311,22 +317,26 @@ class HeldShards(HeldService):
         return self.steps(_STEPS[kind])
 
     def owner(self, name: str) -> str:
-        return self.shards.owners[SHARD_OF[name]]
+        return self.shards.owners[self._shard_of[name]]
 
     def spare(self) -> str:
         """Returns the group that has neither x nor y."""
         return next(group for group in self.shards.groups if group not in (self.owner("x"), self.owner("y")))
 
     def move(self, name: str = "x") -> None:
-        self.sim.scene(f"shard {SHARD_OF[name]} begins to move to group {self.spare()}")
-        self.shards.assign({SHARD_OF[name]: self.spare()})
+        self.sim.scene(f"shard {self._shard_of[name]} begins to move to group {self.spare()}")
+        self.shards.assign({self._shard_of[name]: self.spare()})
 
     def begin(self) -> None:
         if self.kind != "move":
             super().begin()
             return
+        before = self.trap.counted()
         self.move()
         self.sim.run(MOVE_SECONDS, lambda: self.trap.sprung)
+        # A design may let a configuration age before it begins the move.
+        if self.trap.counted() == before and self.sim.run(LATEST_MOVE, lambda: self.trap.counted() > before):
+            self.sim.run(MOVE_SECONDS, lambda: self.trap.sprung)
 
     def meanwhile(self) -> Iterator[Operation]:
         yield from map(self.steps, _MEANWHILE[self.way])

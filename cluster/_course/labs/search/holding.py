@@ -74,6 +74,10 @@ class Trap:
     def set(self, k: int, sort: Callable[[Parcel], Held | None]) -> None:
         self._left, self.sprung, self.sort = k, None, sort
 
+    def counted(self) -> int:
+        """Returns how many messages have counted since the hosts began."""
+        return len(self._seen)
+
     def clear(self) -> None:
         self._left, self.sprung = 0, None
 

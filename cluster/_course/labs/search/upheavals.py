@@ -1,14 +1,14 @@
 """The cases in which the service itself changes while a message is held back.
 
 Servers restart, a certain server comes to lead, a day passes, or a shard moves. The operations, the counting of
-messages and the judgement are those of `held_service`.
+messages and the judgement are those of `held_service`. A few rows hold nothing back, and try partitions in turn.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from itertools import combinations
+from itertools import combinations, permutations, product
 from typing import Generic, TypeVar
 
 from cluster._course.labs.search.held_service import (
@@ -25,13 +25,17 @@ from cluster._course.labs.simulation import Parcel, Simulation
 from cluster._course.labs.trials.bounds import DAY
 from cluster._course.labs.trials.kv import LIST, Store
 from cluster._course.labs.trials.raft_member import HEARTBEAT, is_quorum
+from cluster._course.labs.trials.service import MAX_STEPS, brief
 from cluster._course.labs.trials.service_hosts import Server
-from cluster._course.labs.trials.shards import NEWS_SECONDS
+from cluster._course.labs.trials.shards import GROUPS, NEWS_SECONDS, Shards
 
 LINGERING, RESTARTED, REELECTED, PROMOTED, SPLIT = range(5, 10)
 """The ways of the rows, which go on from those of `held_service`."""
 AGED, MOVED, CHAINED = 10, 12, 14
 """In each of these ways the shard of x hears nothing, and in the next way that of y."""
+NEIGHBOURED = 16
+"""In this way and the next three, the shard of x or y hears nothing, and its group has a lower or a higher shard."""
+SUCCEEDED, UNHEARD, STUCK = 20, 21, 22
 JUMPS = 3
 ROUND_SECONDS = 0.6
 """The time for a retry, or for the few commits of a move."""
@@ -248,6 +252,44 @@ def _splits(sim: Simulation) -> Case:
     return play
 
 
+def _unheard(sim: Simulation) -> Case:
+    """Returns a case for each operation on each state of a key, which a client gives to a leader without a quorum.
+
+    Most of them would change nothing there, and so tempt the leader or the client to answer without the log."""
+    store = Store(sim)
+    client = store.clients[0]
+    store.call(client, ["get", LIST])
+    cases = [
+        (value, operation)
+        for value in ("old", "", None)
+        for old in [value or ""]
+        for operation in (["get"], ["put", old], ["append", ""], ["cas", old, old], ["cas", "other", old])
+    ]
+
+    def play(number: int) -> bool:
+        if not 1 <= number <= len(cases):
+            return False
+        value, (name, *values) = cases[number - 1]
+        key, leader = f"key-{number}", store.group.leading_server()
+        operation = [name, key, *values]
+        if value is not None:
+            sim.scene(f"{client.name} puts {value!r} into {key!r}")
+            store.call(client, ["put", key, value])
+        sim.run(AFTERMATH_SECONDS)
+        sim.scene(f"a partition cuts off {leader.name} and {client.name}, which begins {brief(operation)}", "partition")
+        sim.cuts = [[leader.name, client.name]]
+        store.ask(client, operation)
+        sim.run(ROUND_SECONDS, lambda: not client.operation)
+        text = f"{client.name} answered {brief(operation)}, although it reached only {leader.name}"
+        sim.insist(client.operation, "minority-silent", text, "an answer that the majority does not know of")
+        sim.scene("the fault ends")
+        store.settle()
+        store.judge_order(key)
+        return True
+
+    return play
+
+
 # ── one shard hears nothing ──────────────────────────────────────────────────────────────────────────────────
 
 
@@ -329,6 +371,88 @@ class Chained(Deafness):
         self.let_others_do(f"a{self.hearing} az", "rz", f"a{self.deaf}", seconds=BLOCKED_SECONDS)
 
 
+class Neighboured(Deafness):
+    """The key z lies in another shard of the deaf group, which can run a transaction on the two without a message."""
+
+    def during(self, sprung: Parcel) -> None:
+        self.sim.run(AFTERMATH_SECONDS)
+        self.let_others_do(f"r{self.hearing}", f"rz r{self.deaf}", f"az a{self.deaf}", seconds=BLOCKED_SECONDS)
+
+
+# ── groups do not reach each other ───────────────────────────────────────────────────────────────────────────
+
+
+class Succeeded(Upheaval[HeldShards]):
+    """From the k-th message on, nothing passes between the groups, and both that take part lose their leaders.
+
+    The messages are lost and the client crashes, so the new leaders have only their logs to go on with."""
+
+    def before(self) -> None:
+        self.stage.introduce([self.stage.first])
+        self._groups = [
+            self.stage.owner("x"),
+            self.stage.spare() if self.stage.kind == "move" else self.stage.owner("y"),
+        ]
+
+    def sort(self, parcel: Parcel) -> Held | None:
+        if self.holding and self.stage.group_of(parcel.src) != self.stage.group_of(parcel.dst):
+            return self.late
+        return None
+
+    def describe(self, sprung: Parcel, k: int) -> str:
+        return f"from its message number {k} on, only the messages inside each group arrive"
+
+    def during(self, sprung: Parcel) -> None:
+        stage, sim = self.stage, self.sim
+        if stage.first.operation:
+            sim.scene(f"{stage.first.name} crashes, and never returns", "kill", 0)
+            stage.first.crash()
+        sim.run(HEARTBEAT + AFTERMATH_SECONDS)  # The followers apply the last step while they still follow.
+        groups = [self.service.groups[name] for name in self._groups]
+        leaders = [group.leading_server() for group in groups]
+        sim.scene(f"{leaders[0].name} and {leaders[1].name} are without power until other servers lead", "poweroff", 0)
+        for leader in leaders:
+            leader.crash()
+        sim.run(ELECTION_SECONDS, lambda: all(group.leader() for group in groups))
+        sim.run(BLOCKED_SECONDS)  # What a new leader sends only once is lost too.
+        sim.scene("all faults end")
+        self.holding, self.late = False, Held(sim)
+        self.service.heal()
+        stage.first = next(client for client in self.service.clients if client not in stage.others)
+
+
+def _stuck_moves(down: str, giver: str, taker: str, sim: Simulation) -> Case:
+    """Returns a case in which one move can go on, while each of its groups has a stuck move in each direction.
+
+    The shard that can move is the highest or the lowest, so that a group that works in any order meets a stuck one."""
+    stuck = [(giver, down), (down, giver), (taker, down), (down, taker)]
+    passing = len(stuck) if giver < taker else 0
+    moves = [*stuck[:passing], (giver, taker), *stuck[passing:]]
+
+    def play(number: int) -> bool:
+        if number != 1:
+            return False
+        shards = Shards(sim, [old for old, _ in moves])
+        shards.window_messages = MAX_STEPS  # The seeds judge the budget.
+        client = shards.clients[0]
+        shards.call(client, shards.touch(passing))
+        sim.run(ROUND_SECONDS)
+        sim.scene(f"a partition cuts off group {down}", "partition")
+        sim.cuts = [shards.servers_of[down]]
+        text = ", ".join(f"{shard} from {old} to {new}" for shard, (old, new) in enumerate(moves))
+        sim.scene(f"the next configuration moves the shards {text}")
+        shards.assign({shard: new for shard, (_, new) in enumerate(moves)})
+        sim.run(NEWS_SECONDS + ROUND_SECONDS)
+        shards.call(client, shards.touch(passing), "others-go-on")
+        sim.scene("the partition ends")
+        shards.heal()
+        for pair in ((0, 1), (2, 3), (4,)):
+            shards.call(client, shards.touch(*pair))
+        return True
+
+    return play
+
+
 # ── the rows ─────────────────────────────────────────────────────────────────────────────────────────────────
 
 _ELECTIONS = "a message is held back while servers restart, catch up or are elected again"
@@ -357,6 +481,20 @@ def _deaf_rows(way: int, upheaval: Callable[..., Deafness], kinds: Sequence[str]
         yield from _rows(number, topic, partial(upheaval, deaf=deaf), HeldShards, kinds)
 
 
+def _neighbour_rows() -> Iterator[Row]:
+    topic = "a shard hears nothing of a transaction while it is used with another shard of its group"
+    for way, (deaf, neighbour) in enumerate(product("xy", (0, 4)), NEIGHBOURED):
+        owners = "aaaba" if deaf == "x" else "babbb"
+        stage = partial(HeldShards, shard_of={"x": 1, "y": 3, "z": neighbour}, owners=owners)
+        yield from _rows(way, topic, partial(Neighboured, deaf=deaf), stage, ("writes",))
+
+
+def _stuck_rows() -> Iterator[Row]:
+    topic = "one move can go on among four that are stuck"
+    for down, giver, taker in permutations(GROUPS):
+        yield Row(down + giver + taker, STUCK, topic, partial(_stuck_moves, down, giver, taker))
+
+
 def snapshot_rows(start: Callable[[Simulation], Store]) -> Iterator[Row]:
     """Yields the rows for a store that takes snapshots, which `start` makes."""
     stage = partial(HeldStore, start=start)
@@ -364,14 +502,20 @@ def snapshot_rows(start: Callable[[Simulation], Store]) -> Iterator[Row]:
     yield from _rows(RESTARTED, _ELECTIONS, Restarted, stage, ("get", "miss", "clear"))
 
 
+UNHEARD_ROW = Row("alone", UNHEARD, "a leader without a quorum gets operations that change nothing", _unheard)
 STORE_ROWS = [
     *_rows(LINGERING, "a message arrives after its operation has ended", Lingering, HeldStore, HeldStore.OUTCOMES),
     *_rows(RESTARTED, _ELECTIONS, Restarted, HeldStore, HeldStore.OUTCOMES, STALLED),
     *_rows(REELECTED, _ELECTIONS, Reelected, HeldStore, HeldStore.KINDS[STALLED], STALLED),
     Row("split", SPLIT, "each minority of the servers is cut off", _splits),
 ]
-SHARD_ROWS = [
+SHORT_SHARD_ROWS = [
+    *_stuck_rows(),
+    *_rows(SUCCEEDED, "leaders are lost while the groups are apart", Succeeded, HeldShards, ("move", "writes")),
+    *_neighbour_rows(),
     *_deaf_rows(AGED, Aged, ("writes", "move")),
+]
+SHARD_ROWS = [
     *_deaf_rows(MOVED, Moved, ("writes",)),
     *_deaf_rows(CHAINED, Chained, ("writes",)),
     *_rows(RESTARTED, _ELECTIONS, RestartedShards, HeldShards, ("writes", "move")),

@@ -102,6 +102,20 @@ class CrowdShell(Shell):
         self.wait(0.3)
         self._mute.add(name)
 
+    def retry(self, name: str, times: int, jump: float) -> float:
+        """Ends the timer of a stranded client so many times, each `jump` seconds late, and returns its longest pause.
+
+        It stops at the beginning of a pause that exceeds the patience. The other timers end once, afterwards."""
+        longest = 0.0
+        with muted():
+            for _ in range(times):
+                if self._timers[name] - self._now > self._patience:
+                    break
+                self._now = self._timers[name] + jump + 1e-9
+                self._tick(name, self._timers[name])
+                longest = max(longest, self._timers[name] - self._now)
+        return max(longest, self._timers[name] - self._now)
+
     def rescue(self, name: str) -> list[Any]:
         """Lets all stranded clients reach the servers again. Returns the answers that this one gets."""
         self._deaf.clear()

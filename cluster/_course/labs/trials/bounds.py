@@ -1,4 +1,4 @@
-"""Exceeds the bounds that a service has chosen: of its clients, of their operations and IDs, and of time.
+"""Exceeds the bounds that a service has chosen: of its clients, of their operations, retries and IDs, and of time.
 
 The counts rise until something is forgotten. The last one is measured, since it lies beyond the largest number in the
 solution's code.
@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from math import ceil, prod
+from math import ceil, inf, prod
 from typing import Any
 
 from cluster._course.labs.process.client import OutOfCpuError, SolutionError
@@ -26,6 +26,8 @@ MOST_CALLS = 500_000
 """No further client or operation begins after so many calls, so that a talkative design keeps its CPU time."""
 BATCH = 50
 """The operations in one call of the shell, which must not look like an endless loop."""
+RETRIES, MOST_RETRIES = 500, 100_000
+"""The retries in one call of the shell, and those of a client whose pauses never stop growing."""
 DAY = 86_400.0
 ID_BITS, ID_SAMPLES = 40, 1000
 MANY_SEEDS = 40
@@ -111,6 +113,11 @@ class Crowd:
         """Cuts off two clients before their answers: one appends, and one has a result that the servers must keep."""
         self._stranded = [self._strand(None), self._strand(self._telling_operation())]
 
+    def strand_one(self) -> str:
+        """Cuts off a client that appends before its answer, and returns its name."""
+        self._stranded = [self._strand(None)]
+        return self._stranded[0][0]
+
     def _strand(self, case: tuple[list[Any], Any] | None) -> tuple[str, list[Any], Any]:
         name = self.join()
         self.work(name, 1)  # It finds the leader now, since it could not do so without answers.
@@ -139,6 +146,10 @@ class Crowd:
             self.shell.configure(self.dialect.owners[1])
             self.shell.wait(5)
         self.sim.scene("the two clients reach the servers again, and copies of old requests arrive")
+        self.rescue(after)
+
+    def rescue(self, after: str) -> None:
+        """Ends the fault of the stranded clients, and judges their answers and the keys."""
         results = []
         for name, operation, _ in self._stranded:
             answers = self.shell.rescue(name)
@@ -199,6 +210,23 @@ def long_absence(sim: Simulation, dialect: Dialect, clients: int) -> None:
         crowd.shell.skip(DAY / 3)
         crowd.visit(ceil(clients / 3), crowd.next_append)
     crowd.finish(f"a day and {clients:,} clients")
+
+
+def many_retries(sim: Simulation, dialect: Dialect) -> None:
+    """Keeps a client cut off for as long as its pauses grow, and ends the fault when one begins that is too long."""
+    least = counts(sim, dialect.module)[-1]
+    crowd = Crowd(sim, dialect)
+    name, longest = crowd.strand_one(), 0.0
+    for retries in range(RETRIES, MOST_RETRIES, RETRIES):
+        before, longest = longest, max(longest, crowd.shell.retry(name, RETRIES, 0.0))
+        grows = longest > before + 1e-6  # Less is an error of rounding.
+        if longest > PATIENCE or (retries >= least and not grows):
+            break
+    # A pause may also follow from the time that has passed.
+    longest = max(longest, crowd.shell.retry(name, 3, DAY))
+    pause = f"{name} has set no timer" if longest == inf else f"the pauses of {name} have reached {longest:.2f} s"
+    sim.scene(f"the fault lasts for long and ends right after a retry, when {pause}")
+    crowd.rescue("a long fault")
 
 
 def equal_draws(sim: Simulation, dialect: Dialect) -> None:
