@@ -75,6 +75,7 @@ def _bounds(dialect: Dialect, way: int = 0) -> Iterator[Row]:
     yield _rising("clients", way, topic, dialect.module, lambda sim, n: bounds.many_clients(sim, dialect, n))
     yield _rising("operations", way, topic, dialect.module, lambda sim, n: bounds.many_operations(sim, dialect, n))
     yield _rising("day", way, topic, dialect.module, lambda sim, n: bounds.long_absence(sim, dialect, n))
+    yield _single("retries", way, "a client retries for days", partial(bounds.many_retries, dialect=dialect))
     yield _single("twins", way, "two clients draw the same numbers", partial(bounds.equal_draws, dialect=dialect))
 
 
@@ -102,6 +103,7 @@ PLANS: Mapping[str, Sequence[Row]] = {
     "failover": [*_crowds("lifecycle"), *held_failover.ROWS],
     "proxy": [*_crowds("proxy"), *fields_proxy.ROWS, *held_proxy.ROWS],
     "kv": [
+        upheavals.UNHEARD_ROW,
         *_bounds(Dialect("kv", ("x",))),
         *_held("each kind of operation", HeldStore, HeldStore.KINDS),
         *upheavals.STORE_ROWS,
@@ -126,8 +128,9 @@ PLANS: Mapping[str, Sequence[Row]] = {
     ],
     "shards": [
         *_bounds(Dialect("shards", ("0k0",), _OWNERS)),
-        *_bounds(Dialect("shards", ("0k0", "1k1"), _OWNERS), 1),
+        *upheavals.SHORT_SHARD_ROWS,
         *_held("each kind of transaction or a move", HeldShards, HeldShards.KINDS),
         *upheavals.SHARD_ROWS,
+        *_bounds(Dialect("shards", ("0k0", "1k1"), _OWNERS), 1),
     ],
 }

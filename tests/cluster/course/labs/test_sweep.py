@@ -58,6 +58,7 @@ def test_a_case_tells_a_mistake_from_the_reference(process, number, wrong, order
         ("12", "failed-cas-not-recorded", "miss.5.1", "one-order"),
         ("12", "barriers-counted-anew-after-a-restart", "get.6.1", "one-order"),
         ("12", "stays-with-the-old-leader", "split.9.1", "answers-resume"),
+        ("12", "put-of-the-same-value-skips-the-log", "alone.21.2", "minority-silent"),
         ("15", "lock-ends-after-an-hour", "writes.10.2", "strictly-serializable"),
         ("15", "lock-stays-behind", "writes.12.3", "strictly-serializable"),
     ],
