@@ -91,3 +91,8 @@ gives-up-after-thirty-snapshots:
   search: true
   replace:
     "        elif now >= self.next_snapshot[peer]:\n": "        elif now >= self.next_snapshot[peer] and getattr(self, 'tries', 0) < 30:\n            self.tries = getattr(self, 'tries', 0) + 1\n"
+contradiction-judged-by-the-last-entry:
+  check: entries-kept
+  says: discards its entry \d+, but its snapshot ends at entry \d+ and does not contradict it
+  search: true
+  replace: {"if self.term_at(snapshot.index) == snapshot.term:": "if snapshot.index <= self.commit or self.term_at(snapshot.index) == self.term_at(self.last()) == snapshot.term:"}

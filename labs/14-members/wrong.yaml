@@ -92,7 +92,6 @@ change-outlives-its-log:
 deposed-by-a-late-reply:
   check: no-disruption
   says: left term \d+ for the AppendReply of the removed store-.
-  search: true
   replace: {"if message.src not in self.others(*": "if message.term <= self.term and message.src not in self.others(*"}
 later-term-of-a-new-member-ignored:
   check: change-completes
@@ -104,3 +103,14 @@ removes-the-shortest-log-first:
   says: has not committed the voters store-. in 30 s
   search: true
   replace: {"self.heard.get(name, 0)": "self.match[name]"}
+votes-right-after-a-restart:
+  check: no-disruption
+  says: took the term of the removed store-. .* after its leader's Append
+  replace: {"now + config.election_seconds, {}": "now, {}"}
+covered-change-counts-after-a-restart:
+  check: latest-quorum
+  says: its log names the voters
+  search: true
+  replace:
+    "        self.saved = self.last()\n": "        self.saved, self.covered = self.last(), [e for e in stored.entries if e.index < snapshot.index]\n"
+    "reversed(self.log)": "reversed(self.covered + self.log)"

@@ -35,7 +35,8 @@ class Node:
             self.work.discard, self.log = self.last(), []
         self.saved = self.last()
         self.commit = self.applied = snapshot.index
-        self.loyal_until, self.heard = now, {}
+        # Its leader's last Append may have come just before the restart.
+        self.loyal_until, self.heard = now + config.election_seconds, {}
         self.restart_timer(now)
 
     def restart_timer(self, now):

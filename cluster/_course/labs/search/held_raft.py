@@ -6,16 +6,18 @@ of this file play one member among scripted peers, which is cheap enough for lon
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import product
 
-from cluster._course.labs.search.holding import FAST_DISK, NEW_LEADER, STALLED, Held, Row, Trap, describe
+from cluster._course.labs.search.holding import FAST_DISK, MOST_MESSAGES, NEW_LEADER, STALLED, Held, Row, Trap, describe
 from cluster._course.labs.simulation import Parcel, Simulation
-from cluster._course.labs.trials import member_sweeps, snapshot_sweeps
+from cluster._course.labs.trials import member_sweeps, restart_sweeps, snapshot_sweeps
 from cluster._course.labs.trials.changing_member import HOSTS
+from cluster._course.labs.trials.member_cases import MemberCase
 from cluster._course.labs.trials.member_runs import RUNNING, ChangingCluster
 from cluster._course.labs.trials.raft_member import HEARTBEAT, Member
+from cluster._course.labs.trials.snapshot_cases import SnapshotCase
 from cluster._course.labs.trials.snapshot_member import SnapshotMember
 from cluster._course.labs.trials.snapshot_runs import CompactingCluster
 from store.raft.messages import Append, AppendReply
@@ -165,6 +167,13 @@ def _listed(word: str, way: int, topic: str, scenes: Sequence[Callable[[Simulati
     return _counted(word, way, topic, play)
 
 
+def _restart_rows(kind: type[SnapshotCase]) -> Iterator[Row]:
+    scenes = list(restart_sweeps.restarts(kind))
+    for way, first in enumerate(range(0, len(scenes), MOST_MESSAGES)):
+        yield _listed("restart", way, _RESTART, scenes[first : first + MOST_MESSAGES])
+
+
+_RESTART = "a follower loses power, and each kind of message is the first after its restart"
 _AGAIN = "a leader is deposed at each message in turn, and is elected again"
 _LONG = "messages are lost, or a member is stuck, for 30 s or more"
 SNAPSHOT_ROWS = [
@@ -185,3 +194,5 @@ CHANGE_ROWS = [
     ),
     _listed("wait", 0, _LONG, member_sweeps.LONG_WAITS),
 ]
+SNAPSHOT_RESTARTS = list(_restart_rows(SnapshotCase))
+CHANGE_RESTARTS = list(_restart_rows(MemberCase))

@@ -16,7 +16,14 @@ from cluster._course.labs.search import (
     held_scheduler,
     upheavals,
 )
-from cluster._course.labs.search.held_raft import CHANGE_ROWS, SNAPSHOT_ROWS, HeldChanges, HeldSnapshots
+from cluster._course.labs.search.held_raft import (
+    CHANGE_RESTARTS,
+    CHANGE_ROWS,
+    SNAPSHOT_RESTARTS,
+    SNAPSHOT_ROWS,
+    HeldChanges,
+    HeldSnapshots,
+)
 from cluster._course.labs.search.held_service import HeldShards, HeldStore
 from cluster._course.labs.search.holding import NEW_LEADER, Case, Row
 from cluster._course.labs.simulation import Simulation
@@ -110,6 +117,7 @@ PLANS: Mapping[str, Sequence[Row]] = {
     ],
     "snapshots": [
         _rising("entries", 0, _LONG_LOG, "raft", long_log),
+        *SNAPSHOT_RESTARTS[:1],  # It has most shapes of a disk, so many mistakes of a restart show early.
         *_bounds(Dialect("kv", ("x",), snapshots=True)),
         *SNAPSHOT_ROWS,
         *_held("a snapshot or a write", HeldSnapshots, HeldSnapshots.KINDS),
@@ -119,12 +127,15 @@ PLANS: Mapping[str, Sequence[Row]] = {
             {NEW_LEADER: HeldStore.KINDS[NEW_LEADER]},
         ),
         *upheavals.snapshot_rows(_compacting_store),
+        *SNAPSHOT_RESTARTS[1:],
     ],
     "members": [
         _rising("entries", 0, _LONG_LOG, "raft", long_log_of_changes),
+        *CHANGE_RESTARTS[:1],
         *SNAPSHOT_ROWS,
         *CHANGE_ROWS,
         *_held("each kind of change", HeldChanges, HeldChanges.KINDS),
+        *CHANGE_RESTARTS[1:],
     ],
     "shards": [
         *_bounds(Dialect("shards", ("0k0",), _OWNERS)),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
+from itertools import product
 
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.changing_member import HOSTS, ChangingMember, electorates, has_quorum, names
@@ -420,6 +421,38 @@ def _outsider_cases(sim: Simulation) -> None:
             c.require(c.ask_vote(c.x, 7, 9, 6), "unknown-senders", text)
 
 
+def _late_refusal_case(sim: Simulation) -> None:
+    with _case(sim, "a leader removes a voter, which then refuses a late Append in a later term") as c:
+        c.take_over(log_of(1))
+        c.change_to([c.name, c.a, c.b])
+        term = c.member.node.term
+        c.give(AppendReply(c.c, c.name, term + 1, 1, True))
+        text = f"left term {term} for the AppendReply of the removed {c.c}"
+        c.require(c.member.leads and c.member.node.term == term, "no-disruption", text)
+
+
+def _restarted_follower_case(sim: Simulation, last: str, pause: float) -> None:
+    with _case(sim, f"a follower restarts {pause:g} s after its leader's {last}") as c:
+        log = log_of(1, [c.name, c.a, c.b], 1)
+        if last == "snapshot":
+            c.require_installed(1, log)
+        else:
+            c.offer(c.a, 1, log, commit=len(log))
+        if last == "heartbeat":
+            c.compact(2)
+            sim.run(0.9 * ELECTION)
+            c.offer(c.a, 1, log, len(log), len(log))
+        since = c.arrived
+        sim.run(pause)
+        c.restart()
+        sim.scene(f"the removed {c.c} campaigns at once, and again 0.95 s after that {last}")
+        for term, at in ((5, sim.now), (6, since + 0.95 * ELECTION)):
+            sim.run(at - sim.now)
+            c.give(Vote(c.c, c.name, term, 1, 1))
+            text = f"took the term of the removed {c.c} {c.arrived - since:.2f} s after its leader's {last}"
+            c.insist(c.member.node.term == 1, "no-disruption", text)
+
+
 def long_log_of_changes(sim: Simulation, count: int) -> None:
     """Plays the cases in which a bound on the number of entries would show."""
     for compacts in (False, True):
@@ -453,6 +486,9 @@ def member_cases(sim: Simulation) -> None:
         _second_lead_case(sim)
         _shrinking_cases(sim)
         _lagging_case(sim)
+        _late_refusal_case(sim)
+        for last, pause in product(("Append", "heartbeat", "snapshot"), (0.01, 0.8)):
+            _restarted_follower_case(sim, last, pause)
 
 
 TRIALS = {"member-cases": member_cases}

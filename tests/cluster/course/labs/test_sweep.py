@@ -39,6 +39,8 @@ def broken(solution, order):
         ("12", "get-waits-for-an-earlier-command", "put.0.3"),
         ("12", "ids-of-32-bits", "twins.0.1"),
         ("13", "hundred-sessions-in-a-snapshot", "clients.0.2"),
+        ("13", "contradiction-judged-by-the-last-entry", "restart.0.5"),
+        ("14", "covered-change-counts-after-a-restart", "restart.0.7"),
         ("14", "change-outlives-its-log", "undone.0.22"),
         ("14", "deposed-by-a-late-reply", "removed.0.1"),
         ("14", "change-sought-among-the-last-entries", "entries.0.3"),
