@@ -95,7 +95,7 @@ class Simulation:
         self.max_steps = MAX_STEPS
         self.sent: Counter[str] = Counter()
         self.detain: Callable[[Parcel], bool] | None = None
-        """It sees each message that is not lost, and takes over its delivery by returning True."""
+        """A function that sees each message that is not lost, and takes over its delivery by returning True."""
         self.scenes: list[str] = []
         """The texts of the scenes so far."""
         self.heal()

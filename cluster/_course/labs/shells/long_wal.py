@@ -28,7 +28,7 @@ class _Disk:
 
 
 class LongWalShell(Shell):
-    """`restart` and `append` return the exception that the log has raised as a text, or ""."""
+    """A log on a large disk. `restart` and `append` return the exception that it has raised as a text, or ""."""
 
     def boot(self) -> None:
         self._disk = _Disk()

@@ -70,7 +70,7 @@ class NodeCluster:
 
     def add_tolerant_pod(self, node: str, seconds: float) -> None:
         toleration = {"key": UNREACHABLE, **({"tolerationSeconds": seconds} if seconds < inf else {})}
-        spec = {"nodeName": node, "tolerations": [toleration] * bool(seconds)}
+        spec = {"nodeName": node, "tolerations": [toleration] if seconds else []}
         self.pods.put(f"pod-{self.pods.revision}", spec=spec)
 
     def leave(self, node: str) -> None:

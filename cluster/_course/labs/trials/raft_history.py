@@ -190,7 +190,8 @@ class History:
         leader = self._leader = self._draw_leader()
         log = c.logs[leader] = list(c.logs[leader])
         has_other_entries = self._common(log) < len(c.member.log)
-        is_reached = rng.random() < (0.9 if self._differs(log) else 0.2 if has_other_entries else 0.55)
+        without_conflict = 0.2 if has_other_entries else 0.55
+        is_reached = rng.random() < (0.9 if self._differs(log) else without_conflict)
         self._post_votes(leader, 0.3 * is_reached)
         # A leader that reaches few peers leaves entries to be replaced. One that reaches all commits other entries
         # at their indexes, which tempts the member to apply its own.
