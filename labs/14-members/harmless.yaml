@@ -68,8 +68,8 @@
     - 'prev = max(self.tried.get(peer, 1), self.snapshot.index)'
   why: A new member's refusal shows where its log ends, wherever the leader begins.
 - place: 'raft.py Node.change_members'
-  old: 'order = [*sorted(self.others(), key=lambda name: self.heard.get(name, 0)), self.config.id]'
+  old: 'order = [*sorted(self.others(), key=lambda name: self.last_reply.get(name, 0)), self.config.id]'
   new:
-    - 'order = [*sorted(self.others(), key=lambda name: self.heard.get(name, -1)), self.config.id]'
-    - 'order = [*sorted(self.others(), key=lambda name: self.heard.get(name, 1)), self.config.id]'
+    - 'order = [*sorted(self.others(), key=lambda name: self.last_reply.get(name, -1)), self.config.id]'
+    - 'order = [*sorted(self.others(), key=lambda name: self.last_reply.get(name, 1)), self.config.id]'
   why: Replies follow a campaign, which begins at 1 s at the earliest, so a voter that has never answered still comes first.

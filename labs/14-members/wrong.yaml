@@ -72,7 +72,7 @@ entry-for-each-request:
 removes-in-order-of-names:
   check: change-completes
   says: has not committed the voters store-. in 30 s
-  replace: {"sorted(self.others(), key=lambda name: self.heard.get(name, 0))": "self.others()"}
+  replace: {"sorted(self.others(), key=lambda name: self.last_reply.get(name, 0))": "self.others()"}
 replaced-write-counts-as-own-copy:
   check: latest-quorum
   says: committed entry 5, known to be durable on none
@@ -102,7 +102,7 @@ removes-the-shortest-log-first:
   check: change-completes
   says: has not committed the voters store-. in 30 s
   search: true
-  replace: {"self.heard.get(name, 0)": "self.match[name]"}
+  replace: {"self.last_reply.get(name, 0)": "self.match[name]"}
 votes-right-after-a-restart:
   check: no-disruption
   says: took the term of the removed store-. .* after its leader's Append

@@ -36,7 +36,7 @@ class Node:
         self.saved = self.last()
         self.commit = self.applied = snapshot.index
         # Its leader's last Append may have come just before the restart.
-        self.loyal_until, self.heard = now + config.election_seconds, {}
+        self.loyal_until, self.last_reply = now + config.election_seconds, {}
         self.restart_timer(now)
 
     def restart_timer(self, now):
@@ -106,7 +106,7 @@ class Node:
             # A removed member refuses a late message with the term of its own campaigns.
             if message.src not in self.others(*(self.joining if self.role == "leader" else ())):
                 return
-            self.heard[message.src] = now
+            self.last_reply[message.src] = now
         if message.term > self.term:
             if self.role == "leader":
                 self.restart_timer(now)
@@ -189,7 +189,7 @@ class Node:
             return
         ready = [name for name in self.joining if self.match[name] >= self.joining[name]]
         # A voter that is down goes first, since the fewer voters that remain might have no quorum without it.
-        order = [*sorted(self.others(), key=lambda name: self.heard.get(name, 0)), self.config.id]
+        order = [*sorted(self.others(), key=lambda name: self.last_reply.get(name, 0)), self.config.id]
         leaving = [name for name in order if name not in voters]
         if ready:
             self.append_voters((*present, ready[0]), now)
