@@ -203,7 +203,9 @@ def test_a_host_that_is_added_later_is_accepted_by_those_that_run(directory: Pat
             until(lambda: delivered(directory, "late.kind"))
         await world.restart("late")
         assert key(directory, "late") == old
-        assert await rpc.call("late", "do", ["well?"], timeout=PATIENCE) == ["well?"]
+        # The first client may not have noticed the end of its connection yet, and a message in that would be lost.
+        second = Rpc(await world.join("second", "worker-0"))
+        assert await second.call("late", "do", ["well?"], timeout=PATIENCE) == ["well?"]
         await world.remove("late")
         assert not path.exists()
         with dealer(directory, key(directory, "p"), old) as sock:

@@ -7,6 +7,7 @@ from random import Random
 import pytest
 
 from cluster._experiments.execution.crash_states.choices import random_state, usual_states
+from cluster._experiments.execution.crash_states.digests import Digests
 from cluster._experiments.execution.crash_states.disk import Disk as RecordedDisk
 from cluster._experiments.execution.crash_states.folder import StateFolder
 from cluster._world.proc.volumes.record import Record
@@ -161,8 +162,9 @@ def test_the_states_of_a_record_are_such_states_too(tmp_path, seed):
     model.advance(10**6)
     folder.write(model, ())
     assert contents(folder.path / "data") == contents(disk.folder)
-    digests = set()
+    digests, seen = Digests(tmp_path), set()
     for state in [*usual_states(model), *(random_state(model, rng) for _ in range(30))]:
-        digests.add(folder.write(model, state))
+        folder.write(model, state)
+        seen.add(digests.of(model, state))
         assert is_allowed(root, folder.path / "data", "built"), state
-    assert len(digests) > 1
+    assert len(seen) > 1
