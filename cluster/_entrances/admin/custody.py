@@ -149,7 +149,7 @@ async def _undo_when_asked(world: ProcWorld, key: str, result: ActionResult) -> 
             try:
                 await undo(result)
             except (StatusError, UsageError, OSError) as problem:
-                error = f"{result.name} could not be undone: {problem or 'the cluster does not answer'}"
+                error = f"{result.name} could not be undone: {str(problem) or 'the cluster does not answer'}"
                 if not world.is_connected():  # a further call would open a connection that nothing closes
                     return
                 if all(row["id"] != result.id for row in faults_in(await world.status())):
