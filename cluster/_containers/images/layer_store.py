@@ -27,11 +27,15 @@ def checksum(layer: Path) -> bytes:
     """Returns a hash of the names, kinds, modes and contents in a layer. Times, owners and hard links do not count, so
     that a copy of the store stays whole. Raises OSError."""
     whole = hashlib.sha256()
+    digests: dict[tuple[int, int], bytes] = {}  # by inode, since busybox has hundreds of names for one program
     for path, status in walk(layer):
         content = b""
         if stat.S_ISREG(status.st_mode):
-            with open(path, "rb", buffering=0) as file:
-                content = hashlib.file_digest(file, "sha256").digest()
+            inode = status.st_dev, status.st_ino
+            if inode not in digests:
+                with open(path, "rb", buffering=0) as file:
+                    digests[inode] = hashlib.file_digest(file, "sha256").digest()
+            content = digests[inode]
         elif stat.S_ISLNK(status.st_mode):
             content = os.fsencode(os.readlink(path))
         elif stat.S_ISDIR(status.st_mode) and is_opaque(path):

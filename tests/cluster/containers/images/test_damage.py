@@ -1,5 +1,6 @@
 """A damaged image is found by `doctor`, and mended by loading or building it again."""
 
+import hashlib
 import os
 import shutil
 import subprocess
@@ -8,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from cluster._base import trees
+from cluster._containers.images.layer_store import checksum
 from cluster._containers.images.stack import OPAQUE
 from cluster._entrances.admin.doctor.shared_folders import check_images
 from cluster._entrances.cli.image import local_registry
@@ -189,3 +191,16 @@ def test_doctor_reports_images_without_a_cluster(capsys):
     DAMAGES["truncated"](stored().layers[0])
     assert main(["doctor"]) == 1
     assert "error (images): the image app:1 is damaged" in capsys.readouterr().out
+
+
+def test_a_file_with_many_names_is_read_once_and_has_the_checksum_of_its_copies(tmp_path, monkeypatch):
+    linked = tmp_path / "linked"
+    linked.mkdir()
+    (linked / "busybox").write_text("program")
+    (linked / "passwd").write_text("root")
+    for name in ("ls", "sh"):
+        os.link(linked / "busybox", linked / name)
+    of_copies = checksum(shutil.copytree(linked, tmp_path / "copied"))
+    read, file_digest = [], hashlib.file_digest
+    monkeypatch.setattr(hashlib, "file_digest", lambda file, name: read.append(file) or file_digest(file, name))
+    assert (checksum(linked), len(read)) == (of_copies, 2)
