@@ -93,6 +93,7 @@ proc/test_real_hunt_dask.py a_whole_hunt
 proc/test_real_hunt_dask.py the_run_of_a_killed_worker
 proc/test_real_hunt_dask.py runs_go_side_by_side
 proc/test_real_hunt_dask.py survive_has_its_runs
+proc/test_real_hunt_dask.py a_worker_that_cannot
 
 # Each flawed application with its twin under all faults. One fault for each flaw stays, in the simulator, and the
 # call without a timeout on real containers.
@@ -107,16 +108,20 @@ proc/test_survive_traffic.py the_judges_exit_status
 proc/test_survive_traffic.py a_judge_that_does_not_pass hangs
 proc/test_survive_traffic.py a_call_without_a_timeout
 cluster/entrances/cli/test_survive_gate.py a_changed_workload
+proc/test_other_machines.py the_workflow_fails_unless known
 
 # Diffs that need many renderings or a study. Those of plain files, of an overlay and of a chart's values stay.
 cluster/entrances/test_survive_diff.py a_study_proves
 cluster/entrances/test_survive_diff.py a_patch_that_the_overlay_overrides
 
-# Further studies of `survive`. A lost node, a lost zone, a hang, a blocked drain and two rollouts stay.
+# Further studies of `survive`. A lost node, a hang, an upgrade and a rollout that stalls stay.
 cluster/experiments/survival/test_flaws.py a_fault_shows_its_flaws power zone drain rollout
 cluster/experiments/survival/test_outages.py a_rollout_that_does_not_end
 cluster/experiments/survival/test_outages.py a_grace_period_that_outlasts
 cluster/experiments/survival/test_outages.py chance_does_not_tell
+cluster/experiments/survival/test_outages.py an_upgrade_meets
+cluster/experiments/survival/test_outages.py with_all_patches
+cluster/experiments/survival/test_flaws.py a_spread_that_counts
 proc/test_ui.py survive_is_stopped
 
 # All cells of a seed against those of Kubernetes. Nine cells stay.
@@ -143,6 +148,7 @@ proc/test_hostile_clients.py requests_made_from_the_openapi_over_the_wire
 proc/test_hostile_clients.py an_impossible_pod
 proc/test_campaign_dask.py every_seed_has_one_result
 proc/test_campaign_dask.py a_seed_that_kills_every_worker
+proc/test_campaign_dask.py workers_with_another
 proc/test_report_browser.py three_hundred_thousand_records
 proc/testing/test_controllers.py a_careful_operator_holds_under_every_fault
 kubectl/test_kills.py a_hundred_clients
@@ -152,7 +158,8 @@ differential/test_sample.py every_difference_is_listed create update status read
 differential/test_sample.py versions_and_forms without_a_webhook
 scenarios/test_controlplane.py any_process_crashes_every_second
 
-# The long walks through pages of the manual. Run them when you change such a page. Getting started and the tour stay.
+# The long walks through pages of the manual. Run them when you change such a page. The tour stays.
+proc/test_getting_started.py the_commands_do
 proc/test_tutorial.py the_shop_fails_for_the_reason_on_the_page
 proc/test_tutorial.py survive_finds_the_flaws_of_its_guide
 proc/test_tutorial.py the_shop_runs_on_a_cluster
@@ -162,7 +169,7 @@ proc/test_ui.py cut_the_leader_off_and_leave
 test_docs.py survive_prints_what_the_readme_shows
 proc/test_hunt_guide.py the_first_seed_finds
 proc/volumes/test_guide.py nothing_is_lost
-proc/test_python_page.py example 0 2 3 5 6 7
+proc/test_python_page.py example 0 1 2 3 5 6 7
 proc/test_ui.py survive_ends_with_a_table
 proc/test_python_page.py a_cluster_of_processes_is_asked
 proc/test_strike.py an_experiment_runs_under_the_real_chaos_toolkit
@@ -204,6 +211,8 @@ bench/test_smoke.py pysyncobj
 bench/test_table.py a_part_is_measured_by_the_real_command
 bench/test_smoke.py loads_and_failovers
 bench/test_smoke.py raftos
+bench/test_smoke.py soak
+bench/test_smoke.py idle_counts
 bench/test_survive.py the_shop_on_real_containers
 bench/test_survive.py the_shop_and_its_copies
 bench/test_sim.py failing_seeds_repeat
@@ -216,8 +225,9 @@ bench/test_api_comparison.py without_kubernetes_programs
 proc/test_python_page.py the_examples_work_inside
 proc/test_installed.py the_tour_passes
 proc/test_installed.py the_engines_are_compared
+proc/test_installed.py a_campaign_has_workers
 proc/test_tour.py sigterm_ends tour-15
-proc/test_first_commands.py the_tour_leaves_its_folder False
+proc/test_first_commands.py the_tour_leaves_its_folder
 proc/test_state_folder.py what_a_command_leaves federation hunt
 
 # Other systems than Linux. The simulated tour and the refusals of `up` and `run` stay.
@@ -225,6 +235,7 @@ proc/test_without_linux.py real_processes_are_refused tour
 proc/test_without_linux.py the_rest_works failures run
 proc/test_simulated_tour.py a_machine_that_keeps_its_power
 proc/test_real_applications.py without_namespaces_up_falls_back
+proc/test_traffic_scenarios.py without_seccomp
 
 # Large pages in Chromium. The pages of small runs stay.
 proc/test_report_browser.py a_large_cluster_has_counts
@@ -232,6 +243,7 @@ proc/test_report_browser.py many_faults_do_not_make
 
 # Further stories for kubectl and further challenges of Maelstrom. One of each kind stays.
 kubectl/test_kubectl.py every_command_shows looking jobs measuring logging statefulsets sets recent roles batch
+kubectl/test_kubectl.py every_command_shows nodes
 proc/maelstrom/test_challenges.py a_right_node_passes 3c 3d 3e 5b 6b
 proc/maelstrom/test_challenges.py the_zip_for_gradescope
 
@@ -239,9 +251,9 @@ proc/maelstrom/test_challenges.py the_zip_for_gradescope
 proc/test_secrets_in_records.py a_hunt_writes
 proc/test_secrets_in_records.py a_campaign_keeps
 
-# Labs 1 to 3 and 6 to 11 are graded whole, and the search and the mutants are tried on the cheaper labs.
-cluster/course/labs/test_course.py the_lab_grades_fairly 04 05 12 13 14 15
-cluster/course/labs/test_mutation.py a_sample_of_mutants 12 13 14 15
+# Labs 1, 2 and 6 to 11 are graded whole, and the search and the mutants are tried on the cheaper labs.
+cluster/course/labs/test_course.py the_lab_grades_fairly 03 04 05 12 13 14 15
+cluster/course/labs/test_mutation.py a_sample_of_mutants 05 12 13 14 15
 cluster/course/labs/test_raft_labs.py an_unusual_raft_keeps votes polls few two pipelines probes
 cluster/course/labs/test_package.py students_install
 cluster/course/labs/test_sweep.py another_design_passes
