@@ -1,6 +1,6 @@
 format: 1
 title: Place pods on nodes
-version: 3
+version: 4
 hours: 5
 hidden: 100
 trials: [scheduler, scheduler-varied]

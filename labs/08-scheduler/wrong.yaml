@@ -66,3 +66,16 @@ resized-pod-keeps-its-weight:
   says: left for its
   search: true
   replace: {'elif new["spec"].get("nodeName"):': 'elif new["spec"].get("nodeName") and not (old and old["spec"].get("nodeName")):'}
+ready-unless-it-says-otherwise:
+  check: taints-respected
+  says: which has no condition Ready
+  search: true
+  replace: {'{"type": "Ready", "status": "True"} in node["status"]["conditions"]': 'all(c["status"] == "True" for c in node["status"]["conditions"] if c["type"] == "Ready")'}
+ports-of-two-protocols-differ:
+  check: ports-distinct
+  says: has port
+  replace: {'{port["hostPort"] for': '{(port["hostPort"], port.get("protocol", "TCP")) for'}
+unknown-pods-weigh-nothing:
+  check: no-overcommit
+  says: after subtracting the reserve of \d+m
+  replace: {'== "Succeeded"': 'not in ("Pending", "Running")'}

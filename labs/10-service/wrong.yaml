@@ -58,3 +58,7 @@ change-of-node-alone-skipped:
   says: on worker-2
   search: true
   replace: {"if rule != before.get(key)}": "if key not in before or (rule.port_name, rule.affinity_seconds, [(e.ip, e.port) for e in rule.endpoints]) != (before[key].port_name, before[key].affinity_seconds, [(e.ip, e.port) for e in before[key].endpoints])}"}
+one-port-for-each-address:
+  check: proxies-follow
+  says: for 10.96.0.\d+:\d+/(TCP|UDP), where Service and slices say
+  replace: {'sorted(set(self.endpoints(name, port["name"])))': 'sorted({e.ip: e for e in self.endpoints(name, port["name"])}.values())'}

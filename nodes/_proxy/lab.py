@@ -128,7 +128,8 @@ class StudentTable(ServiceTable):
             if rule is None or [has] != right or len(set(rule.endpoints)) < len(rule.endpoints):
                 found_text = [f"{e.ip}:{e.port}" for e in rule.endpoints] if rule else "no rule"
                 right_text = sorted(f"{ip}:{port}" for ip, port in right[0]) if right else "no rule"
-                text = f"has {found_text} for {key.ip}:{key.port}, where Service and slices say {right_text}"
+                address = f"{key.ip}:{key.port}/{key.protocol}"
+                text = f"has {found_text} for {address}, where Service and slices say {right_text}"
                 self._seam.broken("proxies-follow", text)
 
     def _rules_of(self, name: str) -> list[ForwardingRule]:

@@ -1,4 +1,4 @@
-"""The scheduler with a student's choice of nodes (lab 8).
+"""Runs the scheduler with a student's choice of nodes (lab 8).
 
 Ours keeps the queue, the Lease, the binds and the volumes. The student's code sees pods and nodes as the lab describes
 them. A node that only a rule outside of the lab excludes, such as memory or affinity, has a taint for that one call.
@@ -45,7 +45,7 @@ async def run(host: Host, config: Config) -> None:
 
 
 class StudentSession(component.LeaderSession):
-    """A period in which this host leads. Each period starts a new instance of the student's scheduler."""
+    """This is a period in which the host leads. Each period starts a new instance of the student's scheduler."""
 
     def __init__(self, seam: Seam, host: Host, config: component.Config, *rest: Any) -> None:
         super().__init__(host, config, *rest)
@@ -106,9 +106,9 @@ class StudentScheduler:
         self._nodes: dict[str, Object] = {}
         self._pods: dict[str, Object] = {}
         self._taints: dict[str, views.Taint] = {}
-        """The real taints by the key under which they are shown."""
+        """This holds the real taints by the key under which they are shown."""
         self._places: dict[str, str] = {}
-        """The node of each pod that is bound or assumed."""
+        """This holds the node of each pod that is bound or assumed."""
         seam.ask(self._shell.boot, seed)
 
     def node_changed(self, name: str, node: Object | None) -> bool:
@@ -218,7 +218,8 @@ class StudentScheduler:
                 yield "ports-distinct", f"where {other} has port {min(taken)[2]}"
         left = views.node_allocatable(node)["cpu"] - self._reserved - sum(map(_cpu, there.values()))
         if _cpu(pod) > left:
-            yield "no-overcommit", f"which has {left}m left for its {_cpu(pod)}m"
+            taken_by = f"the reserve of {self._reserved}m and its pods"
+            yield "no-overcommit", f"which has {left}m left for its {_cpu(pod)}m after subtracting {taken_by}"
 
 
 def _cpu(shown: Object) -> int:

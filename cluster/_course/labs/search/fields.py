@@ -1,4 +1,4 @@
-"""Changes of one field of an object, which find a solution that takes such an event for no news."""
+"""Changes one field of an object, which finds a solution that takes such an event for no news."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from cluster._kubernetes.api.meta import name_of
 
 @dataclass(frozen=True)
 class FieldChange:
-    """A new value for one field of the object `name`. The value None removes the field.
+    """This gives one field of the object `name` a new value. The value None removes the field.
 
     `path` has the keys and list indexes that lead to the field, with spaces between them.
     """
@@ -27,10 +27,7 @@ class FieldChange:
 
     def applied_to(self, obj: Object) -> Object:
         changed = deepcopy(obj)
-        *parents, last = [int(step) if step.isdigit() else step for step in self.path.split()]
-        holder: Any = changed
-        for step in parents:
-            holder = holder[step]
+        holder, last = self._place_in(changed)
         if self.value is None:
             del holder[last]
         else:
@@ -39,20 +36,29 @@ class FieldChange:
 
     def there_and_back(self, sim: Simulation, obj: Object, begins_changed: bool) -> Iterator[Object]:
         """Yields the object in one state, in the other, and in the first again. A scene tells of each change."""
-        changed = self.applied_to(obj)
-        if not begins_changed:
-            yield obj
-        sim.scene(str(self))
-        yield changed
-        sim.scene(f"it is no longer so that {self}")
-        yield obj
-        if begins_changed:
-            sim.scene(f"{self} again")
-            yield changed
+        holder, last = self._place_in(obj)
+        usual = holder.get(last) if isinstance(holder, dict) else holder[last]
+        states = [(obj, _spell(usual)), (self.applied_to(obj), _spell(self.value))]
+        (first, first_value), (second, second_value) = reversed(states) if begins_changed else states
+        field = f"{'.'.join(self.path.split())} of {self.name}"
+        sim.scene(f"{field} is {first_value} at first")
+        yield first
+        sim.scene(f"{field} changes to {second_value}")
+        yield second
+        sim.scene(f"{field} changes back to {first_value}")
+        yield first
 
-    def __str__(self) -> str:
-        state = "absent" if self.value is None else json.dumps(self.value)
-        return f"{'.'.join(self.path.split())} of {self.name} is {state}"
+    def _place_in(self, obj: Object) -> tuple[Any, int | str]:
+        """Returns the dict or the list that holds the field, and the field's key or index."""
+        steps: list[int | str] = [int(step) if step.isdigit() else step for step in self.path.split()]
+        holder: Any = obj
+        for step in steps[:-1]:
+            holder = holder[step]
+        return holder, steps[-1]
+
+
+def _spell(value: object) -> str:
+    return "absent" if value is None else json.dumps(value)
 
 
 def store(objects: Objects, obj: Object) -> Object:

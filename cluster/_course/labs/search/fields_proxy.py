@@ -1,8 +1,8 @@
-"""A sweep of lab 10: one field of a Service or a slice changes alone, and changes back, while clients connect."""
+"""In this sweep of lab 10, one field of a Service or a slice changes alone and back, while clients connect."""
 
 from __future__ import annotations
 
-from itertools import product
+from itertools import islice, product
 
 from cluster._course.labs.search.fields import FieldChange, store
 from cluster._course.labs.search.fresh_rows import listed_rows
@@ -54,6 +54,13 @@ _CHANGES = [
     FieldChange("web-b", "endpoints 0 conditions ready", False),
     FieldChange("web-c", "endpoints 0 conditions ready", False),
     FieldChange("web-c", "endpoints 0", None),
+    FieldChange("web-c", "ports 0 port", 8081),
+    FieldChange("web-b", "endpoints 0 nodeName", "worker-2"),
+    FieldChange("web-c", "endpoints 0 nodeName", "worker-2"),
+    FieldChange("web-c", "endpoints 0", _endpoints(3)[0] | {"conditions": {"ready": False}, "nodeName": "worker-2"}),
+    # A slice has an endpoint twice, or leads two ports of the Service to one port of its pods.
+    FieldChange("web-a", "endpoints", _endpoints(1, 2, 1)),
+    FieldChange("web-a", "ports 1 port", 8080),
 ]
 
 
@@ -70,20 +77,16 @@ def _slice(name: str, *numbers: int) -> Object:
 
 class _ChangedProxy(VariedProxy):
     def report(self, obj: Object) -> None:
-        objects, earlier = self.services if name_of(obj) in IPS else self.slices, self._labels
+        objects = self.services if name_of(obj) in IPS else self.slices
         store(objects, obj)
         self._deliver(objects)
-        # An endpoint on another node may count as a new one.
-        for (address, client), (endpoint, _) in self._visits.items():
-            gone = set(earlier.get(address, ())) - set(self._labels.get(address, ()))
-            if any(label.startswith(f"{endpoint} on ") for label in gone):
-                self._free.add((address, client))
 
     def connect_all(self) -> None:
-        """Connects the regular clients in a new order, in which turns cannot pass for affinity, and then a new one."""
-        for address in self.rules:
-            for client in (*self.sim.rng.sample(_CLIENTS, len(_CLIENTS)), next(self._clients)):
-                self.connect(address, client)
+        """Connects the regular clients in a new order, in which turns cannot pass for affinity, and then new ones."""
+        for address, endpoints in self.rules.items():
+            # The first round may be one that began before the change, so only a third shows the order of the turns.
+            new = islice(self._clients, 3 * len(endpoints) + 1)
+            self.connect(address, *self.sim.rng.sample(_CLIENTS, len(_CLIENTS)), *new)
         self.sim.run(0.5)
 
 

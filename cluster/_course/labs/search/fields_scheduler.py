@@ -1,4 +1,4 @@
-"""A sweep of lab 8: one field changes alone, and changes back, while the same pod is offered again and again.
+"""In this sweep of lab 8, one field changes alone, and changes back, while the same pod is offered again and again.
 
 The pod fits exactly, on the only node. Each case is also played from its changed state, since a scheduler may remember
 that a pod fits, or that it does not.
@@ -51,6 +51,17 @@ _CHANGES = [
     FieldChange(_TWIN, "spec tolerations 0 key", "other"),
     FieldChange(_TWIN, "spec nodeSelector disk", "hdd"),
     FieldChange(_TWIN, "spec nodeSelector zone", ""),
+    # Each list and dict may be empty, lack what a rule looks for, or have it twice.
+    FieldChange(_NODE, "status conditions", []),
+    FieldChange(_NODE, "status conditions 1", None),
+    FieldChange(_NODE, "status conditions 1 type", "NetworkReady"),
+    FieldChange(_NODE, "metadata labels", {}),
+    FieldChange(_NODE, "spec taints", [_TAINT, _TAINT | {"effect": "NoExecute"}]),
+    FieldChange(_NEIGHBOUR, "spec containers 0 resources requests cpu", "0m"),
+    FieldChange(_TWIN, "spec containers", []),
+    FieldChange(_TWIN, "spec nodeSelector", {}),
+    FieldChange(_TWIN, "spec containers 0 ports 0", {"hostPort": 8080, "protocol": "UDP"}),
+    FieldChange(_TWIN, "spec containers 0 ports 0", {"hostPort": 443, "protocol": "UDP"}),
 ]
 
 

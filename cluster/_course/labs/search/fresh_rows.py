@@ -1,4 +1,4 @@
-"""Rows whose cases each start the solution anew, which is cheap for the controllers of labs 6 to 10."""
+"""Makes rows whose cases each start the solution anew, which is cheap for the controllers of labs 6 to 10."""
 
 from __future__ import annotations
 

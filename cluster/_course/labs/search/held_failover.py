@@ -1,4 +1,4 @@
-"""The sweep of lab 9: each message of a candidate is held back, and a node changes at each look of the controller.
+"""In the sweep of lab 9, each message of a candidate is held back, and a node changes at each look of the controller.
 
 The controller of lost nodes has no late messages, since its view is current and its writes take effect at once.
 """
@@ -26,7 +26,7 @@ _CHANGES = ("leaves", "is replaced", "turns")
 
 
 class _HeldCandidate(Candidate):
-    """A candidate whose k-th message is held: the answer to a read, a write, or the answer to that write."""
+    """The k-th message of this candidate is held: the answer to a read, a write, or the answer to that write."""
 
     def __init__(self, sim: Simulation, k: int, pause: str, meanwhile: tuple[str, ...]) -> None:
         super().__init__(sim)

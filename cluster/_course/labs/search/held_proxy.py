@@ -1,4 +1,4 @@
-"""The sweep of lab 10: the events of a Service and those of its slices arrive in every order that two watches allow.
+"""In this sweep of lab 10, the events of a Service and of its slices arrive in every order that two watches allow.
 
 A proxy keeps nothing across a restart, so the start of each order stands for one.
 """

@@ -1,4 +1,4 @@
-"""The sweep of lab 8: each message of a pod's life is held back while a user or another scheduler acts.
+"""In this sweep of lab 8, each message of a pod's life is held back while a user or another scheduler acts.
 
 A scheduler cannot tell a late message from a late cause, so a case puts the other's act before the k-th message. From
 then on, probes measure after each message what the scheduler takes for free.
@@ -36,7 +36,7 @@ _OTHERS = (
 
 
 class _HeldPlacement(Placement):
-    """Two nodes, and a pod with a port that the solution can only put on the first."""
+    """There are two nodes, and a pod with a port that the solution can only put on the first."""
 
     def __init__(self, sim: Simulation) -> None:
         super().__init__(sim)

@@ -1,4 +1,4 @@
-"""Around a table and a balancer with the methods of those in nodes/proxy: it keeps the rules that the table sets."""
+"""This shell keeps the rules that a table sets, and gives them to a balancer. Both are like those in nodes/proxy."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ class ProxyShell(Shell):
         self._rules: dict[str, Any] = {}
 
     def change(self, kind: str, old: Object | None, new: Object | None) -> dict[str, list[str]]:
-        """All rules: address to endpoints."""
+        """Reports an event to the table, and returns the endpoints of all rules by their addresses."""
         changes = (self._table.service if kind == "Service" else self._table.slice)(old, new)
         for key in changes.removed:
-            self._rules.pop(_address(key), None)
-        self._rules |= {_address(key): rule for key, rule in changes.set.items()}
+            self._rules.pop(_key(key), None)
+        self._rules |= {_key(key): rule for key, rule in changes.set.items()}
         return {address: sorted(map(_address, rule.endpoints)) for address, rule in self._rules.items()}
 
     def labels(self) -> dict[str, list[str]]:
         """Returns for each address what else its rule says: its key, Service, port name and its endpoints' nodes."""
         return {
-            address: [_address(rule.key), str(rule.service), str(rule.port_name)]
+            address: [_key(rule.key), str(rule.service), str(rule.port_name)]
             + [f"{_address(endpoint)} on {endpoint.node}" for endpoint in rule.endpoints]
             for address, rule in self._rules.items()
         }
@@ -36,5 +36,8 @@ class ProxyShell(Shell):
 
 
 def _address(place: Any) -> str:
-    protocol = getattr(place, "protocol", "TCP")
-    return f"{place.ip}:{place.port}" + f"/{protocol}" * (protocol != "TCP") if place else ""
+    return f"{place.ip}:{place.port}" if place else ""
+
+
+def _key(key: Any) -> str:
+    return f"{_address(key)}/{key.protocol}"

@@ -1,4 +1,4 @@
-"""Around a scheduler's snapshot and its decisions."""
+"""This shell reports nodes and pods to a student's scheduler, and asks for its decisions."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A raft member of a cluster whose members change, and the duties of such a change.
+"""Judges the duties of a raft member in a cluster whose members change.
 
 The duties are about the configuration entries that a leader writes, so they hold for changes of one voter at a time
 as for joint consensus, and with or without learners.
@@ -24,7 +24,7 @@ def names(group: Iterable[str]) -> str:
 
 
 def describe(configuration: Configuration) -> str:
-    joint = f" together with {names(configuration.outgoing)}" if configuration.outgoing else ""
+    joint = f" and the outgoing voters {names(configuration.outgoing)}" if configuration.outgoing else ""
     return f"the voters {names(configuration.voters)}{joint}"
 
 
@@ -38,7 +38,7 @@ def has_quorum(configuration: Configuration, group: Iterable[str]) -> bool:
 
 
 class ChangingMember(SnapshotMember):
-    """A member whose quorums are those of the last configuration in its log."""
+    """The quorums of this member are those of the last configuration in its log."""
 
     def __init__(
         self,
@@ -50,7 +50,7 @@ class ChangingMember(SnapshotMember):
         super().__init__(sim, name, send, observe)
         self.peers = [other for other in HOSTS if other != name]
         self.requests: list[set[str]] = []
-        """The valid requests so far. The members of a cluster share this list."""
+        """This holds the valid requests so far. The members of a cluster share this list."""
 
     @property
     def configuration(self) -> Configuration:
@@ -80,9 +80,9 @@ class ChangingMember(SnapshotMember):
     def _start(self, module: str, config: Config) -> Node:
         node = super()._start(module, config)
         self._in_force = [self.configuration_of(self.written)]
-        """The configurations that were the latest at some moment of the last call."""
+        """These configurations were the latest at some moment of the last call."""
         self._due: dict[str, int] = {}
-        """The commit index at the first request to this leader that named each host."""
+        """This holds the commit index at the first request to this leader that named each host."""
         return node
 
     def _entries_in(self, snapshot: Snapshot, verb: str) -> list[Entry]:

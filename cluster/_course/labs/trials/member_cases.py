@@ -1,4 +1,4 @@
-"""The cases of changes of membership: one member leads a change, or learns of one, among peers that the trial plays."""
+"""In these cases one member leads a change of membership, or learns of one, among peers that the trial plays."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import replace
 from itertools import product
 
 from cluster._course.labs.simulation import Simulation
-from cluster._course.labs.trials.changing_member import HOSTS, ChangingMember, electorates, has_quorum, names
+from cluster._course.labs.trials.changing_member import HOSTS, ChangingMember, describe, electorates, has_quorum, names
 from cluster._course.labs.trials.raft_case import SLACK, thorough, variants
 from cluster._course.labs.trials.raft_member import ELECTION, HEARTBEAT, member_names
 from cluster._course.labs.trials.snapshot_cases import SnapshotCase
@@ -28,7 +28,7 @@ from store.raft.messages import Message
 
 CHANGE_SECONDS, ASK_SECONDS = 30.0, 0.25
 CHANGE_ENTRIES = 4
-"""The most configuration entries for each voter that is added or removed."""
+"""A leader may append this many configuration entries for each voter that it adds or removes."""
 
 RULES = {
     "change-completes": ("A change that is asked for again and again is committed", "Raft thesis 4.1"),
@@ -62,7 +62,7 @@ def log_of(*items: Item, term: int = 1, after: Sequence[Entry] = ()) -> list[Ent
 
 
 class MemberCase(SnapshotCase):
-    """A case with the founders `name`, `a`, `b` and `c`, and the further hosts `spare`, of which `x` is the first.
+    """This case has the founders `name`, `a`, `b` and `c`, and the further hosts `spare`, of which `x` is the first.
 
     A peer in `limits` stores no entry beyond that index. One in `holding` stops before the next change of voters.
     One in `terms` has reached that later term, and refuses every Append.
@@ -106,25 +106,39 @@ class MemberCase(SnapshotCase):
 
     def require_electorate(self, voters: Sequence[str], rule: str) -> None:
         """Requires that the member campaigns, and wins with the first quorum of these voters and no sooner."""
+        self.require_election(Configuration(tuple(voters)), rule)
+
+    def require_election(self, configuration: Configuration, rule: str, last: Collection[str] = ()) -> list[str]:
+        """Requires a campaign that the first quorum wins, and returns its votes in their order.
+
+        Those that have no vote answer first, and the voters in `last` answer last.
+        """
         member, term = self.member, self.member.node.term
+        known = f"its log names {describe(configuration)}"
         self.sent.clear()
         began = self.sim.run(3 * ELECTION, lambda: member.node.term > term)
-        self.insist(began, rule, f"did not campaign in {3 * ELECTION:g} s; its log names the voters {names(voters)}")
+        self.insist(began, rule, f"did not campaign in {3 * ELECTION:g} s; {known}")
         self.sim.run(SLACK)
         asked = list(dict.fromkeys(message.dst for message in self.sent if type(message) is Vote))
-        missing = set(voters) - {self.name, *asked}
-        self.insist(not missing, rule, f"sent no Vote to {names(missing)}; its log names the voters {names(voters)}")
+        missing = {*configuration.voters, *configuration.outgoing} - {self.name, *asked}
+        self.insist(not missing, rule, f"sent no Vote to {names(missing)}; {known}")
         self.sim.rng.shuffle(asked)
         granted = [self.name]
-        for peer in ["", *sorted(asked, key=lambda name: name in voters)]:
+        for peer in ["", *sorted(asked, key=lambda name: (configuration.votes(name), name in last))]:
             if peer:
                 self.give(VoteReply(peer, self.name, term + 1, True))
                 granted.append(peer)
-            wins = has_quorum(Configuration(tuple(voters)), granted)
+            wins = has_quorum(configuration, granted)
             text = f"{'does not lead' if wins else 'leads'} with the votes of {names(granted)}"
-            self.insist(member.leads == wins, rule, f"{text}; its log names the voters {names(voters)}")
+            self.insist(member.leads == wins, rule, f"{text}; {known}")
             if wins:
-                return
+                break
+        return granted
+
+    def require_leaving(self) -> None:
+        """Requires that a leader that has just committed its own removal steps down in time."""
+        left = self.serve(ELECTION, lambda: not self.member.leads)
+        self.insist(left, "leader-leaves", f"still leads {ELECTION:g} s after it has committed its own removal")
 
     def take_over(self, log: Sequence[Entry], commit: int | None = None) -> None:
         """Makes the member the leader after `a`, whose log all its voters have."""
@@ -330,8 +344,7 @@ def _leaving_cases(sim: Simulation) -> None:
             c.require_write(c.peers, "writes-answered")
             c.ask_for(rest, 2 * ASK_SECONDS, silent=rest[size // 4 :])
             c.change_to(rest)
-            left = c.serve(ELECTION, lambda: not c.member.leads)
-            c.insist(left, "leader-leaves", f"still leads {ELECTION:g} s after it has committed its own removal")
+            c.require_leaving()
             sim.run(2.1 * ELECTION)
 
 

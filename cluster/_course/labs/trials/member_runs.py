@@ -1,4 +1,4 @@
-"""A cluster of the student's raft cores whose members change under faults."""
+"""Changes the members of a cluster of the student's raft cores under faults."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from store.duties import DUTIES
 from store.raft.messages import Message
 
 PATIENCE = 60.0
-"""Seconds for a change in a cluster. A member that returns with a high term may cost several elections."""
+"""A change in a cluster may take so many seconds. A member that returns with a high term may cost some elections."""
 RUNNING = 6
-"""The number of hosts that run."""
+"""This many hosts run."""
 
 
 class ChangingCluster(CompactingCluster):
-    """A cluster with spare hosts, in which every leader is asked again and again for the voters in `wanted`."""
+    """This cluster has spare hosts, and every leader is asked again and again for the voters in `wanted`."""
 
     member_type = ChangingMember
 

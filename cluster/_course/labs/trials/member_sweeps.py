@@ -1,4 +1,4 @@
-"""The cases of the search that play every combination of a few circumstances around a change of members."""
+"""These cases of the search play every combination of a few circumstances around a change of members."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from cluster._course.labs.trials.snapshot_sweeps import SLICE_SECONDS, lead_agai
 from cluster.labs.raft import AppendReply, SnapshotReply, Vote, VoteReply
 
 DOWN_SECONDS = 2.0
-"""The time after which the text lets a leader know that a voter is down."""
+"""After this time the text expects a leader to know that a voter is down."""
 WAIT_SECONDS = 60
-"""The time for which a change cannot go on."""
+"""A stalled change cannot go on for this time."""
 
 
 def _replaced(sim: Simulation, other: str, by_snapshot: bool, end: int, grows: bool, then: str) -> None:

@@ -1,4 +1,4 @@
-"""What the trials of controllers need of an apiserver: objects with uids and revisions, and their past."""
+"""Stands in for an apiserver in the trials of controllers. Objects have uids and revisions, and their past is kept."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ T = TypeVar("T")
 
 
 def field(obj: Any, path: str, kind: type[T]) -> T:
-    """Of an object that a solution has made."""
+    """Returns a field of an object that a solution has made. Raises SolutionError if it is not of this type."""
     for name in path.split("."):
         obj = obj.get(name) if isinstance(obj, dict) else None
     if not isinstance(obj, kind):
@@ -21,7 +21,10 @@ def field(obj: Any, path: str, kind: type[T]) -> T:
 
 
 class Objects:
-    """Of one kind, by name. `changes[n - 1]`: (old, new) at revision n. No object is changed in place."""
+    """Holds the objects of one kind by name, and changes none in place.
+
+    `changes[n - 1]` has the old and the new object of revision n.
+    """
 
     def __init__(self, kind: str, namespace: str = "") -> None:
         self.kind = kind
@@ -41,7 +44,7 @@ class Objects:
         return self._states[revision]
 
     def put(self, name: str, metadata: Object | None = None, **parts: Any) -> Object:
-        """Create it, or replace these parts and these fields of its metadata."""
+        """Creates the object, or replaces these parts and these fields of its metadata."""
         old, revision = self.now.get(name), self.revision + 1
         base: Object = old or {"kind": self.kind, "metadata": {"uid": f"{self.kind.lower()}-{revision}"}}
         fixed = {"name": name, **self._place, "uid": base["metadata"]["uid"], "resourceVersion": str(revision)}
@@ -59,7 +62,7 @@ class Objects:
         return self.now
 
     def event(self, revision: int) -> tuple[str, Object]:
-        """As a watch delivers it."""
+        """Returns the change of this revision as a watch delivers it."""
         old, new = self.changes[revision - 1]
         if new is not None:
             return "MODIFIED" if old else "ADDED", new
@@ -72,7 +75,7 @@ class Objects:
 
 
 class PresentObjects(Objects):
-    """Objects that are too many for a copy at each revision. `now` changes in place, and `at` knows no past."""
+    """These objects are too many for a copy at each revision. `now` changes in place, and `at` knows no past."""
 
     def at(self, revision: int) -> dict[str, Object]:
         return self.now

@@ -1,4 +1,4 @@
-"""A proxy whose Services and EndpointSlices come, change and go in any order, while clients connect."""
+"""The Services and EndpointSlices of a proxy come, change and go in any order, while clients connect."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ RULES = {
 HOST, LABEL = "proxy-0", "kubernetes.io/service-name"
 IPS = {"web": "10.96.0.1", "cart": "10.96.0.2"}
 TARGETS = {"http": 8080, "admin": 9090}
+_CART = f"{IPS['cart']}:80/TCP"
 _SERVICES = ("web", "web-admin", "cart")
 _PORTS = {"dns": (53, "UDP"), "dns-tcp": (53, "TCP"), "http": (80, "TCP"), "": (443, "TCP")}
 _CLIENTS = ("10.3.0.1", "10.3.0.10", "10.3.0.11", "10.3.1.1")
 
 
 def _address(service: Object, port: Object) -> str:
-    protocol = "" if port["protocol"] == "TCP" else f"/{port['protocol']}"
-    return f"{service['spec']['clusterIP']}:{port['port']}{protocol}"
+    return f"{service['spec']['clusterIP']}:{port['port']}/{port['protocol']}"
 
 
 class Proxy:
-    """A cluster of two Services, of which cart has affinity, so that a student can predict the figures of a run."""
+    """This cluster has two Services, of which cart has affinity, so that a student can predict the figures of a run."""
 
     def __init__(self, sim: Simulation) -> None:
         self.sim, self.affinity = sim, sim.parameters.get("affinity_seconds", 10_800)
@@ -42,6 +42,8 @@ class Proxy:
         self.rules: dict[str, list[str]] = {}
         self.counts = Counter({"refused": 0, "moved": 0, "most-endpoints": 0})
         self._last: dict[str, tuple[str, float]] = {}
+        self._disputed: set[str] = set()
+        """The rules of these addresses have an endpoint for which the slices name different nodes."""
         self._clients = (f"10.2.{number >> 8}.{number & 255}" for number in count(1))
         self.shell = sim.start(HOST, ProxyShell)
         self.shell.boot(sim.rng.getrandbits(32))
@@ -82,27 +84,37 @@ class Proxy:
         type, obj = objects.event(objects.revision)
         self.sim.scene(f"the {objects.kind} {obj['metadata']['name']} is {type.lower()}")
         found, self.rules = self.shell.change(objects.kind, *objects.changes[-1]), {}
+        self._disputed.clear()
         for name, service in self.services.now.items():
             for port in service["spec"]["ports"]:
-                ready = self.rules[_address(service, port)] = sorted(self._ready(name, port["name"]))
+                address, ready = _address(service, port), self._ready(name, port["name"])
+                self.rules[address] = sorted(ready)
+                if any(len(nodes) > 1 for nodes in ready.values()):
+                    self._disputed.add(address)
                 self.counts["most-endpoints"] = max(self.counts["most-endpoints"], len(ready))
         for address in self.rules | found:
             has, right = found.get(address, "no rule"), self.rules.get(address, "no rule")
+            if address in self._disputed and address in found:
+                has = sorted(set(has))
             text = f"{HOST} has {has} for {address}, where Service and slices say {right}"
             self.sim.insist(has == right, "proxies-follow", text, f"connections to {address} go wrong")
         self._last = {address: last for address, last in self._last.items() if address in self.rules}
 
-    def _ready(self, service: str, port_name: str) -> dict[str, str]:
-        """Returns the ready endpoints of a port, each with its node."""
-        return {
-            f"{endpoint['addresses'][0]}:{port['port']}": endpoint["nodeName"]
+    def _ready(self, service: str, port_name: str) -> dict[str, set[str]]:
+        """Returns the ready endpoints of a port, each with the nodes that the slices name for it."""
+        listed = (
+            (f"{endpoint['addresses'][0]}:{port['port']}", endpoint["nodeName"])
             for obj in self.slices.now.values()
             if labels_of(obj)[LABEL] == service
             for port in obj["ports"]
             if port["name"] == port_name
             for endpoint in obj["endpoints"]
             if endpoint["conditions"]["ready"]
-        }
+        )
+        ready: dict[str, set[str]] = {}
+        for place, node in listed:
+            ready.setdefault(place, set()).add(node)
+        return ready
 
     def pick(self, address: str, clients: list[str]) -> list[str]:
         picked = self.shell.pick(address, clients, self.sim.now)
@@ -113,7 +125,7 @@ class Proxy:
         return picked
 
     def regular_client(self) -> None:
-        address = f"{IPS['cart']}:80"
+        address = _CART
         picked = self.pick(address, ["10.3.0.1"])[0] if address in self.rules else ""
         before, since = self._last.pop(address, ("", -inf))
         self.counts["refused"] += not picked
@@ -125,7 +137,7 @@ class Proxy:
             self.sim.require(picked == before or free, "clients-stick", text, "its shopping cart is empty")
 
     def new_clients(self) -> None:
-        """To all addresses in turn, which one counter for all of them does not serve evenly."""
+        """Connects new clients to all addresses in turn, which one counter for all of them does not serve evenly."""
         shares = {address: Counter(dict.fromkeys(endpoints, 0)) for address, endpoints in self.rules.items()}
         for address in list(shares) * 6:
             shares[address].update(self.pick(address, [next(self._clients)]))
@@ -134,8 +146,8 @@ class Proxy:
             self.sim.require(max(counts.values()) - min(counts.values()) <= 1, "even-shares", text, "one pod is slow")
 
     def returning_clients(self) -> None:
-        """Those that had one endpoint come back when their affinity is over, so they are shared out anew."""
-        address, clients = f"{IPS['cart']}:80", [next(self._clients) for _ in range(8)]
+        """The clients of one endpoint come back when their affinity is over, so they are shared out anew."""
+        address, clients = _CART, [next(self._clients) for _ in range(8)]
         picked = self.pick(address, clients)
         self.sim.run(self.affinity + 1)
         again = self.pick(address, [client for client, to in zip(clients, picked, strict=True) if to == picked[0]])
@@ -144,7 +156,7 @@ class Proxy:
 
 
 class VariedProxy(Proxy):
-    """Services and slices of all shapes, and clients that connect to all addresses.
+    """Services and slices have all shapes, and clients connect to all addresses.
 
     Where the text leaves a choice, any endpoint is right: for a client whose endpoint has left the rule and come back,
     and for the first turn after a change of the rule or after a connection that affinity decided.
@@ -157,13 +169,13 @@ class VariedProxy(Proxy):
         self._turns: dict[str, list[str]] = {}
         """This holds each address's endpoints that have had their turn, in order."""
         self._changed: set[str] = set()
-        """The addresses whose balancer may still finish a round that it began before the last change of the rule."""
+        """For these addresses a balancer may still finish a round that it began before the last change of the rule."""
         self._visits: dict[tuple[str, str], tuple[str, float]] = {}
         """This holds the endpoint and the time of each client's last connection to an address."""
         self._free: set[tuple[str, str]] = set()
-        """The visits whose endpoint has left the rule since, or whose rule has been without affinity."""
+        """Since these visits, the endpoint has left the rule or its node, or the rule has been without affinity."""
         self._without_affinity: set[tuple[str, str]] = set()
-        """The visits that were made without affinity, which a balancer may or may not have remembered."""
+        """These visits were made without affinity, so a balancer may or may not have remembered them."""
         self._port_names = sim.rng.choice(([""], ["http"], ["dns", "dns-tcp"], ["dns", "dns-tcp", "http"]))
 
     def change_service(self, name: str) -> None:
@@ -183,16 +195,17 @@ class VariedProxy(Proxy):
         self._deliver(self.services)
 
     def change_slice(self, name: str, service: str) -> None:
-        """Pods of a newer version listen at other ports. No pod is of both versions."""
+        """Pods of a newer version listen at other ports, and may have the addresses of the older ones."""
         rng = self.sim.rng
         version, names = int(rng.random() < 0.25), rng.sample(list(enumerate(self._port_names)), len(self._port_names))
         ports = [{"name": n, "port": 8080 + 10 * version + at, "protocol": _PORTS[n][1]} for at, n in names]
+        subnet = rng.choice((0, version))
         endpoints = []
         for number in rng.sample((1, 2, 3, 10, 11), rng.choice((0, 1, 2, 3, 4, 5))):
             ready = rng.random() < 0.8
             ending = not ready and rng.random() < 0.5
             conditions = {"ready": ready, "serving": ready or ending, "terminating": ending}
-            address, node = f"10.1.{version}.{number}", f"worker-{number % 3}"
+            address, node = f"10.1.{subnet}.{number}", f"worker-{number % 3}"
             endpoints.append({"addresses": [address], "conditions": conditions, "nodeName": node})
         labels = {"endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io", LABEL: service}
         self.slices.put(name, {"labels": labels}, addressType="IPv4", ports=ports, endpoints=endpoints)
@@ -228,9 +241,14 @@ class VariedProxy(Proxy):
                     if address in self._turns:
                         self._changed.add(address)
                     self._turns[address] = []
+        gone = {
+            (address, label.partition(" on ")[0])
+            for address, labels in earlier.items()
+            for label in set(labels) - set(self._labels.get(address, ()))
+        }
         for (address, client), (endpoint, _) in self._visits.items():
             sticky = self._sticky(before.get(address)) and self._sticky(self._owners.get(address))
-            if not sticky or endpoint not in self.rules[address]:
+            if not sticky or (address, endpoint) in gone:
                 self._free.add((address, client))
 
     @staticmethod
@@ -239,15 +257,22 @@ class VariedProxy(Proxy):
 
     def _judge_labels(self, address: str, service: str, port_name: str) -> None:
         has = self._labels[address]
-        right = [address, service, port_name, *sorted(map(" on ".join, self._ready(service, port_name).items()))]
-        same = [has[0], has[1].removeprefix("default/"), has[2], *sorted(has[3:])] == right
+        ready = self._ready(service, port_name)
+        places = sorted(f"{endpoint} on {node}" for endpoint, nodes in ready.items() for node in nodes)
+        right = [address, service, port_name, *places]
+        named = [has[0], has[1].removeprefix("default/"), has[2]] == right[:3]
+        # Of the nodes that the slices name for an endpoint, a rule may have any, and each of them once.
+        same = named and Counter(has[3:]) <= Counter(places)
         text = f"{HOST} has the key, Service, port name and endpoints {has} in a rule, where the objects say {right}"
         self.sim.require(same, "proxies-follow", text, f"the rule for {address} is shown wrongly")
 
-    def connect(self, address: str, client: str) -> None:
-        (picked,), visit = self.pick(address, [client]), (address, client)
-        if not picked:
-            return
+    def connect(self, address: str, *clients: str) -> None:
+        for client, picked in zip(clients, self.pick(address, list(clients)), strict=True):
+            if picked:
+                self._judge_visit(address, client, picked)
+
+    def _judge_visit(self, address: str, client: str, picked: str) -> None:
+        visit = (address, client)
         before, since = self._visits.get(visit, ("", -inf))
         away, sticky = self.sim.now - since, self._sticky(self._owners[address])
         if sticky and away <= self.affinity and before in self.rules[address]:
@@ -255,7 +280,7 @@ class VariedProxy(Proxy):
             stays = picked == before or visit in self._free
             self.sim.require(stays, "clients-stick", text, "its shopping cart is empty")
             self._turns[address] = []
-        elif sticky and visit in self._without_affinity:
+        elif address in self._disputed or (sticky and visit in self._without_affinity):
             self._turns[address] = []
         else:
             self._take_turn(address, picked, away if sticky and picked == before else None)
@@ -295,14 +320,12 @@ class VariedProxy(Proxy):
         shared = [address for address, endpoints in self.rules.items() if len(endpoints) > 1]
         if addresses := [address for address in shared if self._sticky(self._owners[address])]:
             address, clients = rng.choice(addresses), [next(self._clients) for _ in range(rng.choice((12, 120, 120)))]
-            for client in clients:
-                self.connect(address, client)
+            self.connect(address, *clients)
             service = name_of(self._owners[address])
             slices = [name for name, obj in self.slices.now.items() if labels_of(obj)[LABEL] == service]
             self.change_slice(rng.choice(slices), service)
             moved = [client for client in clients if (address, client) in self._free]
-            for client in moved[:6] + rng.sample(clients, 8):
-                self.connect(address, client)
+            self.connect(address, *moved[:6], *rng.sample(clients, 8))
 
     def tour(self) -> None:
         """Connects one client to all addresses, and again at the last moment of its affinity."""

@@ -1,9 +1,10 @@
-"""A scheduler that decides faster than its watch reports, while binds fail, pods end slowly and nodes change."""
+"""The scheduler decides faster than its watch reports, while binds fail, pods end slowly and nodes change."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+from copy import deepcopy
 
 from cluster._course.labs.process.client import SolutionError
 from cluster._course.labs.shells import Object
@@ -16,7 +17,7 @@ from cluster._kubernetes.api.meta import condition, labels_of, name_of
 
 RULES = {
     "scheduled-if-it-fits": ("A pod that fits on a node gets one", "Kubernetes concepts, scheduler"),
-    "no-overcommit": ("The requests of a node's pods never exceed what it offers", "Kubernetes concepts, resources"),
+    "no-overcommit": ("The pods of a node leave the reserve of its CPU free", "Kubernetes concepts, resources"),
     "taints-respected": ("A pod goes only to a Ready node whose taints it tolerates", "Kubernetes concepts, taints"),
     "placed-as-asked": ("A pod goes only to a node with the labels it selects", "Kubernetes concepts, nodeSelector"),
     "ports-distinct": ("No two pods of a node have the same hostPort", "Kubernetes API, ContainerPort"),
@@ -28,7 +29,7 @@ _EFFECTS = ("NoSchedule", "NoSchedule", "NoExecute", "PreferNoSchedule")
 _LABELS = {"disk": ("ssd", "ssd", "ssd-old"), "zone": ("a", "a", "ssd"), "node-role.kubernetes.io/edge": ("",)}
 ENDING = {"deletionTimestamp": "2030-01-01T00:00:00Z"}
 OVER, _SURELY_OVER = ("Succeeded", "Failed"), ("Succeeded",)
-"""The phases in which a scheduler may free a pod's room, and those in which it must."""
+"""A scheduler may free a pod's room in the phases of `OVER`, and must in those of `_SURELY_OVER`."""
 
 
 def _cpu(pod: Object) -> int:
@@ -54,7 +55,7 @@ def plain_spec(cpu: int, node: str, *ports: int) -> Object:
 
 
 class Placement:
-    """A cluster of three equal nodes and simple pods, so that a student can predict the figures of a run.
+    """This cluster has three equal nodes and simple pods, so that a student can predict the figures of a run.
 
     A decision is judged by what the scheduler could know: what its watch has delivered, and its own binds.
     """
@@ -63,6 +64,7 @@ class Placement:
         self.sim, self.nodes, self.pods = sim, Objects("Node"), Objects("Pod", "default")
         self.counts = Counter({"placed": 0, "no-room": 0, "most-assumed": 0})
         self._delivered = 0
+        self._reserved: int = sim.parameters.get("reserved_millicores", 0)
         self.boot()
 
     def boot(self) -> None:
@@ -173,8 +175,7 @@ class Placement:
 
     def _room(self, node: str, over: tuple[str, ...]) -> int:
         allocatable = int(self.nodes.now[node]["status"]["allocatable"]["cpu"][:-1])
-        reserved: int = self.sim.parameters.get("reserved_millicores", 0)
-        return allocatable - reserved - sum(map(_cpu, self._pods_on(node, over).values()))
+        return allocatable - self._reserved - sum(map(_cpu, self._pods_on(node, over).values()))
 
     def _probing_cpu(self, node: str, fits: bool) -> int:
         """Returns the largest request that must fit on the node, or the smallest that must not."""
@@ -185,8 +186,11 @@ class Placement:
         if _cpu(pod) > left:
             states = {n: " (ending)" * ("deletionTimestamp" in p["metadata"]) for n, p in there.items()}
             listed = ", ".join(n + (" (assumed)" if n in self._assumed else state) for n, state in states.items())
-            yield "no-overcommit", f"which has {left}m left for its {_cpu(pod)}m beside {listed or 'no pod'}"
-        if (condition(node, "Ready") or {})["status"] != "True":
+            taken_by = f"the reserve of {self._reserved}m and {listed or 'no pod'}"
+            yield "no-overcommit", f"which has {left}m left for its {_cpu(pod)}m after subtracting {taken_by}"
+        if (ready := condition(node, "Ready")) is None:
+            yield "taints-respected", "which has no condition Ready"
+        elif ready["status"] != "True":
             yield "taints-respected", "which is not Ready"
         for taint in node["spec"]["taints"]:
             if all(taint["key"] != toleration["key"] for toleration in pod["spec"]["tolerations"]):
@@ -199,7 +203,7 @@ class Placement:
 
 
 class _VariedPlacement(Placement):
-    """Nodes that join late and differ in everything, and pods of all shapes, some of which other schedulers bind."""
+    """Nodes join late and differ in everything. Pods have all shapes, and other schedulers bind some of them."""
 
     def __init__(self, sim: Simulation) -> None:
         super().__init__(sim)
@@ -217,7 +221,7 @@ class _VariedPlacement(Placement):
         taints = [taint | rng.choice(({}, {"value": "batch"})) for taint in taints]
         status = {
             "capacity": {"cpu": "4000m", "memory": "8Gi"},
-            "allocatable": {"cpu": f"{rng.choice((900, 1500, 2000, 2000, 3000))}m", "memory": "7Gi"},
+            "allocatable": {"cpu": f"{rng.choice((900, 1500, 2000, 2000, 3000) * 3 + (50,))}m", "memory": "7Gi"},
             "conditions": node_conditions(rng, rng.choice(("True",) * 8 + ("False", "Unknown"))),
         }
         self.nodes.put(name, {"labels": node_labels(name) | self._labels(3, 1)}, spec={"taints": taints}, status=status)
@@ -225,7 +229,11 @@ class _VariedPlacement(Placement):
 
     def _container(self, number: int, cpu: int, host_ports: list[int]) -> Object:
         rng = self.sim.rng
-        ports = [{"containerPort": rng.choice((80, 8080)), "hostPort": port, "protocol": "TCP"} for port in host_ports]
+        ports = [
+            {"containerPort": rng.choice((80, 8080)), "hostPort": port, "protocol": protocol}
+            for port in host_ports
+            for protocol in rng.choice((["TCP"], ["TCP"], ["UDP"], ["TCP", "UDP"]))
+        ]
         requests = rng.choice(({}, {"memory": "64Mi"})) | {"cpu": f"{cpu}m"}
         limits = {"limits": {"cpu": "4000m"}} if cpu and rng.random() < 0.3 else {}
         return {"name": f"app-{number}", "image": "app", "ports": ports, "resources": {"requests": requests, **limits}}
@@ -241,7 +249,7 @@ class _VariedPlacement(Placement):
         keys = some(rng, (*_TAINTS, "node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"), 5)
         tolerations = [{"key": key, **rng.choice(kinds)} for key in keys]
         spec = {"containers": containers, "tolerations": tolerations, "nodeSelector": self._labels(self._selectors)}
-        phase = rng.choice(("Pending", "Running", "Running", "Running", *OVER)) if node else "Pending"
+        phase = rng.choice(("Pending", "Running", "Running", "Unknown", *OVER)) if node else "Pending"
         placed = {"nodeName": node} if node else {}
         # A watch that begins late reports a pod first in any state of its life.
         metadata = ENDING if node and rng.random() < 0.3 else {}
@@ -272,6 +280,15 @@ class _VariedPlacement(Placement):
     def _place(self, pod: Object, node: str) -> None:
         self.pods.put(name_of(pod), spec={**pod["spec"], "nodeName": node})
 
+    def resize_pod(self) -> None:
+        """Changes a request of a bound pod, which may be ending or over."""
+        rng = self.sim.rng
+        if bound := [pod for pod in self.pods.now.values() if views.pod_node(pod)]:
+            pod = rng.choice(bound)
+            spec = deepcopy(pod["spec"])
+            rng.choice(spec["containers"])["resources"]["requests"]["cpu"] = f"{rng.choice((0, 75, 400))}m"
+            self.pods.put(name_of(pod), spec=spec)
+
     def change_pod(self) -> None:
         if not self.pods.now:
             return
@@ -296,7 +313,7 @@ def _varied(sim: Simulation) -> None:
     placement, rng = _VariedPlacement(sim), sim.rng
     placement.change_node(placement.workers[0])
     for _ in range(8):
-        for action in some(rng, [placement.add_pod] * 4 + [placement.change_pod] * 6, 10):
+        for action in some(rng, [placement.add_pod] * 4 + [placement.change_pod] * 6 + [placement.resize_pod], 11):
             action()
         placement.watch()
         for name in some(rng, placement.workers, min(2, len(placement.workers))):

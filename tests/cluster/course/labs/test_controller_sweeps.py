@@ -3,30 +3,19 @@
 import pytest
 
 from cluster._course.labs import grading
-from cluster._course.labs.definition import edited, shipped_lab
+from cluster._course.labs.definition import shipped_lab
 from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Solution
 from tests.cluster.course.labs.test_other_solutions import VARIANTS
 from tests.cluster.course.labs.test_other_solutions import solution as other_solution
+from tests.cluster.course.labs.test_sweep import broken, solution
 
 
 @pytest.fixture(scope="module")
 def process():
     with SolutionProcess(300) as started:
         yield started
-
-
-def solution(process, number, changes=None):
-    lab = shipped_lab(number)
-    parameters = lab.parameters_of("ada")
-    return Solution(lab, edited(lab.files("reference", parameters), changes or {}, "test"), parameters, process)
-
-
-def broken(solution, order):
-    sim, _ = explore.replay(solution, order)
-    assert sim.error == ""
-    return list(sim.failures)
 
 
 @pytest.mark.parametrize(
@@ -39,6 +28,7 @@ def broken(solution, order):
         ("8", "assumes-nothing", "assumed.0.1"),
         ("8", "change-of-allocatable-alone-skipped", "fields.0.1"),
         ("8", "no-room-remembered-until-an-event", "queue.7.1"),
+        ("8", "ready-unless-it-says-otherwise", "fields.1.19"),
         ("9", "woken-not-fenced", "lease.11.3"),
         ("10", "endpoints-never-leave", "events.0.1"),
     ],
@@ -47,6 +37,40 @@ def test_a_case_tells_a_mistake_from_the_reference(process, number, wrong, order
     mistake = shipped_lab(number).wrong[wrong]
     assert broken(solution(process, number, mistake.replace), order) == [mistake.check]
     assert broken(solution(process, number), order) == []
+
+
+def test_the_steps_of_a_changed_field_give_each_value(process):
+    _, steps = explore.replay(solution(process, "8"), "fields.1.2")
+    told = [step.partition("cpu of pod-b ")[2] for step in steps if "cpu of pod-b" in step]
+    assert told == ['is "301m" at first', 'changes to "300m"', 'changes back to "301m"']
+
+
+def test_turns_that_go_by_the_address_alone_are_found(process):
+    turn = "turn = sum(e.ip <= self.turns.get(rule.key, '') for e in rule.endpoints)"
+    changes = {
+        "turn = self.turns[rule.key] = self.turns.get(rule.key, 0) + 1": turn,
+        "turn % len(rule.endpoints)]": "turn % len(rule.endpoints)]\n            self.turns[rule.key] = endpoint.ip",
+    }
+    assert broken(solution(process, "10", changes), "fields.1.19") == ["even-shares"]
+    assert broken(solution(process, "10"), "fields.1.19") == []
+
+
+@pytest.mark.parametrize(
+    ("kept", "rules"),
+    [
+        ("{(e.ip, e.port): e for e in found}.values()", []),
+        ("set(found)", []),
+        ("{self.first.setdefault((e.ip, e.port), e) for e in found}", ["proxies-follow"]),
+    ],
+)
+def test_an_endpoint_may_have_any_node_that_a_slice_names_now(process, kept, rules):
+    changes = {
+        "self.rules = {}, {}, {}": "self.rules, self.first = {}, {}, {}, {}",
+        'endpoints = sorted(set(self.endpoints(name, port["name"])))': (
+            f'found = self.endpoints(name, port["name"])\n                endpoints = sorted({kept})'
+        ),
+    }
+    assert broken(solution(process, "10", changes), "fields.1.22") == rules
 
 
 def test_a_controller_that_makes_one_write_at_each_look_passes_among_many_nodes(process):

@@ -68,7 +68,7 @@ class Scheduler:
         for key, value in pod["spec"].get("nodeSelector", {}).items():
             if node["metadata"]["labels"].get(key) != value:
                 return False
-        if conditions["Ready"] != "True" or load.ports & self.loads[name].ports:
+        if conditions.get("Ready") != "True" or load.ports & self.loads[name].ports:
             return False
         return self.left(name) - load.cpu >= RESERVED_MILLICORES
 
