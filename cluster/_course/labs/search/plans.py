@@ -14,6 +14,7 @@ from cluster._course.labs.search import (
     held_failover,
     held_proxy,
     held_scheduler,
+    member_rows,
     upheavals,
 )
 from cluster._course.labs.search.held_raft import (
@@ -134,6 +135,7 @@ PLANS: Mapping[str, Sequence[Row]] = {
         *CHANGE_RESTARTS[:1],
         *SNAPSHOT_ROWS,
         *CHANGE_ROWS,
+        *member_rows.ROWS,
         *_held("each kind of change", HeldChanges, HeldChanges.KINDS),
         *CHANGE_RESTARTS[1:],
     ],
