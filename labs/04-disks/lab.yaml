@@ -1,17 +1,17 @@
 format: 1
 title: Survive the loss of power
-version: 3
+version: 4
 hours: 8
 extends: 03-log
 builds_on: {raft.py: 03-log}
 imports: [cluster.labs.raft]
 # The run comes last, since the page of a seed without a failure shows the last trial.
-trials: [wal, election-cases, log-cases, disk-cases, log-histories, election-bounds, log-bounds, wal-bounds, log-run]
+trials: [wal, election-cases, log-cases, disk-cases, busy-disk, log-histories, election-bounds, log-bounds, wal-bounds, log-run]
 settings:
   members: 4
   disks: true
   earlier_trials: [election-cases, log-cases]
-  most_seeds: {election-cases: 5, log-cases: 5, disk-cases: 20, log-histories: 20}
+  most_seeds: {election-cases: 5, log-cases: 5, disk-cases: 20, busy-disk: 30, log-histories: 20}
 parameters:
   tie_breaker: [store-0, store-1, store-2, store-3]
 search: log

@@ -54,3 +54,11 @@ syncs-after-each-mib:
   check: one-sync-a-batch
   says: synced \d+ times for \d+ records
   replace: {"for record in records:": "for number, record in enumerate(records, 1):\n            if len(record) > 1000 and number % 11 == 0:\n                self.disk.sync()"}
+sync-tried-again-after-a-signal:
+  check: failed-sync-is-final
+  says: though a sync had failed
+  replace: {"self.disk.sync()": "try: self.disk.sync()\n        except InterruptedError: self.disk.sync()"}
+zeros-stripped:
+  check: records-kept
+  says: recovered \d+ of \d+ acknowledged records
+  replace: {"self.disk.read(), 0": "self.disk.read().rstrip(bytes(1)), 0"}

@@ -1,13 +1,13 @@
 format: 1
 title: Snapshots and a log that stays short
-version: 2
+version: 3
 hours: 12
 builds_on: {raft.py: 04-disks, kv.py: 12-kv}
 imports: [cluster.labs.raft]
-trials: [snapshot-cases, snapshot-run, kv-snapshots, election-cases, log-cases, disk-cases]
+trials: [snapshot-cases, busy-snapshots, snapshot-run, kv-snapshots, election-cases, log-cases, disk-cases]
 search: snapshots
 public: 30
-settings: {members: 4, disks: true, earlier_trials: [election-cases, log-cases, disk-cases]}
+settings: {members: 4, disks: true, earlier_trials: [election-cases, log-cases, disk-cases], most_seeds: {busy-snapshots: 40}}
 parameters:
   tie_breaker: [store-0, store-1, store-2, store-3]
   separator: [",", ";", "+", "/"]

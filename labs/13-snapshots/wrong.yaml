@@ -96,3 +96,12 @@ contradiction-judged-by-the-last-entry:
   says: discards its entry \d+, but its snapshot ends at entry \d+ and does not contradict it
   search: true
   replace: {"if self.term_at(snapshot.index) == snapshot.term:": "if snapshot.index <= self.commit or self.term_at(snapshot.index) == self.term_at(self.last()) == snapshot.term:"}
+late-snapshot-answered-at-once:
+  check: snapshot-durable
+  says: acknowledged a snapshot at entry \d+, which its disk does not have
+  replace:
+    "            case InstallSnapshot():\n": "            case InstallSnapshot() if current and message.index <= self.snapshot.index:\n                self.follow(message.src, now)\n                self.work.immediate.append(SnapshotReply(self.config.id, message.src, self.term, message.index, 0, True))\n            case InstallSnapshot():\n"
+one-pause-for-all-followers:
+  check: catches-up
+  says: has given neither store-. nor store-. its log in 10 s
+  replace: {"now >= self.next_snapshot[peer]": "now >= max(self.next_snapshot.values())"}

@@ -188,11 +188,13 @@ class Tally:
         elif not self._held(self._lab.requires):
             points, reason = 0, f"unknown until {self._lab.requires} holds"
         elif not held:
-            points, reason = 0, "unknown: no run came so far"
+            cause = ", since another failure ended the runs early" if self._failed else ""
+            points, reason = 0, f"unknown: no run came so far{cause}"
         else:
             points = points_for(check, seeds - held if check.share else len(failed), seeds)
-            unjudged = ", and the others do not judge it" * (held < seeds and not failed and not check.share)
-            reason = f"holds in {held} of {seeds} seeds{unjudged}"
+            reason = f"holds in {held} of {seeds} seeds"
+            if held < seeds and not failed and not check.share:
+                reason = f"holds in every seed that tests it ({held} of the {seeds})"
         if failed and points < check.points:
             reason = f"broken in {len(failed)} of {seeds} seeds"
             return Score(name, points, check.points, reason, next(iter(failed.values())))

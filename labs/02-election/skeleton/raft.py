@@ -24,7 +24,7 @@ class Node:
         return inf
 
     def tick(self, now):
-        """The deadline has come: campaign, or send heartbeats."""
+        """The deadline has come: campaign, send heartbeats, or, if you like, send a Vote again."""
 
     def step(self, message, now):
         """A message has arrived. It may be late, or a copy."""

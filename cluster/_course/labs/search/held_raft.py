@@ -1,4 +1,4 @@
-"""The cases in which a message of a write, a snapshot or a change of members is held back while the cluster goes on.
+"""These cases hold back a message of a write, a snapshot or a change of members while the cluster goes on.
 
 The members' duties judge each step, and in the end all voters must apply one more write. The rows at the end
 of this file play one member among scripted peers, which is cheap enough for long times and for many combinations.
@@ -23,7 +23,7 @@ from cluster._course.labs.trials.snapshot_runs import CompactingCluster
 from store.raft.messages import Append, AppendReply
 
 OPERATION_SECONDS, ELECTION_SECONDS = 2.0, 8.0
-"""The longest waits before a case goes on. No check depends on them."""
+"""These are the longest waits before a case goes on. No check depends on them."""
 COMPACT_EVERY = 3
 
 

@@ -24,7 +24,7 @@ MAX_DELIVERIES, MAX_TICKS = 24, 500
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """A bound on each kind of step in an order. `last` names the faults that are tried at its end only, each by the
+    """These bound each kind of step in an order. `last` names the faults that are tried at its end only, each by the
     kind of a step, or of a delayed message.
 
     In a `plain` order, a candidate asks the first quorum that can elect it, only the latest leader acts, it takes a
@@ -53,7 +53,7 @@ LOG_SCOPES = (
 
 
 class ElectionWorld(World):
-    """Members that elect leaders and send heartbeats."""
+    """These members elect leaders and send heartbeats."""
 
     bound = 40_000
     _has_log = False
@@ -70,7 +70,7 @@ class ElectionWorld(World):
         self._sent: tuple[Packet, ...] = ()
         self._leaders: tuple[tuple[int, int], ...] = ()
         self._committed: tuple[tuple[Entry, int, int], ...] = ()
-        """The committed entries, each with the member that applied it first, and that member's term."""
+        """These are the committed entries, each with the member that applied it first, and that member's term."""
         self._read_must_see = -1
         self._elections = self._writes = self._faults = 0
         for number in range(len(self._names)):
@@ -382,7 +382,7 @@ class ElectionWorld(World):
 
 
 class LogWorld(ElectionWorld):
-    """Members that also take writes. With the settings `disks` and `reads` they crash, and serve reads."""
+    """These members also take writes. With the settings `disks` and `reads` they crash, and serve reads."""
 
     bound = 105_000
     _has_log = True

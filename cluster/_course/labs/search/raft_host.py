@@ -1,4 +1,4 @@
-"""One Raft member in the search: a state that never changes, and the remembered effect of each input on it."""
+"""In the search, a Raft member is a state that never changes, with the remembered effect of each input on it."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ Log = tuple[Entry, ...]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Packet:
-    """A message, of which there is one object for each value. `src` and `dst` are the members' numbers."""
+    """There is one packet for each value of a message. `src` and `dst` are the members' numbers."""
 
     message: Message
     src: int
@@ -39,7 +39,7 @@ class Packet:
 
 @dataclass(slots=True, eq=False)
 class Host:
-    """A member with its clock and its disk, of which there is one object for each state.
+    """A host is a member with its clock and its disk. There is one object for each state.
 
     `hard` and `disk` are durable, and `log` includes the `writes` under way. These end at once unless the disk is
     `slow`. `duties` is that of the first order that has led to this state.
@@ -78,7 +78,7 @@ class Host:
 
 @dataclass(slots=True)
 class Effect:
-    """The result of one input to a member. `broken` has the duty that it broke, and the sentence."""
+    """This is the result of one input to a member. `broken` has the duty that it broke, and the sentence."""
 
     host: Host
     sent: tuple[Packet, ...] = ()
@@ -88,7 +88,7 @@ class Effect:
     wrote: bool = False
     broken: tuple[str, str] | None = None
     matters: bool = False
-    """Whether the input did more than change the state and send messages, so that the rules between members apply."""
+    """The rules between members apply if this is true: the input did more than change the state and send."""
 
 
 class Members:

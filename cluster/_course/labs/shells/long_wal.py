@@ -1,4 +1,4 @@
-"""Around a write-ahead log whose file is too large to be sent, so that the records are made and compared here."""
+"""This shell makes and compares the records itself, for a write-ahead log whose file is too large to be sent."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from cluster._course.labs.shells import Shell
 
 
 class _Disk:
-    """A file whose appends take no longer as it grows, and which never loses power."""
+    """This file's appends take no longer as it grows, and it never loses power."""
 
     def __init__(self) -> None:
         self._data = bytearray()
@@ -28,7 +28,7 @@ class _Disk:
 
 
 class LongWalShell(Shell):
-    """A log on a large disk. `restart` and `append` return the exception that it has raised as a text, or ""."""
+    """This log has a large disk. `restart` and `append` return the exception that it has raised as a text, or ""."""
 
     def boot(self) -> None:
         self._disk = _Disk()

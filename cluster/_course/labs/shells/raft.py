@@ -1,4 +1,4 @@
-"""Around a raft core, as store/member.py is: after each call it takes what the core wants done."""
+"""After each call of a raft core, this shell takes what the core wants done, as store/member.py does."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from store.raft.messages import Message
 
 @dataclass(slots=True)
 class Node:
-    """A core after a call, named as the student's class is, for errors about its fields."""
+    """This is a core after a call, named as the student's class is, for errors about its fields."""
 
     role: str
     term: int

@@ -1,4 +1,4 @@
-"""The shell around a raft core that compacts its log and changes its members."""
+"""This shell is around a raft core that compacts its log and changes its members."""
 
 from __future__ import annotations
 

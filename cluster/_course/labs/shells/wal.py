@@ -1,8 +1,7 @@
-"""Around a write-ahead log, with a file that tells the trial what was synced."""
+"""This shell is around a write-ahead log. Its file tells the trial what was synced."""
 
 from __future__ import annotations
 
-import errno
 from dataclasses import dataclass
 
 from cluster._course.labs.shells import Shell
@@ -13,7 +12,8 @@ class File:
     data: bytes
     durable: bytes
     syncs: int = 0
-    failing: bool = False
+    failing: int = 0
+    """This is the errno with which the next sync fails, or 0."""
 
     def read(self) -> bytes:
         return self.data
@@ -27,13 +27,13 @@ class File:
     def sync(self) -> None:
         self.syncs += 1
         if self.failing:
-            self.data, self.failing = self.durable, False
-            raise OSError(errno.ENOSPC, "No space left on device")
+            number, self.data, self.failing = self.failing, self.durable, 0
+            raise OSError(number, "The sync has failed")
         self.durable = self.data
 
 
 class _WatchedFile(File):
-    """A file that keeps the least that was durable after any truncation."""
+    """This file keeps the least that was durable after any truncation."""
 
     least: bytes | None = None
 
@@ -50,8 +50,8 @@ class WalShell(Shell):
         records: list[bytes] = self._log.recover()
         return records
 
-    def append(self, records: list[bytes], failing: bool) -> File | None:
-        """None: the error of the sync came through."""
+    def append(self, records: list[bytes], failing: int) -> File | None:
+        """Lets the sync fail with the errno `failing`, unless that is 0. Returns None if the error came through."""
         self._file.syncs, self._file.failing = 0, failing
         try:
             self._log.append(records)

@@ -1,4 +1,4 @@
-"""The cases of lab 4 for Raft: restarts and slow disks. `Member` judges most of them, by the duties of a core."""
+"""These cases of lab 4 try Raft with restarts and slow disks. `Member` judges most, by the duties of a core."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from cluster._course.labs.trials.raft_case import SLACK, Case, case, seatings, v
 from store.raft.messages import AppendReply, Vote, VoteReply
 
 SLOW = 0.2
-"""The seconds that a sync takes on a slow disk."""
+"""A sync takes this many seconds on a slow disk."""
 
 
 def disk_cases(sim: Simulation) -> None:

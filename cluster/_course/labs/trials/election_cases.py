@@ -1,4 +1,4 @@
-"""The cases of lab 2, in the order of the rules in its text. They hold for a member with a log too."""
+"""The cases of lab 2 follow the order of the rules in its text. They hold for a member with a log too."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ MESSAGES: dict[str, Callable[[Case, int], Message]] = {
     "a refused vote": lambda c, term: VoteReply(c.b, c.name, term, False),
     "a refusal of an Append": lambda c, term: AppendReply(c.b, c.name, term, 0, True),
 }
-"""The messages that the peer `b` can send in any term."""
+"""The peer `b` can send these messages in any term."""
 PACES = (1.0, 2.0)
 DRAWS = 12
-"""The number of equal timeouts that show that a timer is not drawn anew, even if it has only a few values."""
+"""This many equal timeouts show that a timer is not drawn anew, even if it has only a few values."""
 
 
 def election_cases(sim: Simulation) -> None:

@@ -1,4 +1,4 @@
-"""The cases of lab 3: a follower's log, votes, and what a leader sends and commits."""
+"""The cases of lab 3 try a follower's log, its votes, and what a leader sends and commits."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from store.raft.messages import Append, AppendReply, Entry, Vote, VoteReply
 
 
 class Sent(NamedTuple):
-    """An Append with the entries after `prev` up to `last`, of a leader whose log has entries of `terms`."""
+    """This is an Append with the entries after `prev` up to `last`, of a leader whose log has entries of `terms`."""
 
     term: int
     terms: Sequence[int]
@@ -80,7 +80,7 @@ VOTES = [
     ([1], [(0, 0), (1, 1), (2, 1), (1, 2)]),
     ([1, 2, 2], [(2, 2), (9, 1), (3, 1), (0, 0), (3, 2), (4, 2), (2, 3)]),
 ]
-"""The terms in a voter's log, and the last index and last term of each candidate."""
+"""These are the terms in a voter's log, and the last index and last term of each candidate."""
 WRITES, WRITE_BYTES, COPIES = 12, 500, 3
 
 

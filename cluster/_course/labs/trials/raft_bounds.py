@@ -14,15 +14,15 @@ from cluster._course.labs.trials.raft_member import HEARTBEAT
 from cluster._course.labs.trials.read_cases import begin_read, lease_of
 
 EVENTS = range(150, 2048 + 1)
-"""The least number of campaigns, heartbeats or writes that is played, and the largest bound that is exceeded."""
+"""This holds the fewest campaigns, heartbeats or writes that are played, and the largest exceeded bound."""
 ENTRIES = range(1100, 10_000 + 1)
 WAITING_READS = range(70, 512 + 1)
 """These are few, since a right solution may look at all waiting reads in each call."""
 WRITE_BYTES = range(70_000, (1 << 18) + 1)
 STEPS_EACH = 200
-"""The calls and messages that a right design may need for one event or entry."""
+"""A right design may need this many calls and messages for one event or entry."""
 PATIENCE = 8
-"""The heartbeats within which a leader must make some progress."""
+"""A leader must make some progress within this many heartbeats."""
 _PARTS = ("raft", "reads", "wal", "replica")
 
 

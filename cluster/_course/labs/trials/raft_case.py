@@ -1,4 +1,4 @@
-"""The stage for a case: one raft member whose core is the student's, among peers that the trial plays."""
+"""In a case, one raft member whose core is the student's lives among peers that the trial plays."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ T = TypeVar("T")
 THOROUGH_EVERY = 10
 """A seed that is a multiple of this plays every variant of a case, and the cases of the earlier labs."""
 SLACK = 0.05
-"""The seconds by which a solution may be late, so that it can batch its work or poll its timers."""
+"""A solution may be this many seconds late, so that it can batch its work or poll its timers."""
 
 
 class EndCase(Exception):
-    """Raised when the rest of a case cannot be judged. The next case begins."""
+    """This is raised when the rest of a case cannot be judged. The next case begins."""
 
 
 def thorough(sim: Simulation) -> bool:
@@ -74,7 +74,7 @@ def entries_of(terms: Sequence[int]) -> list[Entry]:
 
 
 class Case:
-    """A member and its peers, of which `a` and `b` are the first two. `seating` names the member and then the peers.
+    """A case has a member and its peers, the first two of which are `a` and `b`. `seating` names all, in order.
 
     `sent` holds the member's messages since it was last cleared, and `history` all of them with their times.
     """
@@ -88,17 +88,17 @@ class Case:
         self.member = self._new_member()
         self.a, self.b = self.peers[:2]
         self.logs: dict[str, list[Entry]] = {peer: [] for peer in self.peers}
-        """The logs of the peers that `follow` plays."""
+        """These are the logs of the peers that `follow` plays."""
         self.acknowledged: Counter[str] = Counter()
-        """The highest index that each of these peers has acknowledged, in any term."""
+        """This is the highest index that each of these peers has acknowledged, in any term."""
         self.stored: Counter[Entry] = Counter()
         self.read_states: list[tuple[int | None, ...]] = []
         self.arrived = self._promised = sim.now
-        """The time at which the last message reached the member."""
+        """This is the time at which the last message reached the member."""
         self._may_campaign = False
         self._campaigned = 0
         self.sticky = bool(sim.parameters.get("reads") or sim.parameters.get("sticky"))
-        """Whether the member may ignore Votes while it leads, and for a time after an Append or its start."""
+        """This says whether the member may ignore Votes while it leads, and for a time after an Append or its start."""
 
     def _new_member(self) -> Member:
         return Member(self.sim, self.name, self._send, self._observe)

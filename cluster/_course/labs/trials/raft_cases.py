@@ -1,4 +1,4 @@
-"""The trials in which one raft member meets peers that the trial plays, so that each rule of a text is provoked."""
+"""In these trials one raft member meets peers that the trial plays, so that each rule of a text is provoked."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from cluster._course.labs.trials.disk_cases import disk_cases
 from cluster._course.labs.trials.election_cases import election_cases
 from cluster._course.labs.trials.log_cases import log_cases
 from cluster._course.labs.trials.raft_bounds import election_bounds, log_bounds, read_bounds
+from cluster._course.labs.trials.raft_busy import busy_disk
 from cluster._course.labs.trials.raft_case import Case, only_once, sampled
 from cluster._course.labs.trials.raft_history import histories
 from cluster._course.labs.trials.read_cases import read_cases
@@ -81,6 +82,7 @@ TRIALS = {
     "election-cases": sampled(election_cases),
     "log-cases": sampled(log_cases),
     "disk-cases": sampled(disk_cases),
+    "busy-disk": sampled(busy_disk),
     "read-cases": sampled(read_cases),
     "election-histories": sampled(partial(histories, writes=False)),
     "log-histories": sampled(partial(histories, writes=True)),

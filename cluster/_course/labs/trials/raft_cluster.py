@@ -1,4 +1,4 @@
-"""Raft members on a network, with clients of one register and the rules that hold between members."""
+"""A cluster has raft members on a network and clients of one register, and judges the rules between members."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from cluster.labs.raft import Entry, Ready
 from store.raft.messages import Message
 
 PATIENCE = 20.0
-"""Seconds for what must happen in the end: so long that no row of split votes decides a grade."""
+"""What must happen in the end may take this long, so that no row of split votes decides a grade."""
 
 
 class Cluster:
-    """`answered`: the values of acknowledged writes, and when. `served`: the number of answered reads."""
+    """`answered` holds the time at which each value's write was acknowledged, and `served` counts answered reads."""
 
     def __init__(self, sim: Simulation) -> None:
         self.sim = sim
@@ -113,7 +113,7 @@ class Cluster:
     # ── rules ────────────────────────────────────────────────────────────────────────────────────────────────
 
     def finish(self) -> None:
-        """Heal; a last write must reach all, and nothing that was acknowledged is lost."""
+        """Ends all faults. A last write must then reach all, and nothing that was acknowledged may be lost."""
         sim, self.busy = self.sim, False
         sim.scene("all faults end")
         self.heal()

@@ -1,4 +1,4 @@
-"""A history that right peers could have, drawn from the seed while one member of the student's lives through it.
+"""One member of the student's lives through a history that right peers could have, drawn from the seed.
 
 The peers elect leaders, copy entries and commit by Raft's rules, without the member. Whatever they could have sent it
 may arrive at any later time, also twice. Each reaction is compared with what the texts of labs 2 to 5 demand.
@@ -18,12 +18,12 @@ from cluster._course.labs.trials.raft_member import is_quorum
 from store.raft.messages import Append, AppendReply, Entry, Message, Vote, VoteReply
 
 HISTORIES, REIGNS = 6, 9
-"""The histories of a seed, and the leaders of each. The member hears about half of these."""
+"""These are the histories of a seed, and the leaders of each. The member hears about half of these."""
 
 
 @dataclass(frozen=True, slots=True)
 class Letter:
-    """A message for the member. `log` is that of an Append's sender, as long as it has grown in that term."""
+    """This is a message for the member. `log` is that of an Append's sender, as long as it has grown in that term."""
 
     message: Message
     log: Sequence[Entry] = ()
@@ -39,15 +39,15 @@ class Watch:
     def __init__(self, c: Case) -> None:
         self._c = c
         self._taken: set[int] = set()
-        """The terms in which the member has voted or has followed a leader, so that it may refuse a Vote."""
+        """These are the terms in which the member has voted or has followed a leader, so that it may refuse a Vote."""
         self._rounds: Counter[int] = Counter()
-        """The highest round that it has seen in each term."""
+        """This is the highest round that it has seen in each term."""
         self._restart_timer("its start", c.sim.now)
 
     def _restart_timer(self, event: str, time: float) -> None:
         self._event, self._since = event, time
         self._perhaps_since = time
-        """The time of the last event for which the texts leave open whether it restarts the timer."""
+        """This is the time of the last event for which the texts leave open whether it restarts the timer."""
 
     def pause(self) -> None:
         """Lets time pass in which the timer cannot end, so that a timer that starts at a wrong event shows."""
@@ -131,7 +131,7 @@ class Watch:
 
 
 class History:
-    """The peers, whose logs are those of the case. Without `writes`, their leaders append nothing."""
+    """These are the peers, whose logs are those of the case. Without `writes`, their leaders append nothing."""
 
     def __init__(self, c: Case, *, writes: bool) -> None:
         self._c, self._rng, self._writes = c, c.sim.rng, writes
@@ -140,7 +140,7 @@ class History:
         self._commits: Counter[str] = Counter()
         self._leader = ""
         self._letters: list[Letter] = []
-        """All that was sent to the member, whether it has arrived or not."""
+        """This is all that was sent to the member, whether it has arrived or not."""
 
     def play(self) -> None:
         c, rng = self._c, self._rng

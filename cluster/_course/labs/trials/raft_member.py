@@ -1,4 +1,4 @@
-"""A raft member whose core is the student's: its clock, timer and disk, and the duties between them and the core."""
+"""A member gives the student's core its clock, timer and disk, and judges the duties between them."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def outweighs(names: Sequence[str], double: str | None, group: Iterable[str]) ->
 
 
 class Member:
-    """`observe` is called after each call of the core. `sync_seconds`: of the disk; 0: a write is durable at once."""
+    """`observe` is called after each call of the core. A write takes `sync_seconds`, which may be 0."""
 
     def __init__(
         self,
@@ -44,7 +44,7 @@ class Member:
         self.peers = [other for other in member_names(sim) if other != name]
         self.hard = HardState()
         self.log: list[Entry] = []
-        """With `hard`: what is durable."""
+        """This log and `hard` are what is durable."""
         self.sync_seconds, self.clock_rate = 0.0, 1.0
         self.heartbeat_seconds, self.election_seconds, self.clock_error = HEARTBEAT, ELECTION, CLOCK_ERROR
         self.up = False
@@ -54,6 +54,10 @@ class Member:
     @property
     def leads(self) -> bool:
         return self.up and self.node.role == "leader"
+
+    @property
+    def is_writing(self) -> bool:
+        return bool(self._writes)
 
     def now(self) -> float:
         self._clock = max(self._clock, self.sim.now * self.clock_rate)
@@ -97,7 +101,7 @@ class Member:
         self.take(self.shell.step(message, self.now()))
 
     def take(self, node: Node) -> None:
-        """Carry out what a call of the core has returned."""
+        """Carries out what a call of the core has returned."""
         before, self.node, ready = self.node, node, node.ready or Ready()
         self._refuse_nonsense(ready)
         self._number += 1

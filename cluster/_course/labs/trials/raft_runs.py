@@ -1,4 +1,4 @@
-"""A cluster of the student's raft cores under faults that the seed draws."""
+"""These trials run a cluster of the student's raft cores under faults that the seed draws."""
 
 from __future__ import annotations
 
@@ -29,11 +29,11 @@ RULES = {
 }
 LONE_WRITES = 4
 _ECHOES = 60
-"""The number of equal replies in one second that show that a leader and a follower answer each other without end."""
+"""This many equal replies in one second show that a leader and a follower answer each other without end."""
 
 
 class WatchedCluster(Cluster):
-    """A cluster that names the broken rule when messages answer each other, before the limit of steps is reached.
+    """This cluster names the broken rule when messages answer each other, before the limit of steps is reached.
 
     `notices` counts the Appends that bring a follower a new commit index and no new entry.
     """

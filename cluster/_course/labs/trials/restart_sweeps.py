@@ -1,4 +1,4 @@
-"""The cases of the search in which a follower has just restarted: each small disk meets each kind of event.
+"""In these cases of the search a follower has just restarted, and each small disk meets each kind of event.
 
 The leader `a` has six entries, two each of the terms 1, 2 and 4. The follower has a part of them, and maybe others
 from `b`. It loses power while it stores a snapshot, and then one event is the first that it sees.
@@ -21,16 +21,16 @@ Scene = Callable[[Simulation], None]
 
 _TERMS = (1, 1, 2, 2, 4, 4)
 _TERM, _LAST_TERM = 4, 20
-"""The leader's term, and one beyond all campaigns of a case."""
+"""These are the leader's term, and one beyond all campaigns of a case."""
 _PLACINGS = ((2, 4, 6), (4,), (2,))
-"""The leader's entries that are configurations. None is the first of its term, which no leader may append."""
+"""These entries of the leader are configurations. None is the first of its term, which no leader may append."""
 _HARD, _SNAPSHOT, _DISCARD = 1, 2, 3
-"""Indexes of WRITE_STEPS."""
+"""These are indexes of WRITE_STEPS."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Log:
-    """A follower's log: the leader's first `common` entries, then entries of the terms `stale`."""
+    """A follower's log has the leader's first `common` entries, and then entries of the terms `stale`."""
 
     common: int
     stale: tuple[int, ...] = ()
@@ -39,7 +39,7 @@ class _Log:
 
 @dataclass(frozen=True, slots=True)
 class _Cut:
-    """A loss of power after `steps` parts of the write of a snapshot at `index`, the follower's own or the leader's."""
+    """The power fails after `steps` parts of the write of a snapshot at `index`, the follower's or the leader's."""
 
     index: int
     steps: int

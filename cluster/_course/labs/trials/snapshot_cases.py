@@ -1,4 +1,4 @@
-"""The cases of snapshots: one member compacts, installs, restarts and leads among peers that the trial plays."""
+"""In these cases one member compacts, installs, restarts and leads among peers that the trial plays."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from store.raft.messages import Message
 CATCH_UP_SECONDS = 10.0
 RESENT, RESENT_SECONDS = 9, 6.0
 MEMORY_BYTES = 100_000
+LARGE_SNAPSHOT_BYTES = 300_000
 
 RULES = {
     "small-disk": (
@@ -38,7 +39,7 @@ RULES = {
 
 
 class SnapshotCase(Case):
-    """A case whose peers also send and take snapshots. `replies` holds what they have answered in `serve`."""
+    """The peers of this case also send and take snapshots. `replies` holds what they have answered in `serve`."""
 
     member_type = SnapshotMember
     member: SnapshotMember
@@ -66,9 +67,11 @@ class SnapshotCase(Case):
 
     def install(self, src: str, term: int, log: Sequence[Entry]) -> SnapshotReply | None:
         """Gives the snapshot of this log."""
+        return self.ask(self.offer_of(src, term, log), SnapshotReply)
+
+    def offer_of(self, src: str, term: int, log: Sequence[Entry]) -> InstallSnapshot:
         s = self.member.snapshot_of(log)
-        message = InstallSnapshot(src, self.name, term, s.index, s.term, s.configuration, 0, len(s.data), s.data, True)
-        return self.ask(message, SnapshotReply)
+        return InstallSnapshot(src, self.name, term, s.index, s.term, s.configuration, 0, len(s.data), s.data, True)
 
     def require_installed(self, term: int, log: Sequence[Entry], rule: str = "snapshot-installed") -> None:
         reply, index = self.install(self.a, term, log), len(log)
@@ -147,10 +150,10 @@ class SnapshotCase(Case):
             return SnapshotReply(message.dst, self.name, message.term, message.index, 0, True)
         return None
 
-    def lead(self, log: Sequence[Entry], index: int, behind: Sequence[Entry]) -> int:
+    def lead(self, log: Sequence[Entry], index: int, behind: Sequence[Entry], data: bytes = b"") -> int:
         """Makes the member the leader of `log` with a snapshot at `index`, where `b` has only the log `behind`."""
         self.offer(self.a, log[-1].term, log, commit=index)
-        self.compact(index)
+        self.compact(index, data)
         # Without the restart, the member could serve any follower from entries that it still has in memory.
         self.restart()
         self.logs = {peer: list(behind if peer == self.b else log) for peer in self.peers}
@@ -302,6 +305,14 @@ def _late_cases(sim: Simulation) -> None:
         c.require(not taken, "snapshot-installed", f"took a snapshot from {c.b} of term 2 in term 3")
         text = "did not answer a snapshot of term 2 with a SnapshotReply of term 3 that is not done"
         c.require(answer and answer.term == 3 and not answer.done, "snapshot-installed", text)
+        if answer:
+            text = f"refused the snapshot at entry 10 with the index {answer.index}"
+            c.require(answer.index == 10, "snapshot-installed", text)
+        for _ in range(3):
+            sim.run(0.7 * ELECTION)
+            c.install(c.b, 2, log[:10])
+        text = "did not campaign in 2.1 s, in which it got only snapshots of an earlier term"
+        c.require(c.member.node.term > 3, "snapshot-installed", text)
     with _case(sim, "a candidate gets only snapshots from the leader of its term") as c:
         term = c.campaign()
         for index in (2, 4, 4, 3, 4):
@@ -371,6 +382,45 @@ def _memory_case(sim: Simulation, *, leads: bool) -> None:
         c.require(held <= MEMORY_BYTES, "small-memory", f"holds {held:,} bytes after it has compacted 300 entries")
 
 
+def _repeated_catch_ups(sim: Simulation) -> None:
+    """Plays the cases in which one catch-up could hinder another, of another follower or of the same."""
+    log = entries_of([1] * 3)
+    with _case(sim, "two followers are behind their leader's snapshot, and those to the first are lost") as c:
+        c.lead(log, 3, [])
+        c.logs[c.a] = []
+        c.loses = lambda message: type(message) is InstallSnapshot and message.dst == c.snapshots()[0].dst
+        done = c.serve(CATCH_UP_SECONDS, lambda: c.has_all(c.a) or c.has_all(c.b))
+        c.require(done, "catches-up", f"has given neither {c.a} nor {c.b} its log in {CATCH_UP_SECONDS:g} s")
+    with _case(sim, "a follower falls behind the snapshot of one leader three times", seatings(sim)[-1]) as c:
+        c.lead(log, 3, [])
+        for _ in range(2):
+            c.require_caught_up()
+            c.propose(*[b"x"] * (KEPT_ENTRIES + 2))
+            c.serve(ELECTION, lambda: c.member.applied == c.member.written, silent=[c.b])
+            c.serve(HEARTBEAT + SLACK, silent=[c.b])
+            c.compact(len(c.member.applied))
+        c.require_caught_up()
+
+
+def _candidate_case(sim: Simulation) -> None:
+    with _case(sim, "a candidate compacts its whole log, and then wins that campaign") as c:
+        log = entries_of([1] * 14)
+        c.offer(c.a, 1, log, commit=len(log))
+        term = c.campaign()
+        c.compact(len(log))
+        c.logs = {peer: [] if peer == c.b else list(log) for peer in c.peers}
+        for peer in c.peers:
+            c.give(VoteReply(peer, c.name, term, True))
+        c.insist(c.member.leads, "log-after-snapshot", f"does not lead term {term} with all votes")
+        c.require_caught_up()
+
+
+def _large_snapshot_case(sim: Simulation) -> None:
+    with _case(sim, f"a follower is behind its leader's snapshot of {LARGE_SNAPSHOT_BYTES:,} bytes") as c:
+        c.lead(entries_of([1] * 3), 2, [], bytes(LARGE_SNAPSHOT_BYTES))
+        c.require_caught_up()
+
+
 def long_log(sim: Simulation, count: int) -> None:
     """Plays the cases in which a bound on the number of entries would show."""
     log = entries_of([1] * 2 + [2] * (count + 2))
@@ -398,6 +448,9 @@ def snapshot_cases(sim: Simulation) -> None:
     if thorough(sim):
         _memory_case(sim, leads=True)
         _slow_disk_case(sim)
+        _large_snapshot_case(sim)
+        _repeated_catch_ups(sim)
+        _candidate_case(sim)
 
 
 TRIALS = {"snapshot-cases": sampled(snapshot_cases)}

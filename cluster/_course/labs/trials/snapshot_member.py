@@ -1,4 +1,4 @@
-"""A raft member with a state machine and a disk that holds a snapshot.
+"""This raft member has a state machine, and a disk that holds a snapshot.
 
 `log` and `applied` stay whole lists from index 1, as in `Member`: a snapshot from the leader is handed to the base
 class as the entries that it stands for. So all duties of the earlier labs are judged unchanged, and this class adds
@@ -32,16 +32,16 @@ from cluster.labs.raft import (
 from store.raft.messages import Message, SnapshotMeta
 
 KEPT_ENTRIES = 10
-"""The number of entries that a disk may keep although its snapshot covers them."""
+"""A disk may keep this many entries although its snapshot covers them."""
 SNAPSHOT_BYTES = 1000
 WRITE_STEPS = ("nothing", "`hard`", "`snapshot`", "`discard`")
-"""The last part of a Ready that can be on the disk after a crash."""
+"""Each of these can be the last part of a Ready that is on the disk after a crash."""
 
 _SOURCES: WeakKeyDictionary[Simulation, dict[tuple[int, bytes], list[Entry]]] = WeakKeyDictionary()
 
 
 class SnapshotMember(Member):
-    """A member whose disk has `snapshot` and the entries in `disk`.
+    """This member's disk has `snapshot` and the entries in `disk`.
 
     It takes a snapshot whenever `compact_every` entries have been applied since the last one, or never if that is 0.
     """
@@ -61,7 +61,7 @@ class SnapshotMember(Member):
         self.disk: list[Entry] = []
         self.compact_every = 0
         self._sources = _SOURCES.setdefault(sim, {})
-        """The entries that each snapshot of the trial stands for, by its index and data."""
+        """These are the entries that each snapshot of the trial stands for, by its index and data."""
 
     # ── snapshots ────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -103,7 +103,7 @@ class SnapshotMember(Member):
         snapshot = self.snapshot
         self.log = self._whole_log()
         self.written = list(self.log)
-        """The whole log, with the entries that the disk is still writing."""
+        """This is the whole log, with the entries that the disk is still writing."""
         self.applied = self.log[: snapshot.index]
         self._newest = self._taken = snapshot.index
         self._owed = 0

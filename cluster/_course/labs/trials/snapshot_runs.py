@@ -1,4 +1,4 @@
-"""Clusters that compact their logs under faults: first Raft alone, and then with the student's key-value store."""
+"""Clusters compact their logs under faults, first with Raft alone, and then with the student's key-value store."""
 
 from __future__ import annotations
 
@@ -9,12 +9,13 @@ from functools import partial
 from cluster._course.labs.shells.kv_snapshots import SnapshotServerShell
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.kv import LIST, REGISTER, Store
-from cluster._course.labs.trials.raft_case import thorough
+from cluster._course.labs.trials.raft_case import sampled, thorough
 from cluster._course.labs.trials.raft_cluster import Cluster
 from cluster._course.labs.trials.raft_member import HEARTBEAT, Member
 from cluster._course.labs.trials.raft_runs import WatchedCluster, faults
 from cluster._course.labs.trials.service import brief
 from cluster._course.labs.trials.service_hosts import Group, Server
+from cluster._course.labs.trials.snapshot_busy import busy_snapshots
 from cluster._course.labs.trials.snapshot_cases import CATCH_UP_SECONDS
 from cluster._course.labs.trials.snapshot_member import SnapshotMember
 from cluster.labs.raft import Append, InstallSnapshot, Ready, Snapshot
@@ -31,7 +32,7 @@ RULES = {
 
 
 class CompactingCluster(WatchedCluster):
-    """A cluster whose members take snapshots. `received` counts what is sent to each, by its name and the unit."""
+    """This cluster's members take snapshots. `received` counts what is sent to each, by its name and the unit."""
 
     member_type = SnapshotMember
 
@@ -92,14 +93,14 @@ def snapshot_run(sim: Simulation) -> None:
 
 
 class _CompactingServer(Server):
-    """A server whose state is handed to its Raft whenever `every` entries have been applied, or never if that is 0."""
+    """This server hands its state to its Raft whenever `every` entries have been applied, or never if that is 0."""
 
     shell: SnapshotServerShell
     shell_type = SnapshotServerShell
     member: SnapshotMember
     every = restored = 0
     outdated: Snapshot | None = None
-    """A state that the server gets first at its next start, so that its snapshot has something to replace."""
+    """The server gets this state first at its next start, so that its snapshot has something to replace."""
 
     def boot(self) -> None:
         self._applied = self._taken = 0
@@ -188,4 +189,4 @@ def kv_snapshots(sim: Simulation) -> None:
     sim.figures["restores"] = sum(server.restored for server in store.compacting)
 
 
-TRIALS = {"snapshot-run": snapshot_run, "kv-snapshots": kv_snapshots}
+TRIALS = {"busy-snapshots": sampled(busy_snapshots), "snapshot-run": snapshot_run, "kv-snapshots": kv_snapshots}

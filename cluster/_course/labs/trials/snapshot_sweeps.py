@@ -1,4 +1,4 @@
-"""The cases of the search in which a catch-up by snapshot is interrupted, for a long time or by an election."""
+"""In these cases of the search, a catch-up by snapshot is interrupted, for a long time or by an election."""
 
 from __future__ import annotations
 

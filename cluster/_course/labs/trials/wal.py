@@ -1,8 +1,10 @@
-"""A write-ahead log that loses power in the middle of an append, again and again."""
+"""A write-ahead log loses power in the middle of an append, again and again."""
 
 from __future__ import annotations
 
+import errno
 from collections.abc import Callable, Sequence
+from itertools import product
 
 from cluster._course.labs.shells.wal import WalShell
 from cluster._course.labs.simulation import Simulation
@@ -16,12 +18,16 @@ RULES = {
     "one-sync-a-batch": ("An append syncs once, however many records it has", "Raft thesis 10.2.2"),
 }
 HOST = "store-0"
+_ERRORS = ("EIO", "EINTR", "EAGAIN", "EDQUOT", "EROFS", "ETIMEDOUT", "EINVAL", "ENOTSUP", "EACCES", "EBUSY")
+"""A sync fails with these besides ENOSPC. Several look as if they could be retried or ignored."""
+_EDGES = (b"\0", bytes(9), b"\xff", b"\n", b"\r", b" ")
+"""A format may take these for padding or for separators when a record begins or ends with them."""
 
 
 def _append(sim: Simulation, log: WalShell, records: list[bytes]) -> bytes:
     """Appends the records, and returns what is durable after that."""
     sim.run(1)
-    file = log.append(records, False)
+    file = log.append(records, 0)
     syncs, durable = (file.syncs, file.durable) if file else (0, b"")
     sim.require(syncs <= 1, "one-sync-a-batch", f"{HOST} synced {syncs} times for {len(records)} records")
     return durable
@@ -47,10 +53,11 @@ def _recover(
     return log, found
 
 
-def _fail_sync(sim: Simulation, log: WalShell, records: list[bytes]) -> None:
-    sim.scene("the disk is full, and one sync fails", "disk")
+def _fail_sync(sim: Simulation, log: WalShell, records: list[bytes], error: str = "ENOSPC") -> None:
+    sim.scene(f"one sync fails with {error}", "disk")
+    file = log.append(records, getattr(errno, error))
     text = f"{HOST} returned from append, though a sync had failed"
-    sim.require(log.append(records, True) is None, "failed-sync-is-final", text, "an acknowledged write is gone")
+    sim.require(file is None, "failed-sync-is-final", text, "an acknowledged write is gone")
 
 
 def wal(sim: Simulation) -> None:
@@ -73,6 +80,10 @@ def wal(sim: Simulation) -> None:
     _shapes(sim)
     _holes(sim)
     _flips(sim)
+    _errors(sim)
+    _edges(sim)
+    _lost_record(sim)
+    _losses_in_a_row(sim)
 
 
 def _shapes(sim: Simulation) -> None:
@@ -128,6 +139,53 @@ def _flips(sim: Simulation) -> None:
         at = rng.randint(start, max(start, len(after) - 3))
         sim.scene(f"the power goes during an append, whose bytes {at} to {at + 2} are garbage")
         _recover(sim, after[:at] + rng.randbytes(3) + after[at + 3 :], [], unsure)
+
+
+def _errors(sim: Simulation) -> None:
+    """Lets a sync fail with each kind of error. The member stops, and must then find its earlier records."""
+    log, kept = _recover(sim, b"", [])
+    for error in variants(sim, _ERRORS):
+        _append(sim, log, records := _draw_records(sim))
+        _fail_sync(sim, log, unsure := _draw_records(sim), error)
+        log, kept = _recover(sim, log.durable(), kept + records, unsure)
+
+
+def _edges(sim: Simulation) -> None:
+    """Restarts a log whose first and last record begins and ends with bytes that could be stripped."""
+    for edge in variants(sim, _EDGES):
+        sim.scene(f"a new log takes a record that begins and ends with {edge[:1]!r}, and restarts without a fault")
+        records = [edge + sim.rng.randbytes(sim.rng.choice((0, 5))) + edge]
+        _recover(sim, _append(sim, _recover(sim, b"", [])[0], records), records)
+
+
+def _lost_record(sim: Simulation) -> None:
+    """Damages as many bytes as one whole record takes, so that the next one begins right after the damage."""
+    if not thorough(sim):
+        return
+    first, unsure = [b"first"], [sim.rng.randbytes(sim.rng.choice((8, 16, 24))) for _ in range(3)]
+    before = _append(sim, _recover(sim, b"", [])[0], first)
+    ends = [len(before), *(len(_append(sim, _recover(sim, before, first)[0], unsure[:n])) for n in (1, 2))]
+    after = _append(sim, _recover(sim, before, first)[0], unsure)
+    for number, damage in product((0, 1), ("zeros", "garbage")):
+        at, size = ends[number], len(after[ends[number] : ends[number + 1]])
+        sim.scene(f"the power goes during an append, whose {size} bytes from {at} on are {damage}", "poweroff", 0)
+        hole = bytes(size) if damage == "zeros" else sim.rng.randbytes(size)
+        _recover(sim, after[:at] + hole + after[at + size :], first, unsure)
+
+
+def _losses_in_a_row(sim: Simulation) -> None:
+    """Tears the first append after each of several starts, most often within its first or its last few bytes."""
+    rng = sim.rng
+    log, kept = _recover(sim, b"", [])
+    for _ in range(3):
+        start = len(log.durable())
+        after = _append(sim, log, unsure := _draw_records(sim))
+        at = rng.choice((start + rng.randint(1, 8), len(after) - rng.randint(1, 4), rng.randint(0, len(after))))
+        at = max(start, at)
+        sim.scene(f"the power goes during the first append after a start, and {at} bytes are left", "poweroff", 0)
+        log, kept = _recover(sim, after[:at], kept, unsure)
+    sim.scene("the log takes one more record, and restarts without a fault")
+    _recover(sim, _append(sim, log, [b"next"]), [*kept, b"next"])
 
 
 TRIALS = {"wal": wal, "wal-bounds": only_once(wal_bounds)}
