@@ -153,7 +153,22 @@ def _scope(stage: Stage) -> Scope:
             notes.append(f"no pod is deleted and no node is drained, and {key} is not rolled out, because {why}")
     if stage.adds_checks() and not stage.get("checks") and _checks(stage, ()) == ["steady-state"]:
         notes.append("only the recovery of the pods is checked; give a workload a `client`, or name `checks`")
+    if aimed := _omitted_aimed_cuts(stage):
+        seldom = "the theme `power` cuts at random moments, which seldom fall into a write"
+        notes.append(f"{seldom}; add `{aimed}` to `nemesis.themes`, which aims at the writes")
     return Scope(notes)
+
+
+def _omitted_aimed_cuts(stage: Stage) -> str | None:
+    """Returns the theme of aimed power cuts that fits, if the file asks for power cuts and leaves that one out."""
+    allowed = stage.get("nemesis.themes", THEMES)
+    if "power" not in allowed:
+        return None
+    for name, theme in THEMES.items():
+        turn = theme.stands_in or theme.cuts_in
+        if turn and name not in allowed and turn.fits(stage):
+            return name
+    return None
 
 
 CATALOGUE = Catalogue(

@@ -143,6 +143,18 @@ def test_the_theme_of_states_changes_no_plan_of_another_theme():
     assert others == [plan_of(without, plan.seed, "proc") for plan in others]
 
 
+@pytest.mark.parametrize(("replicas", "aimed"), [(1, "states"), (3, "durability")])
+def test_a_hunt_of_random_power_cuts_names_the_theme_that_aims_at_writes(replicas, aimed):
+    def notes(**fields):
+        return scope_of(hunt(workload(replicas=replicas), **fields)).notes
+
+    [note] = notes(themes=["power"])
+    assert f"add `{aimed}` to `nemesis.themes`" in note
+    assert notes() == notes(themes=["power", aimed]) == notes(themes=["clocks"]) == []
+    advised = hunt(workload(replicas=replicas), themes=["power", aimed])
+    assert {plan_of(advised, seed, "proc").theme for seed in range(10)} == {"power", aimed}
+
+
 def test_the_theme_of_durability_takes_every_fifth_seed_of_replicas_with_disks():
     without = hunt(themes=sorted(OF_REPLICAS - {"durability"}))
     plans = [plan_of(hunt(), seed, "proc") for seed in range(20)]
