@@ -166,3 +166,11 @@ pause-grows-slowly:
   replace:
     "        self.number += 1\n": "        self.number += 1\n        self.pause = RETRY_SECONDS\n"
     "        self.host.set_timer(RETRY_SECONDS)": "        self.pause += 0.01\n        self.host.set_timer(self.pause)"
+late-requests-kept-by-followers:
+  check: small-sessions
+  says: after 64 more
+  search: true
+  replace:
+    "self.sessions = host, {}, {}": "self.sessions, self.asked = host, {}, {}, set()"
+    "        self.host.propose(": "        self.asked.add((src, message[0]))\n        self.host.propose("
+    "        if self.host.leads:\n": "        self.asked.discard((client, number))\n        if self.host.leads:\n"

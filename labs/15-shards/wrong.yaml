@@ -101,7 +101,7 @@ reads-take-no-lock:
           def on_done(
 hundred-sessions-move:
   check: applied-once
-  says: after 150 clients and found .* more than once
+  says: after a day and 150 clients and found .* more than once
   search: true
   replace: {"self.host.group, number, shard])": 'self.host.group, number, {**shard, "sessions": dict([*shard["sessions"].items()][-100:])}])'}
 lock-ends-after-an-hour:
@@ -147,3 +147,10 @@ new-leader-drops-the-move:
     "self.shards.pop(index)]\n": |2
       self.shards.pop(index)]
                   self.followed = self.followed - {index} if self.host.leads else self.followed | {index}
+steps-kept-for-the-other-shard:
+  check: old-owner-deletes
+  says: bytes more than before
+  search: true
+  replace:
+    "        self.host = host\n": "        self.host, self.passed = host, {}\n"
+    "        last = max(shards_of(steps))\n": "        last, self.passed[client, number] = max(shards_of(steps)), steps\n"

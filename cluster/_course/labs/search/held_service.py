@@ -1,4 +1,4 @@
-"""The cases in which a message of a service's operation is held back while other clients work.
+"""In these cases a message of a service's operation is held back while other clients work.
 
 The student designs the messages, so no case looks into one. What a host sends at one moment counts as one message.
 So do the Appends of the same entries, and the replies to them, since a quorum makes up for any one of those.
@@ -37,12 +37,12 @@ Operation = list[Any]
 
 
 class HeldService:
-    """A service whose first client does the operation. The others work meanwhile, and the `probe` asks an old leader.
+    """The first client does the operation. The others work meanwhile, and the `probe` asks an old leader.
 
     No check depends on the short waits: only after everything is delivered must the answers come."""
 
     KINDS: Mapping[int, Sequence[str]]
-    """The kinds of operation that are played in each way."""
+    """These kinds of operation are played in each way."""
 
     def __init__(self, service: Service, kind: str, way: int) -> None:
         self.service, self.sim, self.kind, self.way = service, service.sim, kind, way
@@ -85,6 +85,7 @@ class HeldService:
         """Begins the operation, and waits until the trap springs or the operation is over."""
         operation = self.operation(self.kind)
         self.sim.scene(f"{self.first.name} begins {brief(operation)}")
+        self.service.narrated.add(self.first)
         self.service.ask(self.first, operation)
         self.sim.run(RETRY_SECONDS, lambda: self.trap.sprung or not self.first.operation)
         self.sim.run(AFTERMATH_SECONDS, lambda: self.trap.sprung)
@@ -111,6 +112,7 @@ class HeldService:
         self.service.await_answers(self.service.clients)
         self.sim.scene("all messages have arrived, and the keys are read")
         self.pause()
+        self.service.narrated.add(self.first)
         self.service.call(self.first, self.reads()[-1])
         self.judge()
 
@@ -160,6 +162,8 @@ class HeldService:
         done = self.sim.run(seconds, lambda: not client.operation)
         result = f"gets {brief(client.result)}" if done else "waits"
         self.sim.scene(f"{client.name} has begun {brief(operation)}{remark}; it {result}")
+        if not done:
+            self.service.narrated.add(client)
 
     def pause(self) -> None:
         """Lets time pass, since an operation that begins at the very moment of an answer may be ordered before it."""
@@ -220,7 +224,7 @@ class HeldService:
 
 
 class HeldStore(HeldService):
-    """The store of lab 12, in which each outcome of an operation is a kind of its own.
+    """In the store of lab 12, each outcome of an operation is a kind of its own.
 
     A `miss` is a cas that finds another value. `clear` puts the empty value, `take` is a cas to it, and `fill` is a cas
     from it."""
@@ -268,11 +272,11 @@ class HeldStore(HeldService):
         return self.operation("cas" if self.kind == "miss" else "get")
 
     def judge(self) -> None:
-        self.store.judge_order(REGISTER)
+        self.store.operations.judge_order(REGISTER)
 
 
 _STEPS = {"reads": "rx ry", "writes": "ax ay", "readwrite": "rx ay", "writeread": "ry ax", "get": "rx", "append": "ax"}
-"""The transactions by their kind. `rx` reads the key x, and `ay` appends to y."""
+"""Each kind of transaction has these steps. `rx` reads the key x, and `ay` appends to y."""
 SHARD_OF = {"x": 0, "y": 1, "z": 4}
 _MEANWHILE = {
     NEW_LEADER: ["ax ay"],
@@ -284,7 +288,7 @@ _MEANWHILE = {
 MOVE_SECONDS = 1.0
 """The messages of this time belong to a move."""
 LATEST_MOVE = 4.0
-"""The further seconds for which the first message of a move is awaited."""
+"""The first message of a move is awaited for so many further seconds."""
 
 
 class HeldShards(HeldService):
@@ -293,10 +297,10 @@ class HeldShards(HeldService):
     `shard_of` and `owners` replace this layout."""
 
     KINDS: Mapping[int, Sequence[str]] = {
-        STALLED: (*_STEPS, "move"),
+        STALLED: ("reads", "writes", "move"),
         STALLED + 1: ("writes", "move"),
         STALLED + 2: ("reads", "writes", "readwrite", "writeread"),
-        OVERTAKEN: (*_STEPS, "move"),
+        OVERTAKEN: ("reads", "writes", "append", "move"),
         NEW_LEADER: ("append", "get", "move", "writes", "reads"),
     }
 
@@ -354,4 +358,4 @@ class HeldShards(HeldService):
         return self.steps("ry" if old.group.name == self.owner("y") else "rx")
 
     def judge(self) -> None:
-        self.shards.judge_history()
+        self.shards.operations.judge_history()

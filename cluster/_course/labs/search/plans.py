@@ -1,4 +1,4 @@
-"""The rows that the sweep of each lab plays, the cheapest first."""
+"""The sweep of each lab plays these rows, the cheapest first."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ from cluster._course.labs.search import (
     held_failover,
     held_proxy,
     held_scheduler,
+    leftovers,
     member_rows,
+    mixtures,
+    texts,
     upheavals,
 )
 from cluster._course.labs.search.held_raft import (
@@ -87,6 +90,11 @@ def _bounds(dialect: Dialect, way: int = 0) -> Iterator[Row]:
     yield _single("twins", way, "two clients draw the same numbers", partial(bounds.equal_draws, dialect=dialect))
 
 
+def _shard_bounds(keys: tuple[str, ...], way: int) -> Iterator[Row]:
+    """Leaves out the costly row of many clients, since as many come and go in the row of a day."""
+    return (row for row in _bounds(Dialect("shards", keys, _OWNERS), way) if row.word != "clients")
+
+
 def _compacting_store(sim: Simulation) -> CompactingStore:
     store = CompactingStore(sim)
     store.compact_every(2)
@@ -115,6 +123,8 @@ PLANS: Mapping[str, Sequence[Row]] = {
         *_bounds(Dialect("kv", ("x",))),
         *_held("each kind of operation", HeldStore, HeldStore.KINDS),
         *upheavals.STORE_ROWS,
+        leftovers.STORE_ROW,
+        *mixtures.rows(mixtures.StoreMixture, 240),
     ],
     "snapshots": [
         _rising("entries", 0, _LONG_LOG, "raft", long_log),
@@ -128,6 +138,8 @@ PLANS: Mapping[str, Sequence[Row]] = {
             {NEW_LEADER: HeldStore.KINDS[NEW_LEADER]},
         ),
         *upheavals.snapshot_rows(_compacting_store),
+        _single("texts", 0, "odd keys and values pass through a snapshot", texts.in_snapshots),
+        *mixtures.rows(mixtures.SnapshotMixture, 120),
         *SNAPSHOT_RESTARTS[1:],
     ],
     "members": [
@@ -140,10 +152,14 @@ PLANS: Mapping[str, Sequence[Row]] = {
         *CHANGE_RESTARTS[1:],
     ],
     "shards": [
-        *_bounds(Dialect("shards", ("0k0",), _OWNERS)),
+        *_shard_bounds(("0k0",), 0),
+        leftovers.SHARD_ROW,
+        _single("texts", 0, "odd keys and texts move with their shards", texts.in_moves),
         *upheavals.SHORT_SHARD_ROWS,
         *_held("each kind of transaction or a move", HeldShards, HeldShards.KINDS),
         *upheavals.SHARD_ROWS,
-        *_bounds(Dialect("shards", ("0k0", "1k1"), _OWNERS), 1),
+        *mixtures.shape_rows(),
+        *mixtures.rows(mixtures.ShardMixture, 160),
+        *_shard_bounds(("0k0", "1k1"), 1),
     ],
 }

@@ -1,4 +1,4 @@
-"""The search of the later labs, whose states are too large to copy: it plays the cases of each row in turn.
+"""The states of the later labs are too large to copy, so their search plays the cases of each row in turn.
 
 A step such as `get.0.3` is the case 3 of the row `get` in the way 0. A fourth part is the round, if that is not 0.
 Each round has other delays, leaders and disks.

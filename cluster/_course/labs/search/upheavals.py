@@ -1,4 +1,4 @@
-"""The cases in which the service itself changes while a message is held back.
+"""In these cases the service itself changes while a message is held back.
 
 Servers restart, a certain server comes to lead, a day passes, or a shard moves. The operations, the counting of
 messages and the judgement are those of `held_service`. A few rows hold nothing back, and try partitions in turn.
@@ -30,7 +30,7 @@ from cluster._course.labs.trials.service_hosts import Server
 from cluster._course.labs.trials.shards import GROUPS, NEWS_SECONDS, Shards
 
 LINGERING, RESTARTED, REELECTED, PROMOTED, SPLIT = range(5, 10)
-"""The ways of the rows, which go on from those of `held_service`."""
+"""The ways of these rows go on from those of `held_service`."""
 AGED, MOVED, CHAINED = 10, 12, 14
 """In each of these ways the shard of x hears nothing, and in the next way that of y."""
 NEIGHBOURED = 16
@@ -38,7 +38,7 @@ NEIGHBOURED = 16
 SUCCEEDED, UNHEARD, STUCK = 20, 21, 22
 JUMPS = 3
 ROUND_SECONDS = 0.6
-"""The time for a retry, or for the few commits of a move."""
+"""This time is enough for a retry, or for the few commits of a move."""
 FILLERS = 6
 """So many writes take the log far enough for a follower to need a snapshot."""
 BUSY_READS = 5
@@ -124,7 +124,8 @@ def _elect(server: Server) -> None:
     """Keeps the rest of the group without power until the server asks for votes. Nothing depends on its winning."""
     sim, group = server.sim, server.group
     others = [other for other in group.servers.values() if other is not server]
-    sim.scene(f"the other servers of its Raft are without power until {server.name} asks for votes", "poweroff", 0)
+    names = f"{', '.join(other.name for other in others[:-1])} and {others[-1].name}"
+    sim.scene(f"{names} are without power until {server.name} asks for votes", "poweroff", 0)
     for other in others:
         other.crash()
     sim.run(ELECTION_SECONDS, lambda: server.member.node.role != "follower")
@@ -284,7 +285,7 @@ def _unheard(sim: Simulation) -> Case:
         sim.insist(client.operation, "minority-silent", text, "an answer that the majority does not know of")
         sim.scene("the fault ends")
         store.settle()
-        store.judge_order(key)
+        store.operations.judge_order(key)
         return True
 
     return play

@@ -1,4 +1,4 @@
-"""A shell around a whole service, for more clients and operations than a simulated network could carry in time.
+"""This shell holds a whole service, for more clients and operations than a simulated network could carry in time.
 
 It stands in for Raft: the first server of each group leads, and every command is committed.
 """
@@ -12,8 +12,7 @@ from math import inf
 from typing import Any
 
 from cluster._course.labs.process.modules import Modules
-from cluster._course.labs.process.plain import pack
-from cluster._course.labs.process.values import decode
+from cluster._course.labs.process.values import decode, encode
 from cluster._course.labs.shells import Shell
 from cluster._course.labs.shells.kv_snapshots import SnapshotServerShell
 from cluster._course.labs.shells.long_run import muted
@@ -184,18 +183,25 @@ class CrowdShell(Shell):
             self._timers[name] = turn.timer
             if turn.timer < inf:
                 self._later(turn.timer - self._now + 1e-9, self._tick, name, turn.timer)
-        for send in turn.sends:
-            if name in self._mute or send.dst in self._deaf:
-                continue
-            data = pack(send.message)
-            if name in self._clients:
-                self._requests.append((name, send.dst, data))
-            self._later(MESSAGE_SECONDS, self._deliver, name, send.dst, data)
+        if turn.sends:
+            self._send(name, [(send.dst, encode(send.message)) for send in turn.sends])
         if turn.answers:
             self._answers.setdefault(name, []).extend(turn.answers)
+        if turn.proposals:
+            self._propose(name, turn.proposals)
+
+    def _send(self, src: str, parts: list[tuple[str, bytes]]) -> None:
+        for dst, data in parts:
+            if src in self._mute or dst in self._deaf:
+                continue
+            if src in self._clients:
+                self._requests.append((src, dst, data))
+            self._later(MESSAGE_SECONDS, self._deliver, src, dst, data)
+
+    def _propose(self, name: str, commands: list[bytes]) -> None:
         for names in self._groups.values():
-            if turn.proposals and name == names[0]:
-                self._later(COMMIT_SECONDS, self._commit, names, turn.proposals)
+            if name == names[0]:
+                self._later(COMMIT_SECONDS, self._commit, names, commands)
 
     def _deliver(self, src: str, dst: str, data: bytes) -> None:
         if host := self._servers.get(dst) or self._clients.get(dst):

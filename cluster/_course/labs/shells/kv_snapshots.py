@@ -1,4 +1,4 @@
-"""The shell of a server that hands over its state, and is restored from it."""
+"""This shell holds a server that hands over its state, and is restored from it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A shell around one client and the server, for more operations than a simulated network could carry in time."""
+"""This shell holds one client and the server, for more operations than a simulated network could carry in time."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ from cluster._course.labs.shells.once import Client, ClientShell, ServerShell
 
 CLIENT = "client-0"
 MOST_TICKS = 10
-"""The ticks that a client gets during one operation. No message is lost, so it needs none."""
+"""A client gets so many ticks during one operation. No message is lost, so it needs none."""
 OVERFLOW = 10
-"""The operations that follow when the deques of the server are full."""
+"""So many operations follow when the deques of the server are full."""
 
 
 @contextmanager
@@ -33,7 +33,7 @@ def muted() -> Iterator[None]:
 
 
 class LongRunShell(Shell):
-    """A shell that delivers each message at once, and keeps it so that a copy of it can arrive much later."""
+    """This shell delivers each message at once, and keeps it so that a copy of it can arrive much later."""
 
     def boot(self, files: dict[str, str], imports: list[str]) -> None:
         self._client = ClientShell(Modules(files, imports).load)

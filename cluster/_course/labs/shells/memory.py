@@ -1,4 +1,4 @@
-"""Measures how much an object of a solution remembers, in a unit that does not depend on Python's allocator."""
+"""This module measures how much an object of a solution remembers, in a unit that ignores Python's allocator."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The shells of the clients and servers of a replicated service, whose messages are of the student's own design."""
+"""These shells hold the clients and servers of a replicated service, whose messages the student designs."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from cluster._course.labs.shells import Shell
 from cluster._course.labs.shells.memory import values_held
 
 VALUE_BYTES = 8
-"""The memory that each value counts for, besides the length of a text."""
+"""Each value counts for so many bytes of memory, besides the length of a text."""
 
 
 @dataclass(slots=True)
@@ -24,7 +24,7 @@ class Send:
 
 @dataclass(slots=True)
 class Turn:
-    """The requests that a client or server has made of its host during one call."""
+    """A turn has the requests that a client or server has made of its host during one call."""
 
     sends: list[Send] = field(default_factory=list)
     proposals: list[bytes] = field(default_factory=list)
@@ -33,7 +33,7 @@ class Turn:
 
 
 class Host:
-    """The object through which a student's client or server acts. The lab's text describes its members."""
+    """A student's client or server acts through this object. The lab's text describes its members."""
 
     def __init__(self, name: str, groups: dict[str, list[str]], seed: int) -> None:
         self.name, self.groups, self.rng, self.now = name, groups, Random(seed), 0.0
@@ -65,7 +65,7 @@ class ServerHost(Host):
 
 
 class _ProgramShell(Shell):
-    """Calls a student's `Client` or `Server`."""
+    """This shell calls a student's `Client` or `Server`."""
 
     _host: Host
     _program: Any

@@ -1,4 +1,4 @@
-"""Exceeds the bounds that a solution of labs 6 to 10 has chosen: of pods, nodes, names, rules and clients.
+"""These scenes exceed the bounds on pods, nodes, names, rules and clients that a solution of labs 6 to 10 has chosen.
 
 Each scene is played with the rising counts of `bounds.counts`, the last of which is measured in the solution's code.
 """
@@ -84,7 +84,7 @@ _ALIKE_SETS = ("log", "log1", "blog")
 
 
 class _LargeCluster(daemonset.DaemonCluster):
-    """A cluster whose cache is always current."""
+    """The cache of this cluster is always current."""
 
     _looks_to_settle = 40
 
@@ -286,4 +286,4 @@ SCENES: Mapping[str, Mapping[str, Scene]] = {
         "endpoints": _capped(lambda sim, count: _LargeProxy(sim).serve(1, count)),
     },
 }
-"""The scenes by the module of the solution, and by their word in an order."""
+"""A scene is found by the module of the solution, and by its word in an order."""

@@ -1,17 +1,17 @@
-"""A key-value store on the student's Raft, whose clients and servers are the student's too."""
+"""These trials run a key-value store on the student's Raft, whose clients and servers are the student's too."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from itertools import count
+from itertools import count, islice
 from types import NoneType
 from typing import Any
 
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials import service
 from cluster._course.labs.trials.raft_member import is_quorum
-from cluster._course.labs.trials.service import Budget, Service, brief
+from cluster._course.labs.trials.service import Budget, Operations, Service, brief
 from cluster._course.labs.trials.service_hosts import Client
 from cluster._experiments.checkers.linearizability.check import check_history
 from cluster._experiments.checkers.linearizability.text_model import TextRegister
@@ -25,12 +25,14 @@ RULES = {
 }
 BUDGET = Budget(messages=8, entries=3, bytes=800, seconds=0.2)
 LIST, REGISTER = "x", "y"
-"""The keys of the workload. The first is only appended to, so that a get shows all that has happened to it."""
+"""The workload uses these keys. The first is only appended to, so a get shows all that has happened to it."""
 LONG_SEEDS = 12
 """Each of the two long trials, of memory and of long faults, is played in one of so many seeds."""
 ABSENCE, OUTAGE = 65.0, 100.0
-"""The seconds of the two long faults. A pause between retries that doubles without a limit misses the end of one."""
+"""The long faults last so many seconds. A pause between retries that doubles without a limit misses the end of one."""
 MEMORY_GROWTH = 240
+MEMORY_ROUNDS = (15, 8)
+"""Memory is measured after so many rounds of eight operations, and again after so many more."""
 _KINDS: dict[str, tuple[Kind, type]] = {
     "get": ("read", str),
     "put": ("write", NoneType),
@@ -39,16 +41,43 @@ _KINDS: dict[str, tuple[Kind, type]] = {
 }
 
 
+class StoreOperations(Operations):
+    def __init__(self, sim: Simulation) -> None:
+        super().__init__(sim)
+        self.separator: str = sim.parameters.get("separator", ",")
+
+    def record_call(self, client: str, operation: list[Any]) -> int:
+        name, key, *values = operation
+        value = self.separator + values[0] if name == "append" else values[0] if name == "put" else values or None
+        return self.sim.history.invoke(client, _KINDS[name][0], key, value, self.sim.now)
+
+    def record_answer(self, number: int, operation: list[Any], result: Any) -> None:
+        self.sim.history.ok(number, self.sim.now, result)
+
+    def fits(self, operation: list[Any], result: Any) -> bool:
+        return type(result) is _KINDS[operation[0]][1]
+
+    def judge_order(self, key: str) -> None:
+        operations = [operation for operation in self.sim.history.history() if operation.key == key]
+        result = check_history(operations, TextRegister(operations))
+        if result.outcome != "unknown":
+            stuck = result.keys[0].stuck
+            text = f"{stuck.client} got a result that no order explains: {result.message}" if stuck else ""
+            self.sim.require(not stuck, "one-order", text, f"the {stuck.sentence()}" if stuck else "")
+
+
 class Store(Service):
-    """A service with the operations get, put, append and cas."""
+    """A store is a service with the operations get, put, append and cas."""
 
     module, window_messages, operation_messages = "kv", 900, 20
+    operations: StoreOperations
 
     def __init__(self, sim: Simulation) -> None:
-        self.separator: str = sim.parameters.get("separator", ",")
+        self.operations = StoreOperations(sim)
+        self.separator = self.operations.separator
         self._values = map(str, count(1))
         self.latest = ""
-        """The value of REGISTER, as far as the last answer shows it."""
+        """This is the value of REGISTER, as far as the last answer shows it."""
         super().__init__(sim)
         self.group = self.groups[""]
 
@@ -62,17 +91,8 @@ class Store(Service):
         on_register = [["put", REGISTER, value], ["append", REGISTER, value], ["get", REGISTER], swap, swap]
         return self.sim.rng.choice([*on_list, *on_register])
 
-    def record_call(self, client: Client) -> int:
-        name, key, *values = client.operation
-        value = self.separator + values[0] if name == "append" else values[0] if name == "put" else values or None
-        return self.sim.history.invoke(client.name, _KINDS[name][0], key, value, self.sim.now)
-
-    def fits(self, operation: list[Any], result: Any) -> bool:
-        return type(result) is _KINDS[operation[0]][1]
-
-    def record_answer(self, client: Client) -> None:
+    def note_answer(self, client: Client) -> None:
         (name, key, *values), result = client.operation, client.result
-        self.sim.history.ok(client.number, self.sim.now, result)
         if key == LIST and name == "append":
             self.note_append(key, values[0])
         elif key == LIST:
@@ -217,15 +237,7 @@ class Store(Service):
         for client, key in zip(self.clients, (LIST, REGISTER), strict=False):
             self.call(client, ["get", key])
         for key in (LIST, REGISTER):
-            self.judge_order(key)
-
-    def judge_order(self, key: str) -> None:
-        operations = [operation for operation in self.sim.history.history() if operation.key == key]
-        result = check_history(operations, TextRegister(operations))
-        if result.outcome != "unknown":
-            stuck = result.keys[0].stuck
-            text = f"{stuck.client} got a result that no order explains: {result.message}" if stuck else ""
-            self.sim.require(not stuck, "one-order", text, f"the {stuck.sentence()}" if stuck else "")
+            self.operations.judge_order(key)
 
 
 def kv_run(sim: Simulation) -> None:
@@ -241,22 +253,32 @@ def kv_run(sim: Simulation) -> None:
     }
 
 
+def memory_round(values: Iterator[str]) -> Iterator[list[list[str]]]:
+    """Yields an operation of each kind for two clients at a time."""
+    for name, arguments in (("put", 1), ("append", 1), ("cas", 2), ("get", 0)):
+        yield [[name, key, *islice(values, arguments)] for key in "ab"]
+
+
+def judge_growth(sim: Simulation, servers: Sequence[str], early: Sequence[int], late: Sequence[int]) -> None:
+    for server, before, after in zip(servers, early, late, strict=True):
+        text = f"{server} held {before} bytes after 120 operations, and {after} after 64 more"
+        sim.require(after - before < MEMORY_GROWTH, "small-sessions", text, "the servers will run out of memory")
+
+
 def kv_memory(sim: Simulation) -> None:
     if sim.seed % LONG_SEEDS:
         return
     store, values, sizes = Store(sim), map(str, count(1000)), []
     sim.scene("nothing fails, and two clients work on the same two keys for long")
-    for rounds in (15, 8):
+    for rounds in MEMORY_ROUNDS:
         for _ in range(rounds):
-            for name in ("put", "append", "cas", "get"):
-                for client, key in zip(store.clients, "ab", strict=False):
-                    store.ask(client, [name, key, *(next(values) for _ in range({"get": 0, "cas": 2}.get(name, 1)))])
+            for operations in memory_round(values):
+                for client, operation in zip(store.clients, operations, strict=False):
+                    store.ask(client, operation)
                 store.await_answers(store.clients, "right-results")
         sim.run(1)
         sizes.append([server.shell.memory() for server in store.servers])
-    for server, before, after in zip(store.servers, *sizes, strict=True):
-        text = f"{server.name} held {before} bytes after 120 operations, and {after} after 64 more"
-        sim.require(after - before < MEMORY_GROWTH, "small-sessions", text, "the servers will run out of memory")
+    judge_growth(sim, [server.name for server in store.servers], *sizes)
 
 
 def kv_long_faults(sim: Simulation) -> None:

@@ -1,4 +1,4 @@
-"""A replicated service under test: its network, its clients' operations, its budgets, and ambushes.
+"""This module runs a replicated service under test: its network, its clients' operations, its budgets, and ambushes.
 
 The student designs the messages, so no ambush looks into one. It counts messages, proposals or commits, and strikes
 at a number that the seed draws.
@@ -31,19 +31,19 @@ RULES = {
     "byte-budget": ("Messages and log entries keep to the budget of bytes", "the lab's text"),
 }
 PATIENCE = 30.0
-"""Seconds for an answer that must come: so long that no row of split votes decides a grade."""
+"""An answer that must come has so many seconds, so that no row of split votes decides a grade."""
 WINDOW = 3.0
-"""The seconds over which the rate of messages is judged."""
+"""The rate of messages is judged over so many seconds."""
 ECHO = 8
-"""Messages that may follow from one that the trial repeats, or from an old entry that a new leader applies."""
+"""So many messages may follow from one that the trial repeats, or from an old entry that a new leader applies."""
 MAX_STEPS = 150_000
-"""Calls and messages in one trial. It leaves room for a solution that uses all of its budgets."""
+"""One trial may have so many calls and messages. That leaves room for a solution that uses all of its budgets."""
 CLIENTS = 3
 
 
 @dataclass(frozen=True, slots=True)
 class Budget:
-    """The most that an operation without faults may cost on average."""
+    """A budget is the most that an operation without faults may cost on average."""
 
     messages: int
     entries: int
@@ -64,8 +64,35 @@ def brief(value: Any) -> str:
     return shortener.repr(value)
 
 
+class Operations:
+    """A subclass enters the operations of one service into the history, whatever hosts they run on."""
+
+    def __init__(self, sim: Simulation) -> None:
+        self.sim = sim
+
+    def record_call(self, client: str, operation: list[Any]) -> int:
+        """Enters the operation into the history, and returns its number there."""
+        raise NotImplementedError
+
+    def record_answer(self, number: int, operation: list[Any], result: Any) -> None:
+        raise NotImplementedError
+
+    def fits(self, operation: list[Any], result: Any) -> bool:
+        """Returns whether the result has the type that the operation calls for."""
+        raise NotImplementedError
+
+    def judge_answer(self, client: str, operation: list[Any], result: Any) -> None:
+        """Judges the form of an answer. The `operation` is empty if the client has none."""
+        if operation and self.fits(operation, result):
+            self.sim.judged.add("own-answer")
+            return
+        what = f"to {brief(operation)}" if operation else "while it had no operation"
+        text = f"{client} gave the answer {brief(result)} {what}"
+        self.sim.insist(False, "own-answer", text, f"{client} got an answer that is not that of its operation")
+
+
 class Service:
-    """The hosts of a service, and the rules that hold for every service. A subclass defines the operations.
+    """A service has its hosts, and judges the rules that hold for every service. A subclass defines the operations.
 
     `used` counts messages, entries and bytes. `intercept` takes a letter off the network by returning True.
     `past_cuts` lets clients reach all servers, whatever separates the servers. In any WINDOW, the hosts may send
@@ -74,6 +101,7 @@ class Service:
     module: str
     window_messages: int
     operation_messages: int
+    operations: Operations
     group_type = Group
 
     def __init__(self, sim: Simulation, groups: Sequence[str] = ("",)) -> None:
@@ -85,6 +113,8 @@ class Service:
         self.intercept: Callable[[Letter], object] | None = None
         self.past_cuts = False
         self.waits: list[float] = []
+        self.narrated: set[Client] = set()
+        """The next answer of each of these clients becomes a step of the search."""
         self._ambush: tuple[str, int, Callable[[Host], object]] | None = None
         self._window: deque[tuple[float, int]] = deque()
         self._excess = self._left = self._shift = 0
@@ -125,15 +155,8 @@ class Service:
     def draw_operation(self) -> list[Any]:
         raise NotImplementedError
 
-    def record_call(self, client: Client) -> int:
-        """Enters the client's operation into the history, and returns its number there."""
-        raise NotImplementedError
-
-    def fits(self, operation: list[Any], result: Any) -> bool:
-        """Returns whether the result has the type that the operation calls for."""
-        raise NotImplementedError
-
-    def record_answer(self, client: Client) -> None:
+    def note_answer(self, client: Client) -> None:
+        """Judges and notes what the client's result shows by itself."""
         raise NotImplementedError
 
     def booted(self, host: Host) -> None:
@@ -143,18 +166,19 @@ class Service:
 
     def ask(self, client: Client, operation: list[Any]) -> None:
         client.operation, client.since = operation, self.sim.now
-        client.number = self.record_call(client)
+        client.number = self.operations.record_call(client.name, operation)
         self._charge(-self.operation_messages)
         client.take(client.shell.ask(operation, client.now))
 
     def answered(self, client: Client, result: Any) -> None:
         operation = client.operation
-        fits = operation and self.fits(operation, result)
-        what = f"to {brief(operation)}" if operation else "while it had no operation"
-        text = f"{client.name} gave the answer {brief(result)} {what}"
-        self.sim.insist(fits, "own-answer", text, f"{client.name} got an answer that is not that of its operation")
+        if client in self.narrated:
+            self.narrated.remove(client)
+            self.sim.scenes.append(f"{client.name} gets {brief(result)} for {brief(operation)}")
+        self.operations.judge_answer(client.name, operation, result)
         client.result = result
-        self.record_answer(client)
+        self.operations.record_answer(client.number, operation, result)
+        self.note_answer(client)
         self.waits.append(self.sim.now - client.since)
         client.operation = []
 
@@ -309,7 +333,7 @@ class Service:
 
         def strike(host: Host) -> None:
             assert isinstance(host, Server)
-            others = ", and so do the other servers of its Raft" * whole
+            others = f", and so do all other servers{' of its group' * bool(host.group.name)}" * whole
             moment = "a message" if event == "server message" else f"a {event}"
             self.sim.scene(f"{host.name} loses power right after {moment}{others}", "poweroff", 0)
             for server in host.group.servers.values() if whole else [host]:

@@ -1,4 +1,4 @@
-"""The hosts of a replicated service: clients, and groups of servers that each run on the student's Raft."""
+"""The hosts of a replicated service are clients, and groups of servers that each run on the student's Raft."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from cluster.labs.raft import Ready
 
 
 class Surroundings(Protocol):
-    """The part of a trial that its hosts call."""
+    """The hosts of a trial call this part of it."""
 
     sim: Simulation
     module: str
@@ -29,7 +29,7 @@ class Surroundings(Protocol):
 
 
 class Host:
-    """A machine that runs a student's client or server. `life` changes at each crash."""
+    """A host is a machine that runs a student's client or server. `life` changes at each crash."""
 
     shell: ClientShell | ServerShell
 
@@ -78,7 +78,7 @@ class Host:
 
 
 class Client(Host):
-    """A client. `operation` is under way since `since`, with the `number` of the history; it is empty between two."""
+    """A client's `operation` is under way since `since`, with the `number` of the history. It is empty between two."""
 
     shell: ClientShell
 
@@ -101,7 +101,7 @@ class Client(Host):
 
 
 class Server(Host):
-    """A student's server, with the Raft member on the same machine."""
+    """A student's server runs on the same machine as its Raft member."""
 
     shell: ServerShell
     shell_type = ServerShell
@@ -157,7 +157,7 @@ class Server(Host):
 
 
 class Group(Cluster):
-    """A Raft cluster with a server on each member.
+    """A group is a Raft cluster with a server on each member.
 
     Inside every group the members have the names of the earlier labs, so that a student's Raft runs unchanged. On the
     network and in failures their names begin with `prefix`."""
@@ -182,7 +182,7 @@ class Group(Cluster):
 
 
 class _Prefixed:
-    """A view of a simulation that puts a prefix before the names of Raft members."""
+    """This view of a simulation puts a prefix before the names of Raft members."""
 
     def __init__(self, sim: Simulation, prefix: str) -> None:
         self._sim, self._prefix = sim, prefix

@@ -1,4 +1,4 @@
-"""Shards that move between three Raft groups, with transactions across two. The trial is the configuration service."""
+"""Shards move between three Raft groups, and transactions use two of them. The trial is the configuration service."""
 
 from __future__ import annotations
 
@@ -9,11 +9,12 @@ from itertools import count, permutations
 from typing import Any
 
 from cluster._course.labs.simulation import Simulation
-from cluster._course.labs.trials.service import Budget, Letter, Service
+from cluster._course.labs.trials.service import Budget, Letter, Operations, Service
 from cluster._course.labs.trials.service_hosts import Client, Host, Server
 from cluster._experiments.checkers.transactions.check import edges_of, explain_anomalies
 from cluster._experiments.checkers.transactions.explain import explain_cycle
 from cluster._experiments.checkers.transactions.list_append import analyze_history, dependency_cycles
+from cluster._experiments.history.record import Operation
 
 RULES = {
     "all-or-nothing": ("A transaction takes effect in both of its shards or in neither", "Gray and Lamport 2006"),
@@ -29,10 +30,10 @@ GROUPS, SHARDS = ("a", "b", "c"), 5
 ONE_SHARD = Budget(messages=8, entries=3, bytes=800, seconds=0.2)
 TWO_SHARDS = Budget(messages=40, entries=10, bytes=4000, seconds=0.6)
 NEWS_SECONDS = 0.2
-"""The longest time after which a host learns of a configuration when nothing fails."""
+"""When nothing fails, a host learns of a configuration within this time."""
 MOVE_SECONDS = 5.0
 BALLAST, MOVE_BYTES = 8000, 120_000
-"""The size of the shard whose move is measured, and the budget of that move."""
+"""These are the size of the shard whose move is measured, and the budget of that move."""
 MOVES_SEEDS = 4
 """The trial of single moves is played in one of so many seeds, unless that of the long fault takes its place."""
 LONG_SEEDS, LONG_SECONDS = 16, 35.0
@@ -42,22 +43,72 @@ _MODEL = "strict-serializable"
 Steps = list[list[str]]
 
 
-def _elements(value: str) -> list[str]:
+def elements_of(value: str) -> list[str]:
     """Returns the texts whose appends have made a value. Each text that the trial appends ends with a semicolon."""
     return re.findall(r"[^;]*;|[^;]+", value)
 
 
+def _recorded(operation: Steps, results: list[Any]) -> list[tuple[str, str, Any]]:
+    return [
+        ("append", key, text[0]) if text else ("r", key, elements_of(result))
+        for (_, key, *text), result in zip(operation, results, strict=True)
+    ]
+
+
+def judge_leftovers(sim: Simulation, server: str, grown: int, shard: int, owner: str) -> None:
+    text = f"{server} holds {grown} bytes more than before shard {shard} got {BALLAST} and went to {owner}"
+    sim.require(grown < BALLAST / 2, "old-owner-deletes", text, "the memory of a shard is never given back")
+
+
+class Transactions(Operations):
+    def record_call(self, client: str, operation: list[Any]) -> int:
+        steps = [("append", key, text[0]) if text else ("r", key, None) for _, key, *text in operation]
+        return self.sim.history.invoke(client, "txn", "", steps, self.sim.now)
+
+    def record_answer(self, number: int, operation: list[Any], result: Any) -> None:
+        self.sim.history.ok(number, self.sim.now, _recorded(operation, result))
+
+    def fits(self, operation: list[Any], result: Any) -> bool:
+        if type(result) is not list or len(result) != len(operation):
+            return False
+        return all(type(r) is str if step[0] == "get" else r is None for step, r in zip(operation, result, strict=True))
+
+    def judge_whole(self, operation: Operation, appends: list[tuple[str, str]], seen: list[tuple[str, str]]) -> None:
+        """Judges that all or none of a transaction's appends, given as pairs of a key and a text, have been seen."""
+        for key, text in appends if seen else ():
+            half = f"appended {seen[0][1]!r} to {seen[0][0]!r}, but not {text!r} to {key!r}"
+            sentence = f"{operation.client} began a transaction at {operation.start:.3f} s that {half}"
+            self.sim.require((key, text) in seen, "all-or-nothing", sentence, "half of a transaction took effect")
+
+    def judge_history(self) -> None:
+        analysis = analyze_history(self.sim.history.history())
+        proof, involved = explain_anomalies(analysis, _MODEL)[1:], [a.numbers[0] for a in analysis.anomalies]
+        if not proof and (cycles := dependency_cycles(analysis, edges_of(_MODEL))):
+            cycle = min(cycles, key=lambda cycle: len(cycle.edges))
+            proof, involved = explain_cycle(analysis, cycle), [cycle.edges[0][0]]
+        name = analysis.history[involved[0]].client if proof else ""
+        # The transactions and the reasons are too long for one line together.
+        named = " ".join(line for line in proof if line.startswith("Let "))
+        reasons = " ".join(line for line in proof if not line.startswith("Let "))
+        clients = {str(operation.process): operation.client for operation in analysis.history}
+        reasons = re.sub(r"(?<=because )process (\d+)", lambda found: clients.get(found[1], found[0]), reasons)
+        text = f"{name} ran a transaction that fits no order. {reasons}"
+        self.sim.require(not proof, "strictly-serializable", text, named)
+
+
 class Shards(Service):
-    """A service of transactions on shards. The workload keeps to the three `hot` shards, so that it has conflicts."""
+    """This service runs transactions. The workload keeps to the three `hot` shards, so that it has conflicts."""
 
     module, window_messages, operation_messages = "shards", 2400, 60
+    operations: Transactions
 
     def __init__(self, sim: Simulation, owners: list[str]) -> None:
+        self.operations = Transactions(sim)
         self.configurations = [owners]
         self.hot = sim.rng.sample(range(SHARDS), 3)
         self._known: dict[str, int] = {}
         self._messages = 0
-        """The messages that a transaction on two shards takes in this solution."""
+        """A transaction on two shards takes so many messages in this solution."""
         self._values = (f"{number};" for number in count(1))
         super().__init__(sim, GROUPS)
         self.keys = {self.key(shard, turn): shard for shard, turn in zip(self.hot * 2, (1, 1, 1, 2), strict=False)}
@@ -120,21 +171,8 @@ class Shards(Service):
         names = rng.choice((["get"], ["append"], ["get", "append"], ["get", "append"]))
         return [[name, key, self.next_value()] if name == "append" else [name, key] for name in names for key in keys]
 
-    def record_call(self, client: Client) -> int:
-        steps = [("append", key, text[0]) if text else ("r", key, None) for _, key, *text in client.operation]
-        return self.sim.history.invoke(client.name, "txn", "", steps, self.sim.now)
-
-    def fits(self, operation: list[Any], result: Any) -> bool:
-        if type(result) is not list or len(result) != len(operation):
-            return False
-        return all(type(r) is str if step[0] == "get" else r is None for step, r in zip(operation, result, strict=True))
-
-    def record_answer(self, client: Client) -> None:
-        steps: list[tuple[str, str, Any]] = [
-            ("append", key, text[0]) if text else ("r", key, _elements(result))
-            for (_, key, *text), result in zip(client.operation, client.result, strict=True)
-        ]
-        self.sim.history.ok(client.number, self.sim.now, steps)
+    def note_answer(self, client: Client) -> None:
+        steps = _recorded(client.operation, client.result)
         for name, key, value in steps:
             if name == "r":
                 self.judge_elements(client, key, value)
@@ -303,32 +341,16 @@ class Shards(Service):
         for shard in self.hot:
             keys = [key for key in self.keys if self.keys[key] == shard]
             results = self.call(client, [*(["get", key] for key in keys), *self.touch(shard)[:1]])
-            found |= dict(zip(keys, map(_elements, results[:-1]), strict=True))
+            found |= dict(zip(keys, map(elements_of, results[:-1]), strict=True))
         for operation in sim.history.history()[: -len(self.hot)]:
             appends = [(key, text) for name, key, text in operation.value if name == "append" and key in found]
             seen = [(key, text) for key, text in appends if text in found[key]]
             # The transaction of a crashed client may take effect between two of the reads above, so read once more.
             for key, text in appends if seen else ():
-                whole = text in found[key] or text in _elements(self.call(client, [["get", key]])[0])
-                half = f"appended {seen[0][1]!r} to {seen[0][0]!r}, but not {text!r} to {key!r}"
-                sentence = f"{operation.client} began a transaction at {operation.start:.3f} s that {half}"
-                sim.require(whole, "all-or-nothing", sentence, "half of a transaction took effect")
-        self.judge_history()
-
-    def judge_history(self) -> None:
-        analysis = analyze_history(self.sim.history.history())
-        proof, involved = explain_anomalies(analysis, _MODEL)[1:], [a.numbers[0] for a in analysis.anomalies]
-        if not proof and (cycles := dependency_cycles(analysis, edges_of(_MODEL))):
-            cycle = min(cycles, key=lambda cycle: len(cycle.edges))
-            proof, involved = explain_cycle(analysis, cycle), [cycle.edges[0][0]]
-        name = analysis.history[involved[0]].client if proof else ""
-        # The transactions and the reasons are too long for one line together.
-        named = " ".join(line for line in proof if line.startswith("Let "))
-        reasons = " ".join(line for line in proof if not line.startswith("Let "))
-        clients = {str(operation.process): operation.client for operation in analysis.history}
-        reasons = re.sub(r"(?<=because )process (\d+)", lambda found: clients.get(found[1], found[0]), reasons)
-        text = f"{name} ran a transaction that fits no order. {reasons}"
-        self.sim.require(not proof, "strictly-serializable", text, named)
+                if (key, text) not in seen and text in elements_of(self.call(client, [["get", key]])[0]):
+                    seen.append((key, text))
+            self.operations.judge_whole(operation, appends, seen)
+        self.operations.judge_history()
 
     # ── single moves ─────────────────────────────────────────────────────────────────────────────────────────
 
@@ -348,9 +370,7 @@ class Shards(Service):
         text = f"group {old} and the other hosts took {used} bytes to move a shard of {BALLAST}"
         sim.require(used <= MOVE_BYTES, "byte-budget", f"{text}; the budget is {MOVE_BYTES}", "a move is costly")
         for server, size in zip(others, sizes, strict=True):
-            grown = server.shell.memory() - size
-            text = f"{server.name} holds {grown} bytes more than before shard {shard} got {BALLAST} and went to {group}"
-            sim.require(grown < BALLAST / 2, "old-owner-deletes", text, "the memory of a shard is never given back")
+            judge_leftovers(sim, server.name, server.shell.memory() - size, shard, group)
 
     def uninformed_leader(self, shard: int) -> None:
         """Lets a leader serve a shard whose move only its followers know of, and then crashes that leader."""
@@ -425,14 +445,14 @@ def shard_moves(sim: Simulation) -> None:
     client, waiting = shards.clients[0], shards.clients[1:]
     for other, shard in zip(waiting, (stuck_in, stuck_out), strict=True):
         shards.ask(other, shards.touch(shard))
-    for chosen in ([staying], [filled], [passing], [staying, filled]):
+    for chosen in ([staying], [filled], [passing], [staying, filled], [passing, filled], [staying, passing]):
         shards.call(client, shards.touch(*chosen), "others-go-on")
     sim.scene("the partition ends")
     shards.settle()
     shards.call(client, [["get", shards.key(filled, 2)]])
     shards.uninformed_leader(passing)
     shards.old_requests(staying, stuck_out)
-    shards.judge_history()
+    shards.operations.judge_history()
 
 
 def shard_long_fault(sim: Simulation) -> None:

@@ -10,6 +10,7 @@ from cluster._base.errors import UsageError
 from cluster._course.labs.definition import edited, shipped_lab
 from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.search import explore
+from cluster._course.labs.search.holding import MOST_MESSAGES
 from cluster._course.labs.simulation import Solution
 from cluster._course.labs.trials.bounds import ID_BITS, ID_SAMPLES, variety
 from tests.cluster.course.labs.folders import solve
@@ -38,6 +39,7 @@ def broken(solution, order):
     [
         ("12", "get-waits-for-an-earlier-command", "put.0.3"),
         ("12", "ids-of-32-bits", "twins.0.1"),
+        ("12", "late-requests-kept-by-followers", "memory.29.2"),
         ("13", "hundred-sessions-in-a-snapshot", "clients.0.2"),
         ("13", "contradiction-judged-by-the-last-entry", "restart.0.5"),
         ("14", "covered-change-counts-after-a-restart", "restart.0.7"),
@@ -45,6 +47,7 @@ def broken(solution, order):
         ("14", "deposed-by-a-late-reply", "removed.0.1"),
         ("14", "change-sought-among-the-last-entries", "entries.0.3"),
         ("15", "reads-take-no-lock", "reads.2.3"),
+        ("15", "steps-kept-for-the-other-shard", "memory.29.1"),
     ],
 )
 def test_a_case_tells_a_mistake_from_the_reference(process, number, wrong, order):
@@ -67,6 +70,83 @@ def test_a_case_tells_a_mistake_from_the_reference(process, number, wrong, order
 )
 def test_an_upheaval_shows_a_mistake(process, number, wrong, order, rule):
     assert broken(solution(process, number, shipped_lab(number).wrong[wrong].replace), order) == [rule]
+
+
+def first_failure(solution, row):
+    """Plays a row up to its first failure, and returns the broken rules."""
+    return broken(solution, ",".join(f"{row}.{number}" for number in range(1, MOST_MESSAGES + 1)))
+
+
+MISTAKES = {
+    "a late get moves the session back": (
+        "12",
+        "mixed.30",
+        "one-order",
+        {"or number > self.sessions[client][0]:": "or number > self.sessions[client][0] or operation[0] == 'get':"},
+    ),
+    "a snapshot omits the sessions that end in a get": (
+        "13",
+        "mixed.30",
+        "one-order",
+        {"self.data, self.sessions]": "self.data, {c: s for c, s in self.sessions.items() if type(s[1]) is not str}]"},
+    ),
+    "a snapshot strips the values": (
+        "13",
+        "texts.0",
+        "own-answer",
+        {"return [self.data,": "return [{key: value.strip() for key, value in self.data.items()},"},
+    ),
+    "the sessions of readers do not move": (
+        "15",
+        "mixed.30",
+        "answers-resume",
+        {
+            "            self.leaving[index] = [": "            kept = self.shards[index]['sessions'].items()\n"
+            "            self.shards[index]['sessions'] = {c: s for c, s in kept if None in s[1]}\n"
+            "            self.leaving[index] = ["
+        },
+    ),
+    "a lock lets reads pass if its last step in the shard is a get": (
+        "15",
+        "shape.31",
+        "strictly-serializable",
+        {
+            'if shard["lock"]:\n                return': 'held = [s[0] for s in (shard["lock"] or [[]])[-1] if '
+            "shard_of(s[1]) == index]\n"
+            '            reads = all(s[0] == "get" and shard_of(s[1]) == index for s in steps)\n'
+            '            if held and not (reads and held[-1] == "get"):\n                return'
+        },
+    ),
+    "a shard moves with a hundred keys": (
+        "15",
+        "texts.0",
+        "own-answer",
+        {
+            "        if index not in self.arrived": "        shard['data'] = dict([*shard['data'].items()][:100])\n"
+            "        if index not in self.arrived"
+        },
+    ),
+}
+
+
+@pytest.mark.parametrize("mistake", MISTAKES)
+def test_a_row_without_raft_shows_a_mistake(process, mistake):
+    number, row, rule, changes = MISTAKES[mistake]
+    assert first_failure(solution(process, number, changes), row) == [rule]
+
+
+@pytest.mark.parametrize(
+    ("number", "row"), [("12", "mixed.30"), ("13", "mixed.30"), ("15", "shape.31"), ("15", "texts.0")]
+)
+def test_the_reference_passes_a_row_without_raft(process, number, row):
+    assert first_failure(solution(process, number), row) == []
+
+
+def test_the_steps_show_the_answer_of_a_client_that_has_waited(process):
+    changes = shipped_lab("12").wrong["barriers-counted-anew-after-a-restart"].replace
+    _, steps = explore.replay(solution(process, "12", changes), "get.6.1")
+    waits = next(place for place, step in enumerate(steps) if step.endswith("it waits"))
+    assert any("client-1 gets '' for ['get', 'y']" in step for step in steps[waits:])
 
 
 def test_a_restore_that_keeps_an_emptied_key_is_found(process):
