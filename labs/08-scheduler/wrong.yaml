@@ -79,3 +79,13 @@ unknown-pods-weigh-nothing:
   check: no-overcommit
   says: after subtracting the reserve of \d+m
   replace: {'== "Succeeded"': 'not in ("Pending", "Running")'}
+no-room-remembered-until-cpu-is-freed:
+  check: scheduled-if-it-fits
+  says: found no node for pod-c
+  search: true
+  replace:
+    "self.placed = {}, {}": "self.placed, self.hopeless = {}, {}, set()"
+    "def node(self, old, new):": "def node(self, old, new):\n        self.hopeless.clear()"
+    "def pod(self, old, new):": "def pod(self, old, new):\n        if cpu(old or new):\n            self.hopeless.clear()"
+    "def forget(self, pod):": "def forget(self, pod):\n        if cpu(pod):\n            self.hopeless.clear()"
+    "return max(room, key=room.get, default=None)": "if not room:\n            self.hopeless.add(repr(pod))\n        return None if repr(pod) in self.hopeless else max(room, key=room.get)"

@@ -62,3 +62,9 @@ one-port-for-each-address:
   check: proxies-follow
   says: for 10.96.0.\d+:\d+/(TCP|UDP), where Service and slices say
   replace: {'sorted(set(self.endpoints(name, port["name"])))': 'sorted({e.ip: e for e in self.endpoints(name, port["name"])}.values())'}
+copies-counted-but-released-once:
+  check: proxies-follow
+  says: where Service and slices say
+  search: true
+  replace:
+    "        return self.update(self.slices, old, new)": "        entries = old['endpoints'] if old and not new else []\n        left = [e for n, e in enumerate(entries) if e in entries[:n]]\n        return self.update(self.slices, old, {**old, 'endpoints': left} if left else new)"

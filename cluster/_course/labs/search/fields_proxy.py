@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from itertools import islice, product
+from collections.abc import Iterator
+from copy import deepcopy
+from itertools import chain, islice, product
 
 from cluster._course.labs.search.fields import FieldChange, store
 from cluster._course.labs.search.fresh_rows import listed_rows
@@ -90,16 +92,20 @@ class _ChangedProxy(VariedProxy):
         self.sim.run(0.5)
 
 
-def _play(sim: Simulation, case: tuple[FieldChange, bool]) -> None:
-    change, begins_changed = case
-    proxy = _ChangedProxy(sim)
-    objects = {
-        "web": _service("web", _ports(http=80, admin=90), proxy.affinity),
-        "cart": _service("cart", _ports(http=80), proxy.affinity),
+def _objects(affinity: int) -> dict[str, Object]:
+    return {
+        "web": _service("web", _ports(http=80, admin=90), affinity),
+        "cart": _service("cart", _ports(http=80), affinity),
         "web-a": _slice("web-a", 1, 2),
         "web-b": _slice("web-b", 3, 4),
         "web-c": _slice("web-c", 3),
     }
+
+
+def _play(sim: Simulation, case: tuple[FieldChange, bool]) -> None:
+    change, begins_changed = case
+    proxy = _ChangedProxy(sim)
+    objects = _objects(proxy.affinity)
     states = change.there_and_back(sim, objects[change.name], begins_changed)
     objects[change.name] = next(states)
     for obj in objects.values():
@@ -112,5 +118,39 @@ def _play(sim: Simulation, case: tuple[FieldChange, bool]) -> None:
             proxy.connect_all()  # only a client's second connection shows an affinity that has just begun
 
 
+def _doubled(obj: Object) -> Object:
+    """Returns a slice with a second copy of each entry, and a Service as it is."""
+    if "endpoints" not in obj:
+        return obj
+    return obj | {"endpoints": [*obj["endpoints"], *deepcopy(obj["endpoints"])]}
+
+
+def _play_doubled(sim: Simulation, case: tuple[FieldChange, bool]) -> None:
+    """Ends with the deletion of each slice, since a wrong count of copies shows only when the last one goes."""
+    change, in_both_copies = case
+    proxy = _ChangedProxy(sim)
+    objects = _objects(proxy.affinity)
+    sim.scene(f"each slice lists each endpoint twice{', and a change is made in both copies' * in_both_copies}")
+    states: Iterator[Object]
+    if in_both_copies:
+        states = map(_doubled, change.there_and_back(sim, objects[change.name], begins_changed=False))
+    else:
+        states = change.there_and_back(sim, _doubled(objects[change.name]), begins_changed=False)
+    first = {name: _doubled(obj) for name, obj in objects.items()} | {change.name: next(states)}
+    for obj in chain(first.values(), states):
+        proxy.report(obj)
+    proxy.delete(proxy.services, "web")
+    proxy.report(objects["web"])
+    for name in sim.rng.sample(list(proxy.slices.now), len(proxy.slices.now)):
+        proxy.delete(proxy.slices, name)
+
+
+_DOUBLED = [
+    *((change, True) for change in _CHANGES),
+    *((change, False) for change in _CHANGES if change.path.startswith("endpoints")),
+]
 _TOPIC = "one field of a Service or a slice changes alone"
-ROWS = list(listed_rows("fields", _TOPIC, _play, list(product(_CHANGES, (False, True)))))
+ROWS = [
+    *listed_rows("fields", _TOPIC, _play, list(product(_CHANGES, (False, True)))),
+    *listed_rows("twice", "slices that list each endpoint twice change and are deleted", _play_doubled, _DOUBLED),
+]

@@ -7,10 +7,12 @@ then on, probes measure after each message what the scheduler takes for free.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from copy import deepcopy
+from dataclasses import dataclass
 from functools import partial
 from itertools import product
 
-from cluster._course.labs.search.fresh_rows import counted_row
+from cluster._course.labs.search.fresh_rows import counted_row, listed_rows
 from cluster._course.labs.search.holding import Row
 from cluster._course.labs.shells import Object
 from cluster._course.labs.simulation import Simulation
@@ -20,14 +22,15 @@ from cluster._kubernetes.api.meta import name_of
 
 _HOME, _AWAY = WORKERS[:2]
 _POD, _NEIGHBOUR, _PORT = "pod-a", "pod-b", 80
+_WAITING, _POOL = "pod-c", {"pool": "a"}
 _LIVES = {
-    "bound": ("is offered", "is bound", "runs", "is ending", "Succeeded", "is deleted"),
+    "bound": ("is offered", "is bound", "runs", "gets a deletionTimestamp", "Succeeded", "is deleted"),
     "refused": ("is offered", "is refused", "is offered", "is bound", "Failed", "is deleted"),
 }
 _OTHERS = (
     "is labelled",
     "is deleted",
-    "is ending",
+    "gets a deletionTimestamp",
     "is bound",
     "is bound away",
     "gets a neighbour",
@@ -36,17 +39,17 @@ _OTHERS = (
 
 
 class _HeldPlacement(Placement):
-    """There are two nodes, and a pod with a port that the solution can only put on the first."""
+    """There are two nodes, and a pod with this CPU and these ports that the solution can only put on the first."""
 
-    def __init__(self, sim: Simulation) -> None:
+    def __init__(self, sim: Simulation, cpu: int = 300, ports: tuple[int, ...] = (_PORT,)) -> None:
         super().__init__(sim)
         self._probed = [_HOME]
         for name in (_HOME, _AWAY):
             self._report_node(name, {})
-        self._put(_POD, spec=plain_spec(300, _HOME, _PORT), status={"phase": "Pending"})
+        self._put(_POD, spec=plain_spec(cpu, _HOME, *ports), status={"phase": "Pending"})
 
-    def _report_node(self, name: str, labels: dict[str, str]) -> None:
-        self.nodes.put(name, **plain_node(name, 2000, labels))
+    def _report_node(self, name: str, labels: dict[str, str], cpu: int = 2000) -> None:
+        self.nodes.put(name, **plain_node(name, cpu, labels))
         self._shell.node(*self.nodes.changes[-1])
 
     def _put(self, name: str, metadata: Object | None = None, **parts: Object) -> Object:
@@ -73,9 +76,9 @@ class _HeldPlacement(Placement):
         elif what == "is deleted":
             self.sim.scene(f"{_POD} is deleted")
             self.remove(_POD)
-        elif what in ("is labelled", "is ending"):
+        elif what in ("is labelled", "gets a deletionTimestamp"):
             self.sim.scene(f"{_POD} {what}")
-            self._put(_POD, ENDING if what == "is ending" else {"labels": {"changed": "true"}})
+            self._put(_POD, {"labels": {"changed": "true"}} if what == "is labelled" else ENDING)
         elif not views.pod_node(pod):
             self._happen_to_unbound(pod, what)
         elif what in ("runs", *OVER):
@@ -122,6 +125,77 @@ class _QueuedPlacement(_HeldPlacement):
             self.offer_in_vain(name)
 
 
+@dataclass(frozen=True)
+class _Obstacle:
+    """The pod on the node has `cpu` and `ports`. The pod that waits needs `wanted_ports`, and all CPU or none."""
+
+    text: str
+    cpu: int
+    ports: tuple[int, ...]
+    wanted_ports: tuple[int, ...]
+    wants_all_cpu: bool
+
+
+class _BlockedPlacement(_HeldPlacement):
+    """Only one pod waits, since the failed bind of a second would make a scheduler drop an outdated answer."""
+
+    def __init__(self, sim: Simulation, obstacle: _Obstacle) -> None:
+        super().__init__(sim, obstacle.cpu, obstacle.ports)
+        self._report_node(_HOME, _POOL)
+        cpu = self._probing_cpu(_HOME, fits=True) if obstacle.wants_all_cpu else 0
+        spec = plain_spec(cpu, _HOME, *obstacle.wanted_ports) | {"nodeSelector": _POOL}
+        sim.scene(f"{_WAITING} selects only {_HOME}, and needs {obstacle.text}")
+        self._put(_WAITING, spec=spec, status={"phase": "Pending"})
+
+    def happen(self, what: str) -> None:
+        if what == "shrinks":
+            self.sim.scene(f"the CPU request of {_POD} falls to 0m")
+            spec = deepcopy(self.pods.now[_POD]["spec"])
+            spec["containers"][0]["resources"]["requests"]["cpu"] = "0m"
+            self._put(_POD, spec=spec)
+        elif what == "sees its node grow":
+            self.sim.scene(f"{_HOME} gets more CPU")
+            self._report_node(_HOME, _POOL, 3000)
+        elif what in ("sees a node labelled", "sees a node join"):
+            node = _AWAY if what == "sees a node labelled" else WORKERS[2]
+            self.sim.scene(f"{node} is reported with the label that {_WAITING} selects")
+            self._report_node(node, _POOL)
+        else:
+            super().happen(what)
+
+    def probe(self) -> None:
+        self.sim.scene(f"{HOST} is asked for a node for {_WAITING}")
+        self.offer_in_vain(_WAITING)
+
+
+_OBSTACLES = (
+    _Obstacle(f"only the port of {_POD}, which requests no CPU", 0, (_PORT,), (_PORT,), False),
+    _Obstacle(f"only one of the two ports of {_POD}", 300, (443, _PORT), (_PORT,), False),
+    _Obstacle(f"only the CPU of {_POD}, which has no port", 300, (), (), True),
+    _Obstacle(f"only the CPU of {_POD}, which has another port", 1, (443,), (_PORT,), True),
+)
+_WHILE_ASSUMED = (("is refused",), ("is bound away",), ("is deleted",))
+_WHILE_BOUND = (("is deleted",), ("Succeeded",), ("Failed", "is deleted"), ("shrinks", "is deleted"))
+_BY_A_NODE = (("sees its node grow",), ("sees a node labelled",), ("sees a node join",))
+_RELEASES = [
+    *product([("is offered",)], _WHILE_ASSUMED),
+    *product([("is offered", "is bound"), ("is bound", "runs", "gets a deletionTimestamp")], _WHILE_BOUND),
+    *product([("is bound",)], _BY_A_NODE),
+]
+"""Each pair says how the pod comes to stand in the way, and how the way may become free."""
+
+
+def _play_release(sim: Simulation, case: tuple[_Obstacle, tuple[tuple[str, ...], tuple[str, ...]]]) -> None:
+    obstacle, (arrival, release) = case
+    placement = _BlockedPlacement(sim, obstacle)
+    for what in arrival:
+        placement.happen(what)
+    placement.probe()
+    for what in release:
+        placement.happen(what)
+        placement.probe()
+
+
 def _play(
     kind: type[_HeldPlacement], life: tuple[str, ...], other: str, restarts: bool, sim: Simulation, k: int
 ) -> bool:
@@ -161,4 +235,8 @@ def _queue_rows() -> Iterator[Row]:
 
 
 ROWS = list(_rows())
-QUEUE_ROWS = list(_queue_rows())
+_RELEASE_TOPIC = "a pod waits for just one thing, which becomes free in each possible way"
+QUEUE_ROWS = [
+    *_queue_rows(),
+    *listed_rows("freed", _RELEASE_TOPIC, _play_release, list(product(_OBSTACLES, _RELEASES))),
+]

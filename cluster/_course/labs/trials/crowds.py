@@ -261,7 +261,7 @@ def _many_rules(sim: Simulation, count: int) -> None:
     first = {address: node.pick(address, [early]) for address in node.rules}
     for address in node.rules:
         text = f"{proxy.HOST} sent both connections for {address}, one of {count:,} rules, to {first[address][0]}"
-        sim.insist(node.pick(address, [late]) != first[address], "even-shares", text, "one pod is slow")
+        sim.insist(node.pick(address, [late]) != first[address], "even-shares", text, proxy.UNEVEN_LOAD)
 
 
 SCENES: Mapping[str, Mapping[str, Scene]] = {

@@ -23,6 +23,8 @@ RULES = {
 HOST, LABEL = "proxy-0", "kubernetes.io/service-name"
 IPS = {"web": "10.96.0.1", "cart": "10.96.0.2"}
 TARGETS = {"http": 8080, "admin": 9090}
+UNEVEN_LOAD = "one pod gets a connection that was due to another"
+_STUCK = "a client stays with its pod after its affinity has ended"
 _CART = f"{IPS['cart']}:80/TCP"
 _SERVICES = ("web", "web-admin", "cart")
 _PORTS = {"dns": (53, "UDP"), "dns-tcp": (53, "TCP"), "http": (80, "TCP"), "": (443, "TCP")}
@@ -143,7 +145,7 @@ class Proxy:
             shares[address].update(self.pick(address, [next(self._clients)]))
         for address, counts in shares.items():
             text = f"{HOST} shared 6 connections to {address} as {dict(counts)}"
-            self.sim.require(max(counts.values()) - min(counts.values()) <= 1, "even-shares", text, "one pod is slow")
+            self.sim.require(max(counts.values()) - min(counts.values()) <= 1, "even-shares", text, UNEVEN_LOAD)
 
     def returning_clients(self) -> None:
         """The clients of one endpoint come back when their affinity is over, so they are shared out anew."""
@@ -152,7 +154,7 @@ class Proxy:
         self.sim.run(self.affinity + 1)
         again = self.pick(address, [client for client, to in zip(clients, picked, strict=True) if to == picked[0]])
         text = f"{HOST} still keeps clients on {picked[0]} that were away for {self.affinity + 1} s"
-        self.sim.require(again != [picked[0]] * len(again) or len(again) < 2, "clients-stick", text, "one pod is slow")
+        self.sim.require(again != [picked[0]] * len(again) or len(again) < 2, "clients-stick", text, _STUCK)
 
 
 class VariedProxy(Proxy):
@@ -170,6 +172,8 @@ class VariedProxy(Proxy):
         """This holds each address's endpoints that have had their turn, in order."""
         self._changed: set[str] = set()
         """For these addresses a balancer may still finish a round that it began before the last change of the rule."""
+        self._spare_turns: Counter[str] = Counter()
+        """So many turns may be left of a round in which an endpoint had a turn for each of its nodes."""
         self._visits: dict[tuple[str, str], tuple[str, float]] = {}
         """This holds the endpoint and the time of each client's last connection to an address."""
         self._free: set[tuple[str, str]] = set()
@@ -229,6 +233,8 @@ class VariedProxy(Proxy):
 
     def _deliver(self, objects: Objects) -> None:
         before, self._owners = self._owners, {}
+        for address in self._disputed:
+            self._spare_turns[address] = len(self._labels[address][3:])
         super()._deliver(objects)
         earlier, self._labels = self._labels, self.shell.labels()
         changed = {labels_of(obj).get(LABEL, name_of(obj)) for obj in objects.changes[-1] if obj}
@@ -282,6 +288,8 @@ class VariedProxy(Proxy):
             self._turns[address] = []
         elif address in self._disputed or (sticky and visit in self._without_affinity):
             self._turns[address] = []
+        elif self._spare_turns[address]:
+            self._spare_turns[address] -= 1
         else:
             self._take_turn(address, picked, away if sticky and picked == before else None)
         self._visits[visit] = (picked, self.sim.now)
@@ -305,7 +313,8 @@ class VariedProxy(Proxy):
             )
         else:
             text = f"{HOST} still keeps clients on {picked} that were away for {away:g} s; {text}"
-        self.sim.require(picked in due, "even-shares" if away is None else "clients-stick", text, "one pod is slow")
+        rule, seen = ("even-shares", UNEVEN_LOAD) if away is None else ("clients-stick", _STUCK)
+        self.sim.require(picked in due, rule, text, seen)
         self._turns[address] = [*turns, picked] if picked in due else []
 
     def connect_some(self) -> None:

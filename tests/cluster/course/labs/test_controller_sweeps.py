@@ -29,8 +29,10 @@ def process():
         ("8", "change-of-allocatable-alone-skipped", "fields.0.1"),
         ("8", "no-room-remembered-until-an-event", "queue.7.1"),
         ("8", "ready-unless-it-says-otherwise", "fields.1.19"),
+        ("8", "no-room-remembered-until-cpu-is-freed", "freed.0.1"),
         ("9", "woken-not-fenced", "lease.11.3"),
         ("10", "endpoints-never-leave", "events.0.1"),
+        ("10", "copies-counted-but-released-once", "twice.0.1"),
     ],
 )
 def test_a_case_tells_a_mistake_from_the_reference(process, number, wrong, order):
@@ -41,8 +43,8 @@ def test_a_case_tells_a_mistake_from_the_reference(process, number, wrong, order
 
 def test_the_steps_of_a_changed_field_give_each_value(process):
     _, steps = explore.replay(solution(process, "8"), "fields.1.2")
-    told = [step.partition("cpu of pod-b ")[2] for step in steps if "cpu of pod-b" in step]
-    assert told == ['is "301m" at first', 'changes to "300m"', 'changes back to "301m"']
+    values = [step.partition("cpu of pod-b ")[2] for step in steps if "cpu of pod-b" in step]
+    assert values == ['is "301m" at first', 'changes to "300m"', 'changes back to "301m"']
 
 
 def test_turns_that_go_by_the_address_alone_are_found(process):
