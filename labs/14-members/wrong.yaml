@@ -114,3 +114,8 @@ covered-change-counts-after-a-restart:
   replace:
     "        self.saved = self.last()\n": "        self.saved, self.covered = self.last(), [e for e in stored.entries if e.index < snapshot.index]\n"
     "reversed(self.log)": "reversed(self.covered + self.log)"
+entries-leave-before-the-term-is-durable:
+  check: other-rules
+  says: before it lost power, and has now written another
+  search: true
+  replace: {" and self.durable_term == self.term": ""}

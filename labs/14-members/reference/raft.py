@@ -27,6 +27,7 @@ class Node:
         self.config, self.rng = config, rng
         self.role, self.term, self.vote, self.leader = "follower", stored.hard.term, stored.hard.vote, ""
         self.work, self.written = Ready(), stored.hard
+        self.durable_term = self.term
         first = Snapshot(configuration=Configuration(config.members))
         self.snapshot = snapshot = stored.snapshot if stored.snapshot.index else first
         self.log = [entry for entry in stored.entries if entry.index > snapshot.index]
@@ -43,7 +44,9 @@ class Node:
         self.due = now + self.config.election_seconds * self.rng.uniform(1, 2)
 
     def send(self, kind, dst, *fields):
-        outbox = self.work.immediate if kind is Append else self.work.messages
+        # A single voter leads before its term is durable, and could win that term again after a crash.
+        early = kind is Append and self.durable_term == self.term
+        outbox = self.work.immediate if early else self.work.messages
         outbox.append(kind(self.config.id, dst, self.term, *fields))
 
     def last(self):
@@ -241,6 +244,8 @@ class Node:
         return ready
 
     def advance(self, ready):
+        if ready.hard:
+            self.durable_term = ready.hard.term
         if self.role == "leader" and ready.entries and ready.entries[-1].term == self.term:
             self.match[self.config.id] = ready.entries[-1].index
             self.count_copies()

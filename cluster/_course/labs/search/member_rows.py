@@ -7,7 +7,7 @@ from functools import partial
 
 from cluster._course.labs.search.holding import Case, Row
 from cluster._course.labs.simulation import Simulation
-from cluster._course.labs.trials import member_replays, member_roles
+from cluster._course.labs.trials import member_replays, member_roles, member_traffic
 
 
 def _play(scenes: Sequence[Callable[[], None]], number: int) -> bool:
@@ -32,6 +32,8 @@ ROWS = [
     Row("stranger", 0, _IN_EACH_ROLE, partial(_listed, member_roles.STRANGERS)),
     Row("lost", 0, "a change leaves the log, also at a loss of power", partial(_listed, member_roles.LOST_CHANGES)),
     Row("slow", 0, "one of two new members does not catch up", partial(_listed, member_roles.STRAGGLERS)),
+    Row("steady", 0, "a time limit runs under steady traffic", partial(_listed, member_traffic.STEADY)),
+    Row("single", 0, "a single voter with a slow disk loses power", partial(_listed, member_roles.SINGLE_VOTERS)),
     # With two fates in a row, its cases reach the sixth configuration of a change.
     *(
         Row("own", way, _REPLAYED, partial(_replayed, member_replays.FATES[2 * way : 2 * way + 2]))

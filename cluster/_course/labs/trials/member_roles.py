@@ -12,7 +12,7 @@ from cluster._course.labs.trials.member_cases import ASK_SECONDS, MemberCase, lo
 from cluster._course.labs.trials.raft_case import SLACK
 from cluster._course.labs.trials.raft_member import ELECTION, member_names
 from cluster._course.labs.trials.snapshot_member import WRITE_STEPS
-from cluster.labs.raft import Entry, Vote
+from cluster.labs.raft import Append, Entry, Vote
 
 _LATE_TERM = 9
 """No member reaches this term by its own campaigns."""
@@ -182,3 +182,48 @@ def _straggler(sim: Simulation, seat: int, silent: bool) -> None:
 
 
 STRAGGLERS = [partial(_straggler, seat=0, silent=True), partial(_straggler, seat=1, silent=False)]
+
+# ── a single voter leads before its term is durable ──────────────────────────────────────────────────────────
+
+_SLOW_SYNC = 2.1 * ELECTION
+"""A write that takes so long outlasts the election timer."""
+
+
+def _single_voter(sim: Simulation, state: str) -> None:
+    with MemberCase.play(sim, f"a follower becomes the only voter, and {state}") as c:
+        member = c.member
+        log = log_of([c.name, c.a, c.b], [c.name, c.a], [c.name])
+        c.offer(c.a, 1, log[:2], commit=2)
+        member.sync_seconds = _SLOW_SYNC if state == "still writes that entry" else 0
+        c.offer(c.a, 2, log, 2, len(log))
+        if state == "compacts and restarts":
+            c.compact(len(log))
+            c.restart()
+        member.sync_seconds = _SLOW_SYNC
+        sim.run(_SLOW_SYNC, lambda: member.node.term > 2)
+        # A solution may wait with its lead until its term is durable.
+        if not member.leads:
+            return
+        sim.scene(f"it leads while its disk is slow, is asked to add {c.x}, and gets writes")
+        for _ in range(6):
+            c.ask_for([c.name, c.x], ASK_SECONDS)
+            c.propose(b"before the crash")
+        sent = [entry for _, message in c.history if type(message) is Append for entry in message.entries]
+        sim.scene("it loses power, restarts, leads again and gets other writes")
+        member.crash(0)
+        member.sync_seconds = 0
+        member.boot()
+        c.require_electorate([c.name], "latest-quorum")
+        c.propose(b"after the crash", b"after the crash")
+        sim.run(SLACK)
+        written = {(entry.index, entry.term): entry for entry in member.written}
+        for entry in sent:
+            text = f"sent entry {entry.index} of term {entry.term} before it lost power, and has now written another"
+            same = written.get((entry.index, entry.term), entry) == entry
+            c.insist(same, "same-order", f"{text} with that index and term")
+
+
+SINGLE_VOTERS = [
+    partial(_single_voter, state=state)
+    for state in ("has stored that entry", "still writes that entry", "compacts and restarts")
+]

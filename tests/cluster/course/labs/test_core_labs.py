@@ -85,6 +85,11 @@ LEAVES_WITH_ITS_NEXT_HEARTBEAT = """
     def change_members(self, voters, now):
         if self.may_lead() or self.config.id in voters:
             super().change_members(voters, now)
+    def broadcast(self, now):
+        due = self.due
+        super().broadcast(now)
+        if not self.may_lead():
+            self.due = due
     def tick(self, now):
         if self.role != "leader" or self.may_lead():
             return super().tick(now)

@@ -43,6 +43,26 @@ LEARNER_CAMPAIGNS = """
     def may_lead(self):
         return super().may_lead() or self.config.id in self.whole(self.last())[1].learners
 """
+LEAVES_AT_A_TICK_THAT_WRITES_POSTPONE = """
+    def count_copies(self):
+        super().count_copies()
+        self.role = "leader"
+    def tick(self, now):
+        if not self.may_lead():
+            self.role = "follower"
+        super().tick(now)
+"""
+IGNORED_VOTES_COUNT = """
+    def step(self, message, now):
+        if isinstance(message, Vote) and now < self.loyal_until:
+            self.loyal_until = now + self.config.election_seconds
+        super().step(message, now)
+"""
+ANY_WRITE_MAKES_THE_TERM_DURABLE = """
+    def advance(self, ready):
+        super().advance(ready)
+        self.durable_term = self.term
+"""
 ONE_NEW_MEMBER_IS_ENOUGH = JOINT_WITH_LEARNERS.replace("all(self.match[name] >=", "any(self.match[name] >=")
 
 
@@ -59,11 +79,14 @@ def process():
         ((), EARLIER_TERMS_COUNT, "loyal.0.1", "unknown-senders"),
         ((), LEADER_IGNORES_STRANGERS, "stranger.0.13", "unknown-senders"),
         ((), CONTRADICTED_CHANGE_SURVIVES, "lost.0.15", "change-undone"),
+        ((), LEAVES_AT_A_TICK_THAT_WRITES_POSTPONE, "steady.0.1", "leader-leaves"),
+        ((), IGNORED_VOTES_COUNT, "steady.0.10", "unknown-senders"),
+        ((), ANY_WRITE_MAKES_THE_TERM_DURABLE, "single.0.2", "same-order"),
         ((JOINT_WITH_LEARNERS,), OUTGOING_NEVER_CAMPAIGNS, "own.0.10", "only-voters-campaign"),
         ((JOINT_WITH_LEARNERS,), LEARNER_CAMPAIGNS, "own.0.5", "only-voters-campaign"),
         ((JOINT_WITH_LEARNERS,), ONE_NEW_MEMBER_IS_ENOUGH, "slow.0.1", "catch-up-first"),
     ],
-    ids=["refusal", "earlier-term", "stranger", "power", "outgoing", "learner", "straggler"],
+    ids=["refusal", "earlier-term", "stranger", "power", "writes", "votes", "term", "outgoing", "learner", "straggler"],
 )
 def test_a_case_tells_a_mistake_from_its_design(process, design, mistake, order, rule):
     assert broken(solution(process, "14", subclass(*design, mistake)), order) == [rule]
