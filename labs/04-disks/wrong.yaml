@@ -62,3 +62,7 @@ zeros-stripped:
   check: records-kept
   says: recovered \d+ of \d+ acknowledged records
   replace: {"self.disk.read(), 0": "self.disk.read().rstrip(bytes(1)), 0"}
+empty-batch-ends-the-log:
+  check: records-kept
+  says: recovered \d+ of \d+ acknowledged records
+  replace: {"self.disk.sync()": "self.disk.append(bytes(0 if records else 8))\n        self.disk.sync()"}

@@ -49,7 +49,10 @@ RULES = {
         "Every Append, and every Vote of an earlier term, gets a reply with the member's term",
         "the lab's text",
     ),
-    "leader-known": ("`leader` names the leader of the member's term, or is empty", "the lab's text"),
+    "leader-known": (
+        "`leader` is empty until the leader of the member's term has reached it, and then names that leader",
+        "the lab's text",
+    ),
     "vote-granted": ("The first candidate of a term whose log is not behind gets the vote", "Raft thesis 3.4, 3.6.1"),
     "true-requests": (
         "A campaign asks each peer in the next term, and every request describes its sender's log",

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import product
 
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.member_cases import MemberCase, log_of
@@ -30,11 +31,15 @@ _HARD, _SNAPSHOT, _DISCARD = 1, 2, 3
 
 @dataclass(frozen=True, slots=True)
 class _Log:
-    """A follower's log has the leader's first `common` entries, and then entries of the terms `stale`."""
+    """A follower's log has the leader's first `common` entries, and then entries of the terms `stale`.
+
+    It has got the first `installed` entries as a snapshot, so no design has those on its disk.
+    """
 
     common: int
     stale: tuple[int, ...] = ()
     compacted: int = 0
+    installed: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +52,8 @@ class _Cut:
 
 
 _LOGS = (_Log(0), _Log(3, compacted=1), _Log(6), _Log(2, (1, 1, 1)), _Log(3, (3, 3)), _Log(4, (2, 2, 2), compacted=1))
+_LATE_LOGS = (_Log(6, installed=3), _Log(4, (2, 2, 2), installed=4))
+"""The stored entries of these logs begin after a snapshot, with the leader's term or with another."""
 
 
 def _cuts(log: _Log) -> Iterator[_Cut]:
@@ -97,10 +104,15 @@ def _prepare(c: SnapshotCase, shape: _Log, cut: _Cut, log: list[Entry]) -> None:
     own, member = _own_log(c, shape, log), c.member
     legend = " (c marks a configuration)" if isinstance(c, MemberCase) else ""
     compacted = f", compacted at entry {shape.compacted}" if shape.compacted else ""
+    if shape.installed:
+        compacted = f", from a snapshot up to entry {shape.installed}"
     c.sim.scene(f"before that, {c.name} has the terms {_spell(own)}{compacted}, and {c.a} has {_spell(log)}{legend}")
     if own:
         sender = c.a if own[-1].term == _TERM else c.b
-        c.offer(sender, own[-1].term, own, commit=cut.index if cut.own else shape.compacted)
+        if shape.installed:
+            c.install(sender, own[-1].term, own[: shape.installed])
+        commit = cut.index if cut.own else max(shape.compacted, shape.installed)
+        c.offer(sender, own[-1].term, own, shape.installed, commit)
     if shape.compacted:
         c.compact(shape.compacted)
     member.sync_seconds = 0.2
@@ -198,7 +210,9 @@ def _play(sim: Simulation, kind: type[SnapshotCase], shape: _Log, cut: _Cut, eve
 
 def restarts(kind: type[SnapshotCase]) -> Iterator[Scene]:
     """Yields the cases of each event. The placings of the configurations take turns, also from round to round."""
-    disks = [(shape, cut) for shape in _LOGS for cut in _cuts(shape)]
-    for first, event in enumerate(_EVENTS):
+    whole = [(shape, cut) for shape in _LOGS for cut in _cuts(shape)]
+    # The first stored entry lies just after the new snapshot's index, at it, or just before it.
+    late = [(shape, _Cut(shape.installed + ahead, _SNAPSHOT)) for shape in _LATE_LOGS for ahead in range(3)]
+    for disks, (first, event) in product((whole, late), enumerate(_EVENTS)):
         for turn, (shape, cut) in enumerate(disks, first):
             yield partial(_play, kind=kind, shape=shape, cut=cut, event=event, turn=turn)

@@ -22,6 +22,8 @@ _ERRORS = ("EIO", "EINTR", "EAGAIN", "EDQUOT", "EROFS", "ETIMEDOUT", "EINVAL", "
 """A sync fails with these besides ENOSPC. Several look as if they could be retried or ignored."""
 _EDGES = (b"\0", bytes(9), b"\xff", b"\n", b"\r", b" ")
 """A format may take these for padding or for separators when a record begins or ends with them."""
+_SMALL_BATCHES: Sequence[list[bytes]] = ([], [b""], [b"", b"", b"a"], [b"b", b""])
+"""A format may take a count or a length of 0 for the end of the log."""
 
 
 def _append(sim: Simulation, log: WalShell, records: list[bytes]) -> bytes:
@@ -84,6 +86,7 @@ def wal(sim: Simulation) -> None:
     _edges(sim)
     _lost_record(sim)
     _losses_in_a_row(sim)
+    _empty_batches(sim)
 
 
 def _shapes(sim: Simulation) -> None:
@@ -186,6 +189,24 @@ def _losses_in_a_row(sim: Simulation) -> None:
         log, kept = _recover(sim, after[:at], kept, unsure)
     sim.scene("the log takes one more record, and restarts without a fault")
     _recover(sim, _append(sim, log, [b"next"]), [*kept, b"next"])
+
+
+def _empty_batches(sim: Simulation) -> None:
+    """Puts empty batches and empty records first in a log, in its middle, last, and before a torn append."""
+    for first, second in variants(sim, list(product(_SMALL_BATCHES, repeat=2))):
+        log, kept = _recover(sim, b"", [])
+        for batches in ([first, second, [b"next"], first, second], [second, first, [b"last"]]):
+            sim.scene(f"the log takes the batches {batches}, and restarts without a fault")
+            for records in batches:
+                durable = _append(sim, log, records)
+                kept += records
+            log, kept = _recover(sim, durable, kept)
+        before = _append(sim, log, first)
+        after = _append(sim, log, second)
+        at = sim.rng.randint(len(before), max(len(before), len(after) - 1))
+        sim.scene(f"the log takes {first}, and the power goes during {second}: zeros from byte {at} on", "poweroff", 0)
+        log, kept = _recover(sim, after[:at] + bytes(len(after[at:])), kept + first, second)
+        _recover(sim, _append(sim, log, [b"next"]), [*kept, b"next"])
 
 
 TRIALS = {"wal": wal, "wal-bounds": only_once(wal_bounds)}

@@ -143,3 +143,17 @@ def test_a_vote_is_judged_by_the_log_at_its_first_request(log, broken):
     duties.received(Vote("a", "b", 2, 0, 0))
     duties.ready(2, Ready(messages=[VoteReply("b", "a", 2, True)]), 0)
     assert found == broken
+
+
+@pytest.mark.parametrize(
+    "instead", ["[]", "[AppendReply(m.src, m.dst, self.term, m.index, True)]"], ids=["drop", "refuse"]
+)
+def test_the_acknowledgement_of_a_replaced_entry_may_be_dropped_or_refused(process, instead):
+    subclass = f"""{ONE_OPEN_BATCH}
+    def step(self, message, now):
+        super().step(message, now)
+        self.work.messages = [new for m in self.work.messages for new in self.in_place_of(m)]
+    def in_place_of(self, m):
+        return {instead} if type(m) is AppendReply and not m.rejected and m.term < self.term else [m]
+"""
+    assert list(findings(process, "4", subclass)) == []
