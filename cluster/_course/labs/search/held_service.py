@@ -24,7 +24,7 @@ from cluster._course.labs.simulation import Parcel, Simulation
 from cluster._course.labs.trials.kv import REGISTER, Store
 from cluster._course.labs.trials.service import MAX_STEPS, Service, brief
 from cluster._course.labs.trials.service_hosts import Client, Server
-from cluster._course.labs.trials.shards import NEWS_SECONDS, Shards
+from cluster._course.labs.trials.shards import Shards
 from store.raft.messages import Append, AppendReply
 
 BLOCKED_SECONDS = 0.15
@@ -275,14 +275,12 @@ class HeldStore(HeldService):
         self.store.operations.judge_order(REGISTER)
 
 
-_STEPS = {"reads": "rx ry", "writes": "ax ay", "readwrite": "rx ay", "writeread": "ry ax", "get": "rx", "append": "ax"}
+_STEPS = {"reads": "rx ry", "writes": "ax ay", "get": "rx", "append": "ax"}
 """Each kind of transaction has these steps. `rx` reads the key x, and `ay` appends to y."""
 SHARD_OF = {"x": 0, "y": 1, "z": 4}
 _MEANWHILE = {
     NEW_LEADER: ["ax ay"],
-    OVERTAKEN: ["ax ay"],
     STALLED: ["rx ry ax ay"],
-    STALLED + 1: ["ry", "rx", "ry", "rx ry"],
     STALLED + 2: ["ay", "rx ry", "ax", "ay"],
 }
 MOVE_SECONDS = 1.0
@@ -297,12 +295,11 @@ class HeldShards(HeldService):
     `shard_of` and `owners` replace this layout."""
 
     KINDS: Mapping[int, Sequence[str]] = {
-        STALLED: ("reads", "writes", "move"),
-        STALLED + 1: ("writes", "move"),
-        STALLED + 2: ("reads", "writes", "readwrite", "writeread"),
-        OVERTAKEN: ("reads", "writes", "append", "move"),
+        STALLED: ("reads", "move"),
+        STALLED + 2: ("reads",),
         NEW_LEADER: ("append", "get", "move", "writes", "reads"),
     }
+    """Under one leader only a few kinds are played, since `mixtures` plays all shapes for a small part of the cost."""
 
     def __init__(
         self, sim: Simulation, kind: str, way: int, shard_of: Mapping[str, int] = SHARD_OF, owners: str = "ababc"
@@ -344,10 +341,6 @@ class HeldShards(HeldService):
 
     def meanwhile(self) -> Iterator[Operation]:
         yield from map(self.steps, _MEANWHILE[self.way])
-        if self.way == OVERTAKEN:
-            self.move()
-            self.sim.run(NEWS_SECONDS)
-            yield self.steps("ax")
 
     def reads(self) -> list[Operation]:
         return [self.steps("rx"), self.steps("ry"), self.steps("rx ry")]

@@ -180,6 +180,17 @@ class Mixture:
         end = self._earlier if stage.report.caught else stage.report.messages
         stage.proceed(stage.shell.repeat(0, end, senders, [], order, self.rng.choice(GAPS)) + 2 * COMMIT_SECONDS)
 
+    def ambush(self, group: str, share: float, senders: list[str]) -> None:
+        """Elects a server that has applied only this share of its log, and gives it copies before it applies more."""
+        stage, order = self.stage, self.rng.choice((FORWARD, BACKWARD, SHUFFLED))
+        leader = self.rng.choice((stage.leaders[group], self.follower(group)))
+        self.sim.scene(f"{leader} restarts, applies {'a part' if share else 'nothing'} of its log, and is elected")
+        stage.shell.restart_behind(leader, share)
+        stage.lead(group, leader)
+        self.sim.scene(f"before it applies the rest, copies of earlier messages reach it {order}")
+        stage.shell.ambush(leader, self._earlier if stage.report.caught else stage.report.messages, senders, order)
+        stage.proceed(GLANCE_SECONDS)
+
     def linger(self) -> None:
         seconds = self.rng.choice((RETRY_SECONDS, LONG_SECONDS))
         self.sim.scene(f"{seconds:g} s pass")

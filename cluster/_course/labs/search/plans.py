@@ -14,9 +14,12 @@ from cluster._course.labs.search import (
     held_failover,
     held_proxy,
     held_scheduler,
+    latecomers,
     leftovers,
     member_rows,
     mixtures,
+    restores,
+    splits,
     texts,
     upheavals,
 )
@@ -125,6 +128,8 @@ PLANS: Mapping[str, Sequence[Row]] = {
         *upheavals.STORE_ROWS,
         leftovers.STORE_ROW,
         *mixtures.rows(mixtures.StoreMixture, 240),
+        latecomers.store_row(mixtures.StoreMixture),
+        *splits.ROWS,
     ],
     "snapshots": [
         _rising("entries", 0, _LONG_LOG, "raft", long_log),
@@ -139,7 +144,9 @@ PLANS: Mapping[str, Sequence[Row]] = {
         ),
         *upheavals.snapshot_rows(_compacting_store),
         _single("texts", 0, "odd keys and values pass through a snapshot", texts.in_snapshots),
+        *restores.ROWS,
         *mixtures.rows(mixtures.SnapshotMixture, 120),
+        latecomers.store_row(mixtures.SnapshotMixture),
         *SNAPSHOT_RESTARTS[1:],
     ],
     "members": [
@@ -160,6 +167,7 @@ PLANS: Mapping[str, Sequence[Row]] = {
         *upheavals.SHARD_ROWS,
         *mixtures.shape_rows(),
         *mixtures.rows(mixtures.ShardMixture, 160),
+        *latecomers.SHARD_ROWS,
         *_shard_bounds(("0k0", "1k1"), 1),
     ],
 }

@@ -192,11 +192,6 @@ class Restarted(Election[Stage]):
             self.elect(leader)
 
 
-class RestartedShards(Restarted[HeldShards]):
-    def let_others_work(self) -> None:
-        self.stage.attempt(self.stage.others, self.stage.steps("ax ay"), BLOCKED_SECONDS)
-
-
 class Reelected(Election[Stage]):
     """The leader is replaced, and later leads again with all that it has kept in its memory."""
 
@@ -519,5 +514,4 @@ SHORT_SHARD_ROWS = [
 SHARD_ROWS = [
     *_deaf_rows(MOVED, Moved, ("writes",)),
     *_deaf_rows(CHAINED, Chained, ("writes",)),
-    *_rows(RESTARTED, _ELECTIONS, RestartedShards, HeldShards, ("writes", "move")),
 ]

@@ -1,7 +1,6 @@
 """This shell puts faults into the stand-in for Raft: it holds and repeats messages, and changes leaders.
 
-All servers of a group learn of a new leader at once, so no two of them lead together. The cases with the student's own
-Raft cover that.
+All servers of a group learn of a new leader at once, so two of them lead together only after a `split`.
 """
 
 from __future__ import annotations
@@ -79,6 +78,8 @@ class FaultyCrowdShell(CrowdShell):
         self._applied = dict.fromkeys(self._group_of, 0)
         self._snapshots: dict[str, tuple[int, bytes]] = {}
         self._lagging: set[str] = set()
+        self._minority: set[str] = set()
+        self._unreached: set[str] = set()
         self._known: dict[str, int] = defaultdict(int)
         self._sent: list[_Message] = []
         self._held: list[_Message] = []
@@ -169,6 +170,32 @@ class FaultyCrowdShell(CrowdShell):
                 self._later(turn * gap, self._deliver, src, dst, data)
         return len(places) * gap
 
+    def ambush(self, name: str, end: int, senders: list[str], order: str) -> None:
+        """Gives a host at once a copy of all that the `senders` sent to it before the message `end`."""
+        sent = ((message.src, *part) for message in self._sent[:end] for part in message.parts)
+        copies = [(src, data) for src, dst, data in dict.fromkeys(sent) if dst == name and src in senders]
+        if order == BACKWARD:
+            copies.reverse()
+        elif order == SHUFFLED:
+            self._rng.shuffle(copies)
+        with muted():
+            for src, data in copies:
+                self._deliver(src, name, data)
+
+    def split(self, minority: list[str], unreached: list[str]) -> None:
+        """Cuts the `minority` off from the other servers, and the `unreached` servers from the clients, for good.
+
+        The minority learns of no later commit or election, so it keeps its leader."""
+        self._minority, self._unreached = set(minority), set(unreached)
+
+    def _deliver(self, src: str, dst: str, data: bytes) -> None:
+        if src in self._group_of and dst in self._group_of:
+            is_cut = (src in self._minority) != (dst in self._minority)
+        else:
+            is_cut = src in self._unreached or dst in self._unreached
+        if not is_cut:
+            super()._deliver(src, dst, data)
+
     def _take(self, name: str, turn: Turn) -> None:
         super()._take(name, turn)
         for result in turn.answers:
@@ -194,7 +221,7 @@ class FaultyCrowdShell(CrowdShell):
     def lead(self, leader: str, restarted: list[str], keeps_pending: bool) -> None:
         """Restarts these servers, and elects one of their group. It applies what it lacks only after the election."""
         group = self._group_of[leader]
-        raft, names = self._rafts[group], self._groups[group]
+        raft, names = self._rafts[group], self._majority(group)
         raft.leader = ""
         raft.term += 1
         if not keeps_pending:
@@ -210,6 +237,25 @@ class FaultyCrowdShell(CrowdShell):
                 self._take(name, self._servers[name].role_changed(name == leader, leader, raft.term, self._now))
         self._commit_soon(group)
 
+    def restart_behind(self, name: str, share: float) -> None:
+        """Restarts a server, which then applies only this share of the commands that it lacks."""
+        raft = self._rafts[self._group_of[name]]
+        if raft.leader == name:
+            raft.leader = ""
+        with muted():
+            self._restart(name)
+            lacking = raft.log[self._applied[name] :]
+            if commands := lacking[: int(share * len(lacking))]:
+                self._applied[name] += len(commands)
+                self._take(name, self._servers[name].apply(commands, self._now))
+
+    def depose_minority(self) -> None:
+        """Lets the servers that are cut off give up their leader, and begin an election without a winner."""
+        with muted():
+            for name in sorted(self._minority):
+                term = self._rafts[self._group_of[name]].term
+                self._take(name, self._servers[name].role_changed(False, "", term, self._now))
+
     def lag(self, name: str) -> None:
         """Lets a follower apply nothing until the next election."""
         self._lagging.add(name)
@@ -218,6 +264,9 @@ class FaultyCrowdShell(CrowdShell):
         with muted():
             for name, server in self._servers.items():
                 self._snapshots[name] = self._applied[name], server.snapshot()
+
+    def _majority(self, group: str) -> list[str]:
+        return [name for name in self._groups[group] if name not in self._minority]
 
     def _restart(self, name: str) -> None:
         self._start_server(name)
@@ -256,7 +305,7 @@ class FaultyCrowdShell(CrowdShell):
         raft = self._rafts[group]
         raft.log += raft.pending
         raft.pending.clear()
-        for name in self._groups[group]:
+        for name in self._majority(group):
             commands = raft.log[self._applied[name] :]
             if commands and name not in self._lagging:
                 self._applied[name] = len(raft.log)

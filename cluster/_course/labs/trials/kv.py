@@ -48,7 +48,13 @@ class StoreOperations(Operations):
 
     def record_call(self, client: str, operation: list[Any]) -> int:
         name, key, *values = operation
-        value = self.separator + values[0] if name == "append" else values[0] if name == "put" else values or None
+        value: Any = None
+        if name == "append":
+            value = self.separator + values[0]
+        elif name == "put":
+            value = values[0]
+        elif name == "cas":
+            value = values
         return self.sim.history.invoke(client, _KINDS[name][0], key, value, self.sim.now)
 
     def record_answer(self, number: int, operation: list[Any], result: Any) -> None:

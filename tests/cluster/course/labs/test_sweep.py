@@ -117,6 +117,57 @@ MISTAKES = {
             '            if held and not (reads and held[-1] == "get"):\n                return'
         },
     ),
+    "a hint resets the client's way through the servers": (
+        "12",
+        "reach.31",
+        "answers-resume",
+        {
+            "self.targets = host.servers": "self.targets = host.servers[:1]",
+            "self.targets = self.host.servers": "self.targets = [self.host.servers[self.host.servers.index("
+            "self.targets[0]) - 3]]",
+            "        number, result = message\n": "        if type(message) is str:\n"
+            "            self.targets = [message]\n"
+            "            return self.operation and self.send()\n"
+            "        number, result = message\n",
+            "        self.host.propose(": "        if self.host.leader and not self.host.leads:\n"
+            "            self.host.send(src, self.host.leader)\n"
+            "        self.host.propose(",
+        },
+    ),
+    "an old request is recognized only before it is proposed": (
+        "12",
+        "lagging.30",
+        "one-order",
+        {
+            "        self.host.propose(": "        if message[0] >= self.sessions.get(src, [0])[0]:\n"
+            "            self.host.propose(",
+            "number > self.sessions[client][0]": "number != self.sessions[client][0]",
+        },
+    ),
+    "an old shard is recognized only before it is proposed": (
+        "15",
+        "lagging.30",
+        "strictly-serializable",
+        {
+            "        self.host.propose(message)": "        if message[0] == 'take' and message[3] <= "
+            "self.arrived.get(message[1], -1):\n"
+            "            return self.send(message[2], ['drop', message[1], message[3]])\n"
+            "        self.host.propose(message)",
+            "index not in self.arrived or number > self.arrived[index]": "index not in self.shards",
+        },
+    ),
+    "a lock that arrives with its shard waits for an election": (
+        "15",
+        "orphan.30",
+        "answers-resume",
+        {
+            "        self.host = host\n": "        self.host, self.foreign = host, []\n",
+            "    def role_changed(self):\n": "    def role_changed(self):\n        self.foreign = []\n",
+            'if shard["lock"]:\n                self.pass_on': 'if shard["lock"] and shard["lock"] not in '
+            "self.foreign:\n                self.pass_on",
+            "= shard, number\n": "= shard, number\n            self.foreign.append(shard['lock'])\n",
+        },
+    ),
     "a shard moves with a hundred keys": (
         "15",
         "texts.0",
@@ -136,7 +187,17 @@ def test_a_row_without_raft_shows_a_mistake(process, mistake):
 
 
 @pytest.mark.parametrize(
-    ("number", "row"), [("12", "mixed.30"), ("13", "mixed.30"), ("15", "shape.31"), ("15", "texts.0")]
+    ("number", "row"),
+    [
+        ("12", "mixed.30"),
+        ("12", "reach.31"),
+        ("13", "mixed.30"),
+        ("13", "lagging.30"),
+        ("15", "shape.31"),
+        ("15", "texts.0"),
+        ("15", "lagging.30"),
+        ("15", "orphan.30"),
+    ],
 )
 def test_the_reference_passes_a_row_without_raft(process, number, row):
     assert first_failure(solution(process, number), row) == []

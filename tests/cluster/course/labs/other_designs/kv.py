@@ -11,7 +11,7 @@ log = logging.getLogger("kv")
 class Client:
     def __init__(self, host):
         self.host, self.request, self.serial = host, None, 0
-        self.target = host.rng.choice(host.servers)
+        self.target = self.turn = host.rng.choice(host.servers)
 
     def ask(self, operation):
         self.serial += 1
@@ -24,7 +24,8 @@ class Client:
 
     def tick(self):
         servers = self.host.servers
-        self.target = servers[(servers.index(self.target) + 1) % len(servers)]
+        # A hint leaves `turn` alone, or a stale one could keep the client among the servers of a minority.
+        self.target = self.turn = servers[(servers.index(self.turn) + 1) % len(servers)]
         self.send()
 
     def step(self, src, message):
