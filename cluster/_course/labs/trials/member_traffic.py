@@ -77,12 +77,12 @@ def _busy_follower(sim: Simulation, traffic: str, campaigns: bool) -> None:
         log = log_of(1, [c.name, c.a, c.b])
         c.offer(c.a, 2, log, commit=len(log))
         since = c.arrived
-        message = {
+        messages: dict[str, Vote | Append | VoteReply] = {
             "Votes": Vote(c.c, c.name, _LATE_TERM, 1, 1),
             "Appends of an earlier term": Append(c.c, c.name, 1, 1, 1, (), 1),
             "late replies": VoteReply(c.c, c.name, 1, False),
-        }[traffic]
-        _repeat(c, _PAUSE, partial(c.post, message))
+        }
+        _repeat(c, _PAUSE, partial(c.post, messages[traffic]))
         sim.run(since + 1.06 * ELECTION - sim.now)
         if campaigns:
             c.campaign()
