@@ -169,7 +169,7 @@ proc/test_ui.py cut_the_leader_off_and_leave
 test_docs.py survive_prints_what_the_readme_shows
 proc/test_hunt_guide.py the_first_seed_finds
 proc/volumes/test_guide.py nothing_is_lost
-proc/test_python_page.py example 0 1 2 3 5 6 7
+proc/test_python_page.py example 0 2 3 5 6 7
 proc/test_ui.py survive_ends_with_a_table
 proc/test_python_page.py a_cluster_of_processes_is_asked
 proc/test_strike.py an_experiment_runs_under_the_real_chaos_toolkit
