@@ -68,3 +68,13 @@ copies-counted-but-released-once:
   search: true
   replace:
     "        return self.update(self.slices, old, new)": "        entries = old['endpoints'] if old and not new else []\n        left = [e for n, e in enumerate(entries) if e in entries[:n]]\n        return self.update(self.slices, old, {**old, 'endpoints': left} if left else new)"
+returning-client-rewinds-the-round:
+  check: even-shares
+  says: of returning clients
+  search: true
+  replace: {"        if rule.affinity_seconds:": "        self.turns[rule.key] = rule.endpoints.index(endpoint)\n        if rule.affinity_seconds:"}
+last-copy-decides-readiness:
+  check: proxies-follow
+  says: where Service and slices say
+  search: true
+  replace: {'in obj["endpoints"]:': 'in {e["addresses"][0]: e for e in obj["endpoints"]}.values():'}

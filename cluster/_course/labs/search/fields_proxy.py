@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from copy import deepcopy
 from itertools import chain, islice, product
 
@@ -83,11 +82,14 @@ class _ChangedProxy(VariedProxy):
         store(objects, obj)
         self._deliver(objects)
 
+    def unknown_clients(self, count: int) -> list[str]:
+        return list(islice(self._clients, count))
+
     def connect_all(self) -> None:
         """Connects the regular clients in a new order, in which turns cannot pass for affinity, and then new ones."""
         for address, endpoints in self.rules.items():
             # The first round may be one that began before the change, so only a third shows the order of the turns.
-            new = islice(self._clients, 3 * len(endpoints) + 1)
+            new = self.unknown_clients(3 * len(endpoints) + 1)
             self.connect(address, *self.sim.rng.sample(_CLIENTS, len(_CLIENTS)), *new)
         self.sim.run(0.5)
 
@@ -118,25 +120,25 @@ def _play(sim: Simulation, case: tuple[FieldChange, bool]) -> None:
             proxy.connect_all()  # only a client's second connection shows an affinity that has just begun
 
 
-def _doubled(obj: Object) -> Object:
-    """Returns a slice with a second copy of each entry, and a Service as it is."""
-    if "endpoints" not in obj:
-        return obj
-    return obj | {"endpoints": [*obj["endpoints"], *deepcopy(obj["endpoints"])]}
+def _joined(first: Object, second: Object) -> Object:
+    """Returns a slice with the entries of both slices, and a Service as it is."""
+    if "endpoints" not in first:
+        return first
+    return first | {"endpoints": [*first["endpoints"], *deepcopy(second["endpoints"])]}
 
 
-def _play_doubled(sim: Simulation, case: tuple[FieldChange, bool]) -> None:
+def _play_doubled(sim: Simulation, case: tuple[FieldChange, str]) -> None:
     """Ends with the deletion of each slice, since a wrong count of copies shows only when the last one goes."""
-    change, in_both_copies = case
+    change, copies = case
     proxy = _ChangedProxy(sim)
     objects = _objects(proxy.affinity)
-    sim.scene(f"each slice lists each endpoint twice{', and a change is made in both copies' * in_both_copies}")
-    states: Iterator[Object]
-    if in_both_copies:
-        states = map(_doubled, change.there_and_back(sim, objects[change.name], begins_changed=False))
-    else:
-        states = change.there_and_back(sim, _doubled(objects[change.name]), begins_changed=False)
-    first = {name: _doubled(obj) for name, obj in objects.items()} | {change.name: next(states)}
+    sim.scene(f"each slice lists each endpoint twice, and a change is made in {copies}")
+    usual = objects[change.name]
+    states = (
+        _joined(usual if copies == _SECOND else obj, usual if copies == _FIRST else obj)
+        for obj in change.there_and_back(sim, usual, begins_changed=False)
+    )
+    first = {name: _joined(obj, obj) for name, obj in objects.items()} | {change.name: next(states)}
     for obj in chain(first.values(), states):
         proxy.report(obj)
     proxy.delete(proxy.services, "web")
@@ -145,12 +147,36 @@ def _play_doubled(sim: Simulation, case: tuple[FieldChange, bool]) -> None:
         proxy.delete(proxy.slices, name)
 
 
+def _play_return(sim: Simulation, case: tuple[int, int]) -> None:
+    """Lets a client return in the middle of a round, and time pass while a rule without affinity is used."""
+    new_clients, returns = case
+    proxy = _ChangedProxy(sim)
+    objects = _objects(proxy.affinity)
+    objects["cart"]["spec"]["sessionAffinity"] = "None"
+    objects["web-c"]["metadata"]["labels"][LABEL] = "cart"
+    for obj in objects.values():
+        proxy.report(obj)
+    address = f"{IPS['web']}:80/TCP"
+    proxy.connect(address, *_CLIENTS)
+    for client in _CLIENTS:
+        sim.scene(f"{new_clients} new clients connect to web, and later one to cart, which has no affinity")
+        proxy.connect(address, *proxy.unknown_clients(new_clients))
+        sim.run(proxy.affinity / len(_CLIENTS))
+        proxy.connect(f"{IPS['cart']}:80/TCP", client)
+        sim.scene(f"{client} connects to web again{' twice' * (returns == 2)}, and then a new client does")
+        proxy.connect(address, *[client] * returns, *proxy.unknown_clients(1))
+
+
+_BOTH, _FIRST, _SECOND = "both copies", "the first copy", "the second copy"
 _DOUBLED = [
-    *((change, True) for change in _CHANGES),
-    *((change, False) for change in _CHANGES if change.path.startswith("endpoints")),
+    *((change, _BOTH) for change in _CHANGES),
+    *((change, copy) for copy in (_FIRST, _SECOND) for change in _CHANGES if change.path.startswith("endpoints")),
 ]
 _TOPIC = "one field of a Service or a slice changes alone"
 ROWS = [
     *listed_rows("fields", _TOPIC, _play, list(product(_CHANGES, (False, True)))),
     *listed_rows("twice", "slices that list each endpoint twice change and are deleted", _play_doubled, _DOUBLED),
+    *listed_rows(
+        "returns", "clients return at each place of a round", _play_return, list(product(range(8, 12), (1, 2)))
+    ),
 ]

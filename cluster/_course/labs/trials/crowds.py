@@ -250,7 +250,7 @@ def _many_clients(sim: Simulation, count: int) -> None:
     sim.run(node.affinity / 2)
     for client, picked in node.pick_all(address, sim.rng.sample(clients, count)).items():
         text = f"{proxy.HOST} moved a client from {first[client]} to {picked}, one of {count:,} with affinity"
-        sim.insist(picked == first[client], "clients-stick", text, "its shopping cart is empty")
+        sim.insist(picked == first[client], "clients-stick", text, proxy.SESSION_LOST)
 
 
 def _many_rules(sim: Simulation, count: int) -> None:

@@ -17,13 +17,14 @@ SOURCE = "Kubernetes reference, virtual IPs and service proxies"
 RULES = {
     "proxies-follow": ("Each port of a Service leads to the ready endpoints of its slices, each once", SOURCE),
     "only-ready-endpoints": ("A connection goes to an endpoint that is ready now", SOURCE),
-    "even-shares": ("The endpoints of an address take turns", "the lab's text"),
+    "even-shares": ("The endpoints of a rule take turns", "the lab's text"),
     "clients-stick": ("With ClientIP affinity a client keeps its endpoint until it was away too long", SOURCE),
 }
 HOST, LABEL = "proxy-0", "kubernetes.io/service-name"
 IPS = {"web": "10.96.0.1", "cart": "10.96.0.2"}
 TARGETS = {"http": 8080, "admin": 9090}
 UNEVEN_LOAD = "one pod gets a connection that was due to another"
+SESSION_LOST = "a client loses the session that it had on its pod"
 _STUCK = "a client stays with its pod after its affinity has ended"
 _CART = f"{IPS['cart']}:80/TCP"
 _SERVICES = ("web", "web-admin", "cart")
@@ -136,7 +137,7 @@ class Proxy:
             self.counts["moved"] += before not in ("", picked)
             free = before not in self.rules[address] or away >= self.affinity
             text = f"{HOST} moved a client from {before} to {picked} {away:g} s after its last connection"
-            self.sim.require(picked == before or free, "clients-stick", text, "its shopping cart is empty")
+            self.sim.require(picked == before or free, "clients-stick", text, SESSION_LOST)
 
     def new_clients(self) -> None:
         """Connects new clients to all addresses in turn, which one counter for all of them does not serve evenly."""
@@ -161,7 +162,7 @@ class VariedProxy(Proxy):
     """Services and slices have all shapes, and clients connect to all addresses.
 
     Where the text leaves a choice, any endpoint is right: for a client whose endpoint has left the rule and come back,
-    and for the first turn after a change of the rule or after a connection that affinity decided.
+    and for the first turn after a change of the rule. Each connection that affinity decided may use up one turn.
     """
 
     def __init__(self, sim: Simulation) -> None:
@@ -174,6 +175,8 @@ class VariedProxy(Proxy):
         """For these addresses a balancer may still finish a round that it began before the last change of the rule."""
         self._spare_turns: Counter[str] = Counter()
         """So many turns may be left of a round in which an endpoint had a turn for each of its nodes."""
+        self._interrupted: dict[str, tuple[list[str], int]] = {}
+        """This holds the order of the next turns, and how many connections affinity has decided since the last one."""
         self._visits: dict[tuple[str, str], tuple[str, float]] = {}
         """This holds the endpoint and the time of each client's last connection to an address."""
         self._free: set[tuple[str, str]] = set()
@@ -246,7 +249,7 @@ class VariedProxy(Proxy):
                 if name in changed or self._labels[address] != earlier.get(address):
                     if address in self._turns:
                         self._changed.add(address)
-                    self._turns[address] = []
+                    self._forget_turns(address)
         gone = {
             (address, label.partition(" on ")[0])
             for address, labels in earlier.items()
@@ -284,10 +287,10 @@ class VariedProxy(Proxy):
         if sticky and away <= self.affinity and before in self.rules[address]:
             text = f"{HOST} moved a client from {before} to {picked} {away:g} s after its last connection to {address}"
             stays = picked == before or visit in self._free
-            self.sim.require(stays, "clients-stick", text, "its shopping cart is empty")
-            self._turns[address] = []
+            self.sim.require(stays, "clients-stick", text, SESSION_LOST)
+            self._interrupt_turns(address)
         elif address in self._disputed or (sticky and visit in self._without_affinity):
-            self._turns[address] = []
+            self._forget_turns(address)
         elif self._spare_turns[address]:
             self._spare_turns[address] -= 1
         else:
@@ -296,21 +299,41 @@ class VariedProxy(Proxy):
         self._free.discard(visit)
         (self._without_affinity.discard if sticky else self._without_affinity.add)(visit)
 
+    def _forget_turns(self, address: str) -> None:
+        self._turns[address] = []
+        self._interrupted.pop(address, None)
+
+    def _interrupt_turns(self, address: str) -> None:
+        """Keeps only the next turns, since a balancer may move the client's own endpoint to the end of its order."""
+        length, turns = len(self.rules[address]), self._turns[address]
+        order, used = self._interrupted.get(address, ([], 0))
+        if len(turns) >= (2 * length if address in self._changed else length):
+            order = turns[-length:]
+        self._forget_turns(address)
+        if order:
+            self._interrupted[address] = order, used + 1
+
     def _next_in_turn(self, address: str) -> list[str]:
+        if address in self._interrupted:
+            order, used = self._interrupted[address]
+            return order[: used + 1]
         endpoints, turns = self.rules[address], self._turns[address]
         return [turns[-len(endpoints)]] if len(turns) >= len(endpoints) else [e for e in endpoints if e not in turns]
 
     def _take_turn(self, address: str, picked: str, away: float | None) -> None:
         """Judges a pick. `away` is the pause of a client that got its last endpoint again after its affinity ended."""
         due, turns = self._next_in_turn(address), self._turns[address]
-        if address in self._changed and picked not in due and len(turns) < 2 * len(self.rules[address]):
+        length = len(self.rules[address])
+        order, used = self._interrupted.pop(address, ([], 0))
+        if address in self._changed and not order and picked not in due and len(turns) < 2 * length:
             self._changed.remove(address)
             due, turns = [picked], []
         text = f"it was the turn of {' or '.join(due)}"
+        if used:
+            text += f", even if the connections of returning clients ({used}) have used up turns since"
         if away is None:
-            text = (
-                f"{HOST} sent a connection for {address} to {picked} after {turns[-len(self.rules[address]) :]}; {text}"
-            )
+            earlier = f"after the turns of {', '.join(order or turns[-length:])}"
+            text = f"{HOST} sent a connection for {address} to {picked} {earlier}; {text}"
         else:
             text = f"{HOST} still keeps clients on {picked} that were away for {away:g} s; {text}"
         rule, seen = ("even-shares", UNEVEN_LOAD) if away is None else ("clients-stick", _STUCK)
