@@ -36,7 +36,7 @@ snapshot-drops-whole-log:
   replace: {"if self.term_at(snapshot.index) == snapshot.term:": "if snapshot.index <= self.commit:"}
 contradicted-log-left-on-disk:
   check: no-stale-entries
-  says: keeps entry \d+ on its disk, though its snapshot has replaced
+  says: keeps entry \d+ on its disk, though its snapshot contradicts
   replace: {"        else:\n            self.work.discard, self.log = self.last(), []": "        else:\n            self.work.discard, self.log = snapshot.index, []"}
 removal-not-finished-after-crash:
   check: no-stale-entries

@@ -1,7 +1,8 @@
 """These cases play every short order of commands, snapshots and restores on one running follower.
 
-New servers then start from its last snapshot, and must have the values and the sessions of the whole log. One client
-works at a time on the stand-in for Raft, so each operation has only one right result.
+New servers then start from its last snapshot, and must have the values and the sessions of the whole log. In further
+cases each kind of value is replaced by each other kind while the follower is behind. One client works at a time on the
+stand-in for Raft, so each operation has only one right result.
 """
 
 from __future__ import annotations
@@ -24,6 +25,8 @@ from cluster._course.labs.trials.service import brief
 MOST_STEPS = 4
 """An order has at most so many steps between the follower's first command and its last snapshot."""
 KEY, LAST_VALUE = "x", "last"
+_VALUES = (None, "", "0", "text")
+"""None stands for a key that is not written."""
 _TOPIC = "a running server applies, takes snapshots and is restored in each short order"
 
 
@@ -46,6 +49,34 @@ class _Follower:
             step(self)
         self.snapshot()
         self._judge_snapshot()
+
+    def play_replacements(self, kind: str, *, restarts: bool) -> None:
+        """Shows a `restore` that keeps a part of the earlier state, such as a key that the snapshot leaves out."""
+        sim, stage = self._sim, self._stage
+        values = {f"{old!r} to {new!r}": (old, new) for old, new in product(_VALUES, repeat=2)}
+        stage.narrates = False
+        sim.scene(f"{self._writer} puts empty and other values")
+        for key, (old, _) in values.items():
+            if old is not None:
+                stage.call(self._writer, ["put", key, old])
+        self._apply()
+        sim.scene(f"{self._name} falls behind, while each kind of value is replaced by each other with a {kind}")
+        for key, (old, new) in values.items():
+            if new is not None:
+                stage.call(self._writer, ["put", key, new] if kind == "put" else ["cas", key, old or "", new])
+        self._write("put")
+        sim.scene(f"{self._name} is restored from the snapshot of another server")
+        self._shell.restore_ahead(self._name)
+        if restarts:
+            self._apply()
+            self.snapshot()
+            self._restart_from_snapshot()
+        else:
+            sim.scene(f"{self._name} leads")
+            stage.lead("", self._name)
+        reader = stage.join()
+        for key, (old, new) in values.items():
+            self._expect(reader, ["get", key], (old or "") if new is None else new)
 
     def new_command(self) -> None:
         self._write(self._sim.rng.choice(("append", "put", "cas", "failing cas")))
@@ -90,11 +121,14 @@ class _Follower:
         self._shell.repeat(first, maxsize, [self._writer], [], FORWARD, 0.0)
         self._stage.proceed(3 * COMMIT_SECONDS)
 
+    def _restart_from_snapshot(self) -> None:
+        self._sim.scene(f"all servers restart from the last snapshot of {self._name}, which then leads")
+        self._shell.share_snapshot(self._name)
+        self._stage.lead("", self._name, self._stage.servers)
+
     def _judge_snapshot(self) -> None:
         sim, stage = self._sim, self._stage
-        sim.scene(f"all servers restart from the last snapshot of {self._name}, which then leads")
-        self._shell.share_snapshot(self._name)
-        stage.lead("", self._name, stage.servers)
+        self._restart_from_snapshot()
         reader = stage.join()
         self._expect(reader, ["get", KEY], self._value)
         self._expect(reader, ["put", KEY, LAST_VALUE], None)
@@ -104,7 +138,7 @@ class _Follower:
 
     def _expect(self, client: str, operation: Operation, expected: Any) -> None:
         result = self._stage.call(client, operation)
-        text = f"{client} answered {brief(operation)} with {brief(result)} after the restart, not {brief(expected)}"
+        text = f"{client} answered {brief(operation)} with {brief(result)} after a restore, not {brief(expected)}"
         self._sim.insist(result == expected, "state-in-snapshot", text, "an operation is lost, or took effect twice")
 
 
@@ -121,22 +155,29 @@ def _orders() -> Iterator[Sequence[_Step]]:
                 yield order
 
 
-def _begin(orders: Sequence[Sequence[_Step]], sim: Simulation) -> Case:
+def _begin(cases: Sequence[_Step], sim: Simulation) -> Case:
     shell = sim.start("crowd", LoneFollowerShell)
 
     def play(number: int) -> bool:
-        if not 1 <= number <= len(orders):
+        if not 1 <= number <= len(cases):
             return False
         # A case must draw the same operations when it is played alone.
         sim.rng.seed(f"{number}/{sim.seed}")
-        _Follower(sim, shell).play(orders[number - 1])
+        cases[number - 1](_Follower(sim, shell))
         return True
 
     return play
 
 
-_ORDERS = list(_orders())
+_ORDERS = [partial(_Follower.play, order=order) for order in _orders()]
+_REPLACEMENTS = [
+    partial(_Follower.play_replacements, kind=kind, restarts=restarts)
+    for kind, restarts in product(("put", "cas"), (False, True))
+]
 ROWS = [
-    Row("restore", way, _TOPIC, partial(_begin, _ORDERS[first : first + MOST_MESSAGES]))
-    for way, first in enumerate(range(0, len(_ORDERS), MOST_MESSAGES))
+    Row("replace", 0, "a restore replaces each kind of value by each other", partial(_begin, _REPLACEMENTS)),
+    *(
+        Row("restore", way, _TOPIC, partial(_begin, _ORDERS[first : first + MOST_MESSAGES]))
+        for way, first in enumerate(range(0, len(_ORDERS), MOST_MESSAGES))
+    ),
 ]

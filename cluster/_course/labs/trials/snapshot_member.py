@@ -217,7 +217,7 @@ class SnapshotMember(Member):
         if found != self.log and (rival := self._rival()):
             text = f"stores entries after its entry {index} of term {rival.term}, which its snapshot contradicts"
         elif len(found) > len(self.log):
-            text = f"keeps entry {len(found)} on its disk, though its snapshot has replaced the entries before that one"
+            text = f"keeps entry {len(found)} on its disk, though its snapshot contradicts the log of that entry"
         self.sim.insist(not text, "no-stale-entries", f"{self.name} {text}")
         text = f"{self.name} has stored entries up to {len(self.log)}, but not all of them are on its disk"
         self.sim.insist(found == self.log, "entries-kept", text)

@@ -13,6 +13,10 @@ CACHED = {
     ),
 }
 DROPPED_BY_RESTORE = {"self.data, self.sessions = state": "self.data, self.sessions, self.cache = *state, None"}
+EMPTY_VALUES_LEFT_OUT = {
+    "return [self.data, self.sessions]": "return [{k: v for k, v in self.data.items() if v}, self.sessions]"
+}
+MERGED = {"self.data, self.sessions = state": "self.data, self.sessions = self.data | state[0], state[1]"}
 FIRST_ENTRY_UNCHECKED = {"snapshot.term for entry in stored.entries)": "snapshot.term for entry in stored.entries[1:])"}
 
 
@@ -25,6 +29,13 @@ def process():
 def test_a_cached_snapshot_must_not_outlive_a_restore(process):
     assert broken(solution(process, "13", CACHED), "restore.0.33") == ["state-in-snapshot"]
     assert broken(solution(process, "13", CACHED | DROPPED_BY_RESTORE), "restore.0.33") == []
+
+
+@pytest.mark.parametrize("case", [1, 2, 3, 4])
+def test_a_restore_must_remove_a_value_that_the_snapshot_leaves_out(process, case):
+    order = f"replace.0.{case}"
+    assert broken(solution(process, "13", EMPTY_VALUES_LEFT_OUT | MERGED), order) == ["state-in-snapshot"]
+    assert broken(solution(process, "13", EMPTY_VALUES_LEFT_OUT), order) == []
 
 
 def test_a_snapshot_may_contradict_the_first_stored_entry(process):
