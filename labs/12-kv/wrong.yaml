@@ -174,3 +174,11 @@ late-requests-kept-by-followers:
     "self.sessions = host, {}, {}": "self.sessions, self.asked = host, {}, {}, set()"
     "        self.host.propose(": "        self.asked.add((src, message[0]))\n        self.host.propose("
     "        if self.host.leads:\n": "        self.asked.discard((client, number))\n        if self.host.leads:\n"
+round-through-the-servers-too-slow:
+  check: answers-resume
+  says: still waits for the answer to .* after a long fault
+  search: true
+  replace:
+    "        self.number += 1\n": "        self.number += 1\n        self.tries = 0\n"
+    "            self.targets = self.host.servers\n            self.send()": "            self.tries += 1\n            self.targets = [self.host.servers[self.tries % 4]]\n            self.send()"
+    "set_timer(RETRY_SECONDS)": "set_timer(8 if self.tries > 200 else RETRY_SECONDS)"

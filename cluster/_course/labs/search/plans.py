@@ -37,6 +37,7 @@ from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials import bounds, crowds
 from cluster._course.labs.trials.bounds import Dialect
 from cluster._course.labs.trials.member_cases import long_log_of_changes
+from cluster._course.labs.trials.raft_member import member_names
 from cluster._course.labs.trials.snapshot_cases import long_log
 from cluster._course.labs.trials.snapshot_runs import CompactingStore
 
@@ -84,12 +85,25 @@ def _single(word: str, way: int, topic: str, scene: Callable[[Simulation], None]
     return Row(word, way, topic, lambda sim: partial(play, sim))
 
 
+def _retries(dialect: Dialect, way: int) -> Row:
+    """Returns a row in which the fault ends after as many retries in turn as a group has servers."""
+
+    def play(sim: Simulation, number: int) -> bool:
+        if not 1 <= number <= len(member_names(sim)):
+            return False
+        sim.solution.process.ask("begin", sim.solution.files, sim.solution.lab.imports)
+        bounds.many_retries(sim, dialect, number - 1)
+        return True
+
+    return Row("retries", way, "a client retries for days", lambda sim: partial(play, sim))
+
+
 def _bounds(dialect: Dialect, way: int = 0) -> Iterator[Row]:
     topic = f"a client waits while {bounds.COUNTS[-1]:,} or more clients or operations pass, or a day"
     yield _rising("clients", way, topic, dialect.module, lambda sim, n: bounds.many_clients(sim, dialect, n))
     yield _rising("operations", way, topic, dialect.module, lambda sim, n: bounds.many_operations(sim, dialect, n))
     yield _rising("day", way, topic, dialect.module, lambda sim, n: bounds.long_absence(sim, dialect, n))
-    yield _single("retries", way, "a client retries for days", partial(bounds.many_retries, dialect=dialect))
+    yield _retries(dialect, way)
     yield _single("twins", way, "two clients draw the same numbers", partial(bounds.equal_draws, dialect=dialect))
 
 

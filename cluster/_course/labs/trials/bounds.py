@@ -212,8 +212,10 @@ def long_absence(sim: Simulation, dialect: Dialect, clients: int) -> None:
     crowd.finish(f"a day and {clients:,} clients")
 
 
-def many_retries(sim: Simulation, dialect: Dialect) -> None:
-    """Keeps a client cut off for as long as its pauses grow, and ends the fault when one begins that is too long."""
+def many_retries(sim: Simulation, dialect: Dialect, further: int) -> None:
+    """Keeps a client cut off for as long as its pauses grow, and ends the fault when one begins that is too long.
+
+    The `further` retries let the fault end at another place of the client's round through the servers."""
     least = counts(sim, dialect.module)[-1]
     crowd = Crowd(sim, dialect)
     name, longest = crowd.strand_one(), 0.0
@@ -223,7 +225,7 @@ def many_retries(sim: Simulation, dialect: Dialect) -> None:
         if longest > PATIENCE or (retries >= least and not grows):
             break
     # A pause may also follow from the time that has passed.
-    longest = max(longest, crowd.shell.retry(name, 3, DAY))
+    longest = max(longest, crowd.shell.retry(name, 3 + further, DAY))
     pause = f"{name} has set no timer" if longest == inf else f"the pauses of {name} have reached {longest:.2f} s"
     sim.scene(f"the fault lasts for long and ends right after a retry, when {pause}")
     crowd.rescue("a long fault")
