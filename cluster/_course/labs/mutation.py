@@ -15,6 +15,8 @@ from cluster._course.labs import grading, harmless
 from cluster._course.labs.definition import OTHER_RULES, Lab, read_files, shipped_lab, with_constants
 from cluster._course.labs.mutants import Mutant, mutants_of, with_bounded_loops
 from cluster._course.labs.process.client import SolutionProcess
+from cluster._course.labs.search import explore
+from cluster._course.labs.search.world import NO_EXCEPTION
 from cluster._course.labs.simulation import ANY_LOSS, Simulation, Solution
 
 BAR_PERCENT = 98
@@ -73,13 +75,24 @@ class Mutation:
     def play(self, mutant: Mutant, process: SolutionProcess, seeds: int = SEEDS) -> Loss | None:
         """Returns the first loss of points, or None for a survivor. Raises UnfairReference."""
         later = [self._later[name] for entry in self.entries if entry.covers(mutant) for name in entry.labs]
-        text, plays = with_bounded_loops(mutant.apply(self.sources[mutant.file])), []
-        for lab in (self.lab, *later):
-            if (key := (str(lab.folder), mutant.file)) not in self._judges:
-                self._judges[key] = _Judge(lab, mutant.file, self.sources[mutant.file])
-            plays.append(self._judges[key].play(text, process, seeds))
+        text = self._text(mutant)
+        plays = [self._judge(lab, mutant.file).play(text, process, seeds) for lab in (self.lab, *later)]
         # The labs take turns, since most mutants lose in the first seed of the lab that judges them.
         return next(filter(None, chain.from_iterable(zip_longest(*plays))), None)
+
+    def search(self, mutant: Mutant, process: SolutionProcess) -> Loss | None:
+        """Returns the loss in the lab's search, which costs as much as all seeds. Raises UnfairReference."""
+        if not self.lab.search:
+            return None
+        return self._judge(self.lab, mutant.file).search(self._text(mutant), process)
+
+    def _text(self, mutant: Mutant) -> str:
+        return with_bounded_loops(mutant.apply(self.sources[mutant.file]))
+
+    def _judge(self, lab: Lab, file: str) -> _Judge:
+        if (key := (str(lab.folder), file)) not in self._judges:
+            self._judges[key] = _Judge(lab, file, self.sources[file])
+        return self._judges[key]
 
     def report(self, losses: Mapping[Mutant, Loss | None]) -> Iterator[Finding]:
         """Yields the wrong entries of harmless.yaml and the summary, for all mutants or for a part of them."""
@@ -171,6 +184,7 @@ class _Judge:
         self._lab, self._path, self._original = lab, PurePosixPath(file), with_bounded_loops(original)
         self._students: dict[int, tuple[dict[str, object], dict[str, str]]] = {}
         self._unchanged_runs: dict[tuple[int, str], Simulation] = {}
+        self._search_is_fair = False
 
     def play(self, text: str, process: SolutionProcess, seeds: int) -> Iterator[Loss | None]:
         """Yields None for each seed after which the points may still be whole, and then the loss if there is one."""
@@ -193,6 +207,20 @@ class _Judge:
                 return
         self._require_fair(self._reference(process, product(range(most), lab.trials), most).final_loss())
         yield account.final_loss()
+
+    def search(self, text: str, process: SolutionProcess) -> Loss | None:
+        loss = self._searched(text, process)
+        if loss and not self._search_is_fair:
+            self._require_fair(self._searched(self._original, process))
+            self._search_is_fair = True
+        return loss
+
+    def _searched(self, text: str, process: SolutionProcess) -> Loss | None:
+        found = explore.search(self._solution(text, process, 0), 1).found
+        if found is None:
+            return None
+        reason = f"{explore.check_of(self._lab, found.rule)}: {found.sentence}"
+        return Loss(self._lab.name, found.rule == NO_EXCEPTION, reason)
 
     def _reference(self, process: SolutionProcess, runs: Iterable[tuple[int, str]], seeds: int) -> _Account:
         account = _Account(self._lab, seeds)

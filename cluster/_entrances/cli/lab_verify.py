@@ -89,13 +89,16 @@ def _play(mutation: Mutation, seeds: int, only: Sequence[str], file: Path | None
             if only and not any(text in mutant.place for text in only):
                 continue
             try:
-                losses[mutant] = mutation.play(mutant, process, seeds)
+                loss = mutation.play(mutant, process, seeds)
+                if not loss and mutant not in mutation.harmless:
+                    loss = mutation.search(mutant, process)
             except (UnfairReference, UsageError):
                 raise
             except Exception as error:  # a student with this mistake would get a traceback and no grade
                 yield "FAIL" if mutation.has_bar else "note", f"a trial raises {error!r} with {mutant}"
             else:
-                if not losses[mutant] and mutant not in mutation.harmless:
+                losses[mutant] = loss
+                if not loss and mutant not in mutation.harmless:
                     yield "note", f"survived: {mutant}"
     found = mutation.survivors(losses)
     if file:

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._course.labs import definition
+from cluster._course.labs import definition, harmless
 from cluster._course.labs.definition import shipped_folders, shipped_lab
 from cluster._course.labs.mutation import CPU_SECONDS, SEEDS, Mutation
 from cluster._course.labs.process.client import SolutionProcess
@@ -38,6 +38,23 @@ def test_a_sample_of_mutants_loses_points(name, process):
         if len(left) > 1:
             left = [mutant for mutant in left if not mutation.play(mutant, process, seeds)]
     assert len(left) <= 1, list(map(str, left))
+
+
+def test_a_mutant_that_only_the_search_catches_is_no_survivor(lab):
+    lab("new mine --from 10")
+    reference = "mine/reference/proxy.py"
+    change(reference, 'in obj["endpoints"]:', "in entries(obj):")
+    # Without its first `return`, only the last copy of an entry counts. No seed lists one twice in a slice.
+    last_copies = "{entry['addresses'][0]: entry for entry in obj['endpoints']}.values()"
+    helper = f"def entries(obj):\n    if obj:\n        return obj['endpoints']\n    return {last_copies}\n\n\n"
+    change(reference, "class ServiceTable:", f"{helper}class ServiceTable:")
+    Path("mine/harmless.yaml").unlink()
+    mutation = Mutation(definition.find_lab("mine"))
+    (mutant,) = [m for m in mutation.mutants if m.old == "return obj['endpoints']" and m.new == "pass"]
+    with SolutionProcess(CPU_SECONDS) as process:
+        assert mutation.play(mutant, process, 1) is None
+    Path("left.yaml").write_text(harmless.as_entries([mutant]))
+    assert "1 caught by a rule" in lab("verify mine --mutants-only --mutant-seeds 1 --survivors left.yaml")
 
 
 @pytest.fixture
