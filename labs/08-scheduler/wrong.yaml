@@ -8,7 +8,7 @@ old-event-ends-assumption:
   replace: {'elif new["spec"].get("nodeName"):': "else:"}
 ending-pods-weigh-nothing:
   check: no-overcommit
-  says: \(ending\)
+  says: \(has a deletionTimestamp\)
   replace: {new is None or: 'new is None or "deletionTimestamp" in new["metadata"] or'}
 not-ready-is-fine:
   check: taints-respected
@@ -28,7 +28,7 @@ ports-ignored:
   replace: {"ports(pod) & ports(other)": "False"}
 only-its-own-pods-count:
   check: no-overcommit
-  says: left for its
+  says: while the pod requests
   replace: {'elif new["spec"].get("nodeName"):': "elif False:"}
 one-toleration-is-enough:
   check: taints-respected
@@ -40,7 +40,7 @@ first-condition-is-ready:
   replace: {'node["status"]["conditions"]': 'node["status"]["conditions"][:1]'}
 pod-first-seen-ending-weighs-nothing:
   check: no-overcommit
-  says: \(ending\)
+  says: \(has a deletionTimestamp\)
   replace: {'elif new["spec"].get("nodeName"):': 'elif new["spec"].get("nodeName") and (old or "deletionTimestamp" not in new["metadata"]):'}
 looks-at-five-hundred-nodes:
   check: scheduled-if-it-fits
@@ -49,7 +49,7 @@ looks-at-five-hundred-nodes:
   replace: {self.nodes.items(): "list(self.nodes.items())[:500]"}
 change-of-allocatable-alone-skipped:
   check: no-overcommit
-  says: left for its
+  says: while the pod requests
   search: true
   replace: {"self.nodes[name_of(new)] = new": "if not old or old['spec'] != new['spec'] or old['metadata']['labels'] != new['metadata']['labels'] or old['status']['conditions'] != new['status']['conditions']:\n            self.nodes[name_of(new)] = new"}
 no-room-remembered-until-an-event:
@@ -63,7 +63,7 @@ no-room-remembered-until-an-event:
     "return max(room, key=room.get, default=None)": "if not room:\n            self.hopeless.add(name_of(pod))\n        return None if name_of(pod) in self.hopeless else max(room, key=room.get)"
 resized-pod-keeps-its-weight:
   check: no-overcommit
-  says: left for its
+  says: while the pod requests
   search: true
   replace: {'elif new["spec"].get("nodeName"):': 'elif new["spec"].get("nodeName") and not (old and old["spec"].get("nodeName")):'}
 ready-unless-it-says-otherwise:
@@ -77,7 +77,7 @@ ports-of-two-protocols-differ:
   replace: {'{port["hostPort"] for': '{(port["hostPort"], port.get("protocol", "TCP")) for'}
 unknown-pods-weigh-nothing:
   check: no-overcommit
-  says: after subtracting the reserve of \d+m
+  says: left beside the reserve of \d+m
   replace: {'== "Succeeded"': 'not in ("Pending", "Running")'}
 no-room-remembered-until-cpu-is-freed:
   check: scheduled-if-it-fits

@@ -32,7 +32,7 @@ def _five_lines(failure: Failure, again: str) -> str:
     after = f", after: {failure.after}" if failure.after else ""
     when = f"at {failure.time:.3f} s of {failure.trial}, seed {failure.seed}{after}"
     if failure.order:
-        when = f"in step {len(failure.steps)} of this order of the search" if failure.steps else "at the start"
+        when = f"noticed in step {len(failure.steps)} of this order of the search" if failure.steps else "at the start"
     return "".join(f"{step}\n" for step in failure.steps) + (
         f"seen:   {failure.saw or 'no client was harmed in this run, but under other timing one can be'}\n"
         f"when:   {when}\n"

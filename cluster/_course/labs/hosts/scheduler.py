@@ -211,15 +211,15 @@ class StudentScheduler:
             yield "taints-respected", "which is not Ready"
         if taint := views.untolerated_taint(views.taints(node), views.tolerations(pod)):
             yield "taints-respected", f"whose taint {taint['key']} it does not tolerate"
-        if not pod["spec"]["nodeSelector"].items() <= meta.labels_of(node).items():
-            yield "placed-as-asked", f"which lacks the labels {pod['spec']['nodeSelector']}"
+        if lacking := pod["spec"]["nodeSelector"].items() - meta.labels_of(node).items():
+            yield "placed-as-asked", f"which lacks the labels {dict(sorted(lacking))}"
         for other in there:
             if taken := {*views.host_ports(pod)} & {*views.host_ports(there[other])}:
                 yield "ports-distinct", f"where {other} has port {min(taken)[2]}"
         left = views.node_allocatable(node)["cpu"] - self._reserved - sum(map(_cpu, there.values()))
         if _cpu(pod) > left:
             taken_by = f"the reserve of {self._reserved}m and its pods"
-            yield "no-overcommit", f"which has {left}m left for its {_cpu(pod)}m after subtracting {taken_by}"
+            yield "no-overcommit", f"which has {left}m left beside {taken_by}, while the pod requests {_cpu(pod)}m"
 
 
 def _cpu(shown: Object) -> int:

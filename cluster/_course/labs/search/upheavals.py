@@ -439,6 +439,7 @@ def _stuck_moves(down: str, giver: str, taker: str, sim: Simulation) -> Case:
         sim.scene(f"the next configuration moves the shards {text}")
         shards.assign({shard: new for shard, (_, new) in enumerate(moves)})
         sim.run(NEWS_SECONDS + ROUND_SECONDS)
+        sim.scene(f"{client.name} uses shard {passing}, which moves between the other two groups")
         shards.call(client, shards.touch(passing), "others-go-on")
         sim.scene("the partition ends")
         shards.heal()

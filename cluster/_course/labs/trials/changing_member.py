@@ -154,5 +154,5 @@ class ChangingMember(SnapshotMember):
             self.sim.require(asked, "only-what-is-asked", f"{text}, but no valid request asked to {verb} {name}")
             if name in after and name in self._due and name != self.name:
                 has, due = self._acks[entry.term, name], self._due[name]
-                lag = f"but {name} had acknowledged {has} of the {due} entries that were committed at the request"
+                lag = f"but {name} had acknowledged {has} of the {due} entries committed at this term's first request"
                 self.sim.require(has >= due, "catch-up-first", f"{text}, {lag}")

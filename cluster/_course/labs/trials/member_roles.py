@@ -35,7 +35,7 @@ _SIGNS_OF_LIFE: dict[str, Callable[[MemberCase, int, list[Entry]], object]] = {
     "a snapshot": lambda c, term, log: c.install(c.a, term, log),
     "a snapshot that is older than its own": lambda c, term, log: c.install(c.a, term, log[:1]),
 }
-_ROLES = ("follows that leader", "follows an earlier leader", "campaigns", "leads an earlier term")
+_ROLES = ("follows the present leader", "follows an earlier leader", "campaigns", "leads an earlier term")
 
 
 def _take_role(c: MemberCase, role: str, log: list[Entry]) -> int:
@@ -46,7 +46,7 @@ def _take_role(c: MemberCase, role: str, log: list[Entry]) -> int:
         return c.campaign()
     if role == "leads an earlier term":
         return c.elect() + 1
-    if role == "follows that leader":
+    if role == "follows the present leader":
         c.offer(c.a, 2, log[:3], 3, 3)
     c.sim.run(0.9 * ELECTION)
     return 2
@@ -220,7 +220,7 @@ def _single_voter(sim: Simulation, state: str) -> None:
         for entry in sent:
             text = f"sent entry {entry.index} of term {entry.term} before it lost power, and has now written another"
             same = written.get((entry.index, entry.term), entry) == entry
-            c.insist(same, "same-order", f"{text} with that index and term")
+            c.insist(same, "same-order", f"{text} with that index and term; see rule 15")
 
 
 SINGLE_VOTERS = [

@@ -54,7 +54,7 @@ _MODULES = (
 
 TRIALS: Mapping[str, Callable[[Simulation], None]] = {n: t for module in _MODULES for n, t in module.TRIALS.items()}
 RULES: Mapping[str, tuple[str, str]] = {
-    OTHER_RULES: ("The rules of the labs before still hold", "their texts"),
+    OTHER_RULES: ("The rules without a row of their own hold, also those of the labs before", "the labs' texts"),
     **explore.RULES,
     **{name: rule for module in _MODULES for name, rule in module.RULES.items()},
 }

@@ -132,8 +132,10 @@ class Placement:
     def offer_in_vain(self, name: str) -> None:
         """Offers a waiting pod and lets its bind fail, so that it can be offered again without an event between."""
         pod = self.pods.now[name]
-        if node := self._decide(pod):
-            self.sim.scene(f"the bind of {name} to {node} fails")
+        self.sim.scene(f"{name} is offered")
+        node = self._decide(pod)
+        self.sim.scenes[-1] += f" and gets {node}, but its bind fails" if node else " and gets no node"
+        if node:
             del self._assumed[name]
             self._shell.forget(pod)
 
@@ -184,10 +186,12 @@ class Placement:
     def _objections(self, pod: Object, name: str, over: tuple[str, ...]) -> Iterator[tuple[str, str]]:
         node, there, left = self.nodes.now[name], self._pods_on(name, over), self._room(name, over)
         if _cpu(pod) > left:
-            states = {n: " (ending)" * ("deletionTimestamp" in p["metadata"]) for n, p in there.items()}
+            states = {
+                n: " (has a deletionTimestamp)" * ("deletionTimestamp" in p["metadata"]) for n, p in there.items()
+            }
             listed = ", ".join(n + (" (assumed)" if n in self._assumed else state) for n, state in states.items())
             taken_by = f"the reserve of {self._reserved}m and {listed or 'no pod'}"
-            yield "no-overcommit", f"which has {left}m left for its {_cpu(pod)}m after subtracting {taken_by}"
+            yield "no-overcommit", f"which has {left}m left beside {taken_by}, while the pod requests {_cpu(pod)}m"
         if (ready := condition(node, "Ready")) is None:
             yield "taints-respected", "which has no condition Ready"
         elif ready["status"] != "True":
@@ -195,8 +199,8 @@ class Placement:
         for taint in node["spec"]["taints"]:
             if all(taint["key"] != toleration["key"] for toleration in pod["spec"]["tolerations"]):
                 yield "taints-respected", f"whose taint it does not tolerate: {taint['key']}"
-        if not pod["spec"]["nodeSelector"].items() <= labels_of(node).items():
-            yield "placed-as-asked", f"which lacks the labels {pod['spec']['nodeSelector']}"
+        if lacking := pod["spec"]["nodeSelector"].items() - labels_of(node).items():
+            yield "placed-as-asked", f"which lacks the labels {dict(sorted(lacking))}"
         for other in there:
             if taken := _ports(pod) & _ports(there[other]):
                 yield "ports-distinct", f"where {other} has port {min(taken)}"

@@ -38,7 +38,7 @@ class TextRegister:
         return text if at < len(self._observed) and self._observed[at].startswith(text) else None
 
     def describe(self, state: State) -> str:
-        return "at a text that no client has read" if state is None else repr(state)
+        return "a text that no client has read" if state is None else repr(state)
 
     def passive(self, operation: Operation) -> bool:
         return operation.kind == "read"
