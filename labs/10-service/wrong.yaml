@@ -78,3 +78,10 @@ last-copy-decides-readiness:
   says: where Service and slices say
   search: true
   replace: {'in obj["endpoints"]:': 'in {e["addresses"][0]: e for e in obj["endpoints"]}.values():'}
+active-client-keeps-later-sessions-alive:
+  check: clients-stick
+  says: still keeps clients
+  search: true
+  replace:
+    " or now - last > rule.affinity_seconds": " or not rule.affinity_seconds"
+    "        endpoint, last = ": "        while self.clients and now - next(iter(self.clients.values()))[1] > AFFINITY_SECONDS:\n            del self.clients[next(iter(self.clients))]\n        endpoint, last = "

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from copy import deepcopy
-from itertools import chain, islice, product
+from itertools import chain, compress, islice, product
 
 from cluster._course.labs.search.fields import FieldChange, store
 from cluster._course.labs.search.fresh_rows import listed_rows
@@ -84,6 +84,14 @@ class _ChangedProxy(VariedProxy):
 
     def unknown_clients(self, count: int) -> list[str]:
         return list(islice(self._clients, count))
+
+    def connect_out_of_turn(self, address: str, client: str) -> None:
+        """Connects a client when the order of the turns is known, and it is not the turn of its last endpoint."""
+        self.connect(address, *self.unknown_clients(3 * len(self.rules[address])))
+        last_endpoint, _ = self._visits[address, client]
+        if last_endpoint in self._next_in_turn(address):
+            self.connect(address, *self.unknown_clients(1))
+        self.connect(address, client)
 
     def connect_all(self) -> None:
         """Connects the regular clients in a new order, in which turns cannot pass for affinity, and then new ones."""
@@ -167,6 +175,31 @@ def _play_return(sim: Simulation, case: tuple[int, int]) -> None:
         proxy.connect(address, *[client] * returns, *proxy.unknown_clients(1))
 
 
+def _play_expiry(sim: Simulation, case: tuple[tuple[bool, ...], int]) -> None:
+    """Lets some clients stay active while the affinity of the others ends, so that sessions end in every order."""
+    stays, port_of_active = case
+    proxy = _ChangedProxy(sim)
+    for obj in _objects(proxy.affinity).values():
+        proxy.report(obj)
+    active = list(compress(_CLIENTS, stays))
+    addresses = {client: f"{IPS['web']}:{port_of_active if client in active else 80}/TCP" for client in _CLIENTS}
+    sim.scene(f"{', '.join(_CLIENTS)} connect in this order")
+    for client, address in addresses.items():
+        proxy.connect(address, client)
+        sim.run(0.5)
+    for _ in range(2):
+        sim.scene(f"{1.2 * proxy.affinity:g} s pass, in which only these connect, twice: {', '.join(active)}")
+        for _ in range(2):
+            sim.run(0.6 * proxy.affinity)
+            for client in active:
+                proxy.connect(addresses[client], client)
+        sim.scene("the others connect again, each after some new clients")
+        for client in reversed(_CLIENTS):
+            if client not in active:
+                proxy.connect_out_of_turn(addresses[client], client)
+
+
+_SOME_STAY = [stays for stays in product((True, False), repeat=len(_CLIENTS)) if any(stays) and not all(stays)]
 _BOTH, _FIRST, _SECOND = "both copies", "the first copy", "the second copy"
 _DOUBLED = [
     *((change, _BOTH) for change in _CHANGES),
@@ -179,4 +212,5 @@ ROWS = [
     *listed_rows(
         "returns", "clients return at each place of a round", _play_return, list(product(range(8, 12), (1, 2)))
     ),
+    *listed_rows("expiry", "some clients stay while others expire", _play_expiry, list(product(_SOME_STAY, (80, 90)))),
 ]
