@@ -105,3 +105,8 @@ one-pause-for-all-followers:
   check: catches-up
   says: has given neither store-. nor store-. its log in 10 s
   replace: {"now >= self.next_snapshot[peer]": "now >= max(self.next_snapshot.values())"}
+compacting-ends-the-pause:
+  check: few-snapshots
+  says: sent \d+ snapshots to store-. in 6 s
+  search: true
+  replace: {"    def compact(self, index, data):\n": "    def compact(self, index, data):\n        self.next_snapshot = dict.fromkeys(self.peers, 0)\n"}

@@ -180,6 +180,7 @@ SNAPSHOT_ROWS = [
     _counted("again", 0, _AGAIN, partial(snapshot_sweeps.second_lead, by_snapshot=False)),
     _counted("again", 1, _AGAIN, partial(snapshot_sweeps.second_lead, by_snapshot=True)),
     _listed("outage", 0, _LONG, snapshot_sweeps.OUTAGES),
+    _listed("resend", 0, "snapshots are lost while the leader gets other events", snapshot_sweeps.RESENDINGS),
 ]
 CHANGE_ROWS = [
     *(

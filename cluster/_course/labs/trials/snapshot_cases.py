@@ -177,6 +177,10 @@ class SnapshotCase(Case):
         text = f"sent {self.b} no Append for {gap:.2f} s while it lacked the snapshot"
         self.require(gap < ELECTION, "catches-up", text)
 
+    def require_few_snapshots(self) -> None:
+        count = sum(snapshot.dst == self.b for snapshot in self.snapshots())
+        self.require(count <= RESENT, "few-snapshots", f"sent {count} snapshots to {self.b} in {RESENT_SECONDS:g} s")
+
     def require_caught_up(self) -> None:
         done = self.serve(CATCH_UP_SECONDS, lambda: self.logs[self.b] == self.member.log)
         has = f"{len(self.logs[self.b])} of its {len(self.member.log)} entries"
@@ -344,8 +348,7 @@ def _leader_cases(sim: Simulation) -> None:
         for _ in range(4):
             c.propose(b"x")
             c.serve(RESENT_SECONDS / 4, lose_snapshots=True)
-        count = len(c.snapshots())
-        c.require(count <= RESENT, "few-snapshots", f"sent {count} snapshots to {c.b} in {RESENT_SECONDS:g} s")
+        c.require_few_snapshots()
         c.require_appends(since)
         c.require_caught_up()
     for again in variants(sim, (False, True)):

@@ -8,7 +8,8 @@ from itertools import product
 
 from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trials.raft_case import entries_of
-from cluster._course.labs.trials.snapshot_cases import CATCH_UP_SECONDS, SnapshotCase
+from cluster._course.labs.trials.raft_member import HEARTBEAT
+from cluster._course.labs.trials.snapshot_cases import CATCH_UP_SECONDS, RESENT_SECONDS, SnapshotCase
 from cluster.labs.raft import Entry, InstallSnapshot
 from store.raft.messages import Message
 
@@ -47,7 +48,7 @@ def _outage(sim: Simulation, loss: str, busy: bool, seconds: int) -> None:
         sim.scene("the loss ends")
         c.loses = None
         if busy and c.lost:
-            sim.scene("the first of those messages arrives after all")
+            sim.scene("the first of those messages was only delayed, and arrives now")
             c.deliver(c.lost[0])
         c.require_caught_up()
 
@@ -56,6 +57,42 @@ OUTAGES = [
     *(partial(_outage, loss=loss, busy=busy, seconds=OUTAGE_SECONDS) for busy, loss in product((False, True), _LOSSES)),
     partial(_outage, loss="the snapshots to it", busy=False, seconds=LONG_OUTAGE_SECONDS),
 ]
+
+
+def _write_and_compact(c: SnapshotCase) -> None:
+    c.compact(len(c.member.applied))
+    c.propose(b"meanwhile")
+
+
+def _repeat_refusals(c: SnapshotCase) -> None:
+    """Gives a copy of the first and of the last refusal."""
+    refusals = [reply for reply in c.replies if reply.src == c.b]
+    for reply in (*refusals[:1], *refusals[-1:]):
+        c.give(reply)
+
+
+_MEANWHILE: dict[str, Callable[[SnapshotCase], object]] = {
+    "the leader writes and compacts": _write_and_compact,
+    "the leader writes": lambda c: c.propose(b"meanwhile"),
+    "copies of the follower's refusals arrive": _repeat_refusals,
+}
+
+
+def _resending(sim: Simulation, meanwhile: str) -> None:
+    """Shows an event that ends the leader's pause between two snapshots."""
+    with SnapshotCase.play(sim, "a follower refuses every Append, and the snapshots to it are lost") as c:
+        c.lead(_LOG, 20, [])
+        c.loses, end = partial(_LOSSES["the snapshots to it"], c), sim.now + RESENT_SECONDS
+        sim.scene(f"every {HEARTBEAT:g} s, {meanwhile}")
+        while sim.now + HEARTBEAT < end:
+            _MEANWHILE[meanwhile](c)
+            c.serve(HEARTBEAT)
+        c.require_few_snapshots()
+        c.loses = None
+        c.require_caught_up()
+
+
+RESENDINGS = [partial(_resending, meanwhile=meanwhile) for meanwhile in _MEANWHILE]
 
 
 def lose_from(c: SnapshotCase, k: int, peers: Collection[str]) -> None:
