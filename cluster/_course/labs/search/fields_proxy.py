@@ -199,6 +199,28 @@ def _play_expiry(sim: Simulation, case: tuple[tuple[bool, ...], int]) -> None:
                 proxy.connect_out_of_turn(addresses[client], client)
 
 
+def _play_neighbours(sim: Simulation, other: tuple[str, int, str]) -> None:
+    """Uses two rules whose keys differ in one part, which must share neither turns nor sessions."""
+    service, port, protocol = other
+    proxy = _ChangedProxy(sim)
+    objects = _objects(proxy.affinity)
+    objects["web-b"]["metadata"]["labels"][LABEL] = service
+    objects[service]["spec"]["ports"][-1] |= {"port": port, "protocol": protocol}
+    for obj in objects.values():
+        proxy.report(obj)
+    idle, used = f"{IPS['web']}:80/TCP", f"{IPS[service]}:{port}/{protocol}"
+    sim.scene(f"new clients connect to {idle} and to {used} in turn, and then {_CLIENTS[0]} does")
+    for client in (*proxy.unknown_clients(12), _CLIENTS[0]):
+        for address in (idle, used):
+            proxy.connect(address, client)
+    sim.scene(f"for {1.2 * proxy.affinity:g} s that client uses only {used}, and then {idle} again")
+    for _ in range(2):
+        sim.run(0.6 * proxy.affinity)
+        proxy.connect(used, _CLIENTS[0])
+    proxy.connect_out_of_turn(idle, _CLIENTS[0])
+
+
+_NEIGHBOURS = [("web", 90, "TCP"), ("web", 80, "UDP"), ("cart", 80, "TCP")]
 _SOME_STAY = [stays for stays in product((True, False), repeat=len(_CLIENTS)) if any(stays) and not all(stays)]
 _BOTH, _FIRST, _SECOND = "both copies", "the first copy", "the second copy"
 _DOUBLED = [
@@ -213,4 +235,5 @@ ROWS = [
         "returns", "clients return at each place of a round", _play_return, list(product(range(8, 12), (1, 2)))
     ),
     *listed_rows("expiry", "some clients stay while others expire", _play_expiry, list(product(_SOME_STAY, (80, 90)))),
+    *listed_rows("keys", "the keys of two rules differ in one part", _play_neighbours, _NEIGHBOURS),
 ]
