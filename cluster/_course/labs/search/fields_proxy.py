@@ -211,8 +211,9 @@ def _play_neighbours(sim: Simulation, other: tuple[str, int, str]) -> None:
     idle, used = f"{IPS['web']}:80/TCP", f"{IPS[service]}:{port}/{protocol}"
     sim.scene(f"new clients connect to {idle} and to {used} in turn, and then {_CLIENTS[0]} does")
     for client in (*proxy.unknown_clients(12), _CLIENTS[0]):
-        for address in (idle, used):
-            proxy.connect(address, client)
+        proxy.connect(idle, client)
+        # With one connection each, a shared place in two similar lists could still give each its turns.
+        proxy.connect(used, *proxy.unknown_clients(1), client)
     sim.scene(f"for {1.2 * proxy.affinity:g} s that client uses only {used}, and then {idle} again")
     for _ in range(2):
         sim.run(0.6 * proxy.affinity)

@@ -53,7 +53,7 @@ class _Follower:
     def play_replacements(self, kind: str, *, restarts: bool) -> None:
         """Shows a `restore` that keeps a part of the earlier state, such as a key that the snapshot leaves out."""
         sim, stage = self._sim, self._stage
-        values = {f"{old!r} to {new!r}": (old, new) for old, new in product(_VALUES, repeat=2)}
+        values = {f"key-{number}": pair for number, pair in enumerate(product(_VALUES, repeat=2))}
         stage.narrates = False
         sim.scene(f"{self._writer} puts empty and other values")
         for key, (old, _) in values.items():
