@@ -9,7 +9,6 @@ have to be replaced only if its kubelet was away until their eviction was due. A
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from operator import attrgetter
@@ -17,7 +16,7 @@ from operator import attrgetter
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.checker import Check, Finding, Needs, PodChoice, nothing_to_check
 from cluster._experiments.checkers.failover_timeline import FailoverStep, FailoverTimeline, Object
-from cluster._experiments.checkers.fault_windows import struck_by
+from cluster._experiments.checkers.fault_windows import Window, struck_by
 from cluster._experiments.checkers.lost_hosts import Loss, leader_timeout, losses_of_leader, lost_nodes, timing_of
 from cluster._experiments.checkers.object_checks import journal_events, observer_events
 from cluster._experiments.checkers.options import Option, Options
@@ -115,28 +114,42 @@ def _lost_leaderships(
 ) -> Iterator[tuple[InjectedFault, float, str, _Election | None]]:
     """Yields each fault that has ended a leadership or had to, with the time, the leader, and the next election."""
     for fault in run.strikes:
-        old = next((host for time, host in reversed(elections) if time <= fault.since), "")
+        old = _leader_at(elections, fault.since)
         if not old:
             continue
-        losses = list(losses_of_leader(run, fault, old, role))
+        # A host that has handed over before it went away, as a replaced member does, leaves nothing to elect.
+        losses = [loss for loss in losses_of_leader(run, fault, old, role) if _leader_at(elections, loss.since) == old]
         since = losses[0].since if losses else fault.since
         after = next((election for election in elections if election[0] > since), None)
         timeout = leader_timeout(run, role)
         if any(loss.has_ended or (loss.is_replaceable and loss.seconds > timeout) for loss in losses):
             yield fault, since, old, after
-        elif after is not None and after[0] <= _last_moment(run, fault, old, losses, timeout):
+        elif after is not None and _is_within(after[0], _deposing_windows(run, fault, old, losses, timeout)):
             yield fault, since, old, after
         elif losses:
             report.excuses.append(_excuse(losses[0], "nothing could take over"))
 
 
-def _last_moment(run: Run, fault: InjectedFault, leader: str, losses: Sequence[Loss], timeout: float) -> float:
-    """Returns until when an election counts as the work of a fault that may depose a leader, and need not."""
+def _leader_at(elections: Sequence[_Election], moment: float) -> str:
+    return next((host for time, host in reversed(elections) if time <= moment), "")
+
+
+def _is_within(time: float, windows: Iterable[Window]) -> bool:
+    return any(since <= time <= until for since, until in windows)
+
+
+def _deposing_windows(
+    run: Run, fault: InjectedFault, leader: str, losses: Sequence[Loss], timeout: float
+) -> Iterator[Window]:
+    """Yields the times in which an election counts as the work of a fault that may depose a leader, and need not."""
     if losses:
-        return losses[-1].until + timeout
-    effects = [*Reach(run, fault).effects_on(leader), *fault.effects_of("made leader")]
-    # A cut that is no loss has left the leader its majority.
-    return max((effect.until for effect in effects if effect.kind != "cut"), default=-math.inf)
+        yield losses[0].since, losses[-1].until + timeout
+        return
+    for effect in (*Reach(run, fault).effects_on(leader), *fault.effects_of("made leader")):
+        if effect.kind == "removed":  # a leader hands over before it leaves
+            yield fault.since, effect.until
+        elif effect.kind != "cut":  # a cut that is no loss has left the leader its majority
+            yield effect.since, effect.until
 
 
 def _excuse(loss: Loss, otherwise: str) -> str:

@@ -74,3 +74,10 @@ def test_the_pods_of_a_lost_node_are_replaced_in_time() -> None:
     predicted = run_check("failover", lost_node(9.0), workload="web")
     assert predicted.outcome == "violated"
     assert "expected: 40.0" in predicted.proof
+
+
+@pytest.mark.parametrize(("until", "seconds"), [(6.5, 0.4), (6.3, 0.1)], ids=["before", "after"])
+def test_a_replaced_leader_may_hand_over_before_or_after_it_leaves(until: float, seconds: float) -> None:
+    replaced = strike("replaceMember", 6, until, A, "store-3")
+    finding = run_check("failover", run(records=FAILOVER, strikes=[replaced]))
+    assert (finding.outcome, finding.figures) == ("ok", {"seconds": pytest.approx(seconds)})
