@@ -11,7 +11,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from enum import IntEnum
 from operator import attrgetter
+from typing import NamedTuple
 
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.checker import Check, Finding, Needs, PodChoice, nothing_to_check
@@ -29,6 +31,25 @@ from cluster._kubernetes.api.selectors import from_workload_selector
 NAME = "failover"
 NODE_LEASE_NAMESPACE = "kube-node-lease"
 _Election = tuple[float, str]
+
+
+class _Cause(IntEnum):
+    """How well a fault explains an election: it has only disturbed the leader, has taken it away for a moment or asked
+    it to hand over, or has left the others no choice."""
+
+    POSSIBLE = 1
+    LIKELY = 2
+    CERTAIN = 3
+
+
+class _LostLeadership(NamedTuple):
+    """A fault, the time at which it met the leader `old`, and the next election."""
+
+    fault: InjectedFault
+    since: float
+    old: str
+    after: _Election | None
+    cause: _Cause
 
 
 @dataclass(slots=True)
@@ -90,7 +111,7 @@ def _leader_elections(run: Run, role: str) -> list[_Election]:
 def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) -> None:
     role, within = options["role"], options["within"]
     elections = _leader_elections(run, role)
-    for fault, since, old, after in _lost_leaderships(run, role, elections, report):
+    for fault, since, old, after, _ in _lost_leaderships(run, role, elections, report):
         report.looked_at += 1
         report.hosts += [old, *struck_by([fault])]
         head = f"{fault.name} at {since:.3f} s took away {old}, the leader of {role}"
@@ -111,8 +132,19 @@ def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) 
 
 def _lost_leaderships(
     run: Run, role: str, elections: Sequence[_Election], report: _FailoverReport
-) -> Iterator[tuple[InjectedFault, float, str, _Election | None]]:
-    """Yields each fault that has ended a leadership or had to, with the time, the leader, and the next election."""
+) -> list[_LostLeadership]:
+    """Returns the leaderships that faults have ended or had to. An election is the work of its likeliest causes."""
+    found = list(_suspects(run, role, elections, report))
+    likeliest: dict[_Election | None, _Cause] = {}
+    for each in found:
+        likeliest[each.after] = max(each.cause, likeliest.get(each.after, each.cause))
+    return [each for each in found if each.cause == likeliest[each.after]]
+
+
+def _suspects(
+    run: Run, role: str, elections: Sequence[_Election], report: _FailoverReport
+) -> Iterator[_LostLeadership]:
+    timeout = leader_timeout(run, role)
     for fault in run.strikes:
         old = _leader_at(elections, fault.since)
         if not old:
@@ -121,11 +153,11 @@ def _lost_leaderships(
         losses = [loss for loss in losses_of_leader(run, fault, old, role) if _leader_at(elections, loss.since) == old]
         since = losses[0].since if losses else fault.since
         after = next((election for election in elections if election[0] > since), None)
-        timeout = leader_timeout(run, role)
         if any(loss.has_ended or (loss.is_replaceable and loss.seconds > timeout) for loss in losses):
-            yield fault, since, old, after
+            yield _LostLeadership(fault, since, old, after, _Cause.CERTAIN)
         elif after is not None and _is_within(after[0], _deposing_windows(run, fault, old, losses, timeout)):
-            yield fault, since, old, after
+            is_likely = bool(losses) or fault.did("made leader", "removed")
+            yield _LostLeadership(fault, since, old, after, _Cause.LIKELY if is_likely else _Cause.POSSIBLE)
         elif losses:
             report.excuses.append(_excuse(losses[0], "nothing could take over"))
 

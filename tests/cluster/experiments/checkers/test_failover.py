@@ -81,3 +81,16 @@ def test_a_replaced_leader_may_hand_over_before_or_after_it_leaves(until: float,
     replaced = strike("replaceMember", 6, until, A, "store-3")
     finding = run_check("failover", run(records=FAILOVER, strikes=[replaced]))
     assert (finding.outcome, finding.figures) == ("ok", {"seconds": pytest.approx(seconds)})
+
+
+@pytest.mark.parametrize("harmless", [strike("delay", 2, 9, A), strike("pause", 5.7, 5.8, A)], ids=["delay", "pause"])
+@pytest.mark.parametrize("action", ["kill", "replaceMember"])
+def test_an_election_is_the_work_of_the_fault_that_explains_it_best(harmless: Any, action: str) -> None:
+    deposing = strike(action, 6, 6.3, A)
+    finding = run_check("failover", run(records=FAILOVER, strikes=[harmless, deposing]), within="500ms")
+    assert (finding.outcome, finding.looked_at) == ("ok", 1)
+
+
+def test_a_disturbance_is_charged_with_an_election_that_nothing_else_explains() -> None:
+    delayed = run(records=FAILOVER, strikes=[strike("delay", 2, 9, A)])
+    assert run_check("failover", delayed, within="500ms").outcome == "violated"
