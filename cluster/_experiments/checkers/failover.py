@@ -9,6 +9,7 @@ have to be replaced only if its kubelet was away until their eviction was due. A
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import IntEnum
@@ -202,22 +203,30 @@ def _check_workload_failover(run: Run, selector: PodSelector, options: Options, 
             timeline.start(list(filter(selector.matches, _pods_at(run, loss.since))))
             if not timeline.victims:
                 continue
-            renewed = loss.since
-            for event in observer_events(run, "Node", "Pod", "EndpointSlice", "Lease"):
-                if event.kind == "Lease":
-                    if event.time <= loss.since and meta.name_of(event.object) == node:
-                        renewed = event.time if meta.namespace_of(event.object) == NODE_LEASE_NAMESPACE else renewed
-                elif event.time > loss.since and _concerns(event, selector, namespace):
+            renewals = _renewals(run, node)
+            renewed = max((time for time in renewals if time <= loss.since), default=loss.since)
+            for event in observer_events(run, "Node", "Pod", "EndpointSlice"):
+                if event.time > loss.since and _concerns(event, selector, namespace):
                     timeline.feed(event.kind, event.type, event.object, event.time)
             steps = timeline.steps(renewed, timing_of(run))
             eviction = next(step for step in steps if step.name == "evicted")
             is_due = loss.is_replaceable and loss.until - renewed > eviction.predicted[1]
-            if eviction.seconds is None and not is_due:
+            back = min((time for time in renewals if time > loss.until), default=math.inf)
+            # If the node was back for long enough to be missed anew, the eviction is the work of a later loss.
+            latest = back + timing_of(run).node_monitor_grace
+            has_evicted = eviction.seconds is not None and renewed + eviction.seconds < latest
+            if not has_evicted and not is_due:
                 report.excuses.append(_excuse(loss, "the control plane was away too"))
                 continue
             report.looked_at += 1
             report.hosts += [node, timeline.new_node, *struck_by([fault])]
             _check_steps(f"{node} ({fault.name} at {fault.since:.1f} s)", steps, options, report)
+
+
+def _renewals(run: Run, node: str) -> list[float]:
+    """Returns the times at which the node renewed its Lease."""
+    lease = f"{NODE_LEASE_NAMESPACE}/{node}"
+    return [event.time for event in observer_events(run, "Lease") if meta.key_of(event.object) == lease]
 
 
 def _longest_losses(run: Run, fault: InjectedFault) -> Iterable[Loss]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -94,3 +95,14 @@ def test_an_election_is_the_work_of_the_fault_that_explains_it_best(harmless: An
 def test_a_disturbance_is_charged_with_an_election_that_nothing_else_explains() -> None:
     delayed = run(records=FAILOVER, strikes=[strike("delay", 2, 9, A)])
     assert run_check("failover", delayed, within="500ms").outcome == "violated"
+
+
+def test_a_node_that_came_back_is_not_charged_with_the_eviction_of_a_later_loss() -> None:
+    lost = lost_node(9.0)
+    renewal = next(event for event in lost.events if event.kind == "Lease")
+    earlier = [replace(renewal, time=time) for time in (1.1, 2.1)]
+    events = tuple(sorted([*lost.events, *earlier], key=lambda event: event.time))
+    strikes = (strike("isolate", 1.5, 2, "worker-1"), *lost.strikes)
+    both = replace(lost, events=events, strikes=strikes, meta=replace(lost.meta, timing={"node_monitor_grace": 2.0}))
+    finding = run_check("failover", both, workload="web", within=6)
+    assert (finding.outcome, finding.looked_at) == ("ok", 1)
