@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, fields
 
 from cluster._base.config import Timing
+from cluster._experiments.checkers.failover_timeline import predict_steps
 from cluster._experiments.checkers.fault_windows import Window, machine_of
 from cluster._experiments.checkers.reach import Reach, hosts_of
 from cluster._experiments.history.effects import NOT_RUNNING
@@ -43,13 +44,26 @@ def leader_timeout(run: Run, role: str) -> float:
 
 def losses_of_leader(run: Run, fault: InjectedFault, leader: str, role: str) -> Iterator[Loss]:
     reach = Reach(run, fault)
-    peers = hosts_of(run, leader.rpartition("-")[0])
+    others = [peer for peer in hosts_of(run, leader.rpartition("-")[0]) if peer != leader]
     ends = [effect.since for effect in reach.effects_on(leader) if effect.kind in ("ended", "removed")]
     cuts = [window for window in reach.cut_windows() if not _can_lead(run, reach, leader, role, _middle(window))]
     for since, until in reach.absences(leader) or cuts:
-        others = (peer for peer in peers if peer != leader)
-        is_replaceable = any(_can_lead(run, reach, peer, role, _middle((since, until))) for peer in others)
+        views = _views(run, fault, (since, until), leader_timeout(run, role))
+        is_replaceable = all(any(_can_lead(run, view, peer, role, time) for peer in others) for view, time in views)
         yield Loss(leader, since, until, is_replaceable, has_ended=any(since <= end <= until for end in ends))
+
+
+def _views(run: Run, fault: InjectedFault, loss: Window, needed: float) -> Iterator[tuple[Reach, float]]:
+    """Yields the states of the cluster, each with its time, in all of which it must be able to take over.
+
+    Other faults count if they meet the first seconds of the loss, which are `needed` for that."""
+    yield Reach(run, fault), _middle(loss)
+    others = (other for other in run.strikes if other is not fault)
+    windows = {(effect.since, effect.until) for other in others for effect in other.effects_of("cut", *NOT_RUNNING)}
+    for since, until in windows:
+        shared = max(since, loss[0]), min(until, loss[1], loss[0] + needed)
+        if shared[0] < shared[1]:
+            yield Reach.at(run, _middle(shared)), _middle(shared)
 
 
 def _can_lead(run: Run, reach: Reach, host: str, role: str, time: float) -> bool:
@@ -66,13 +80,18 @@ def lost_nodes(run: Run, fault: InjectedFault) -> Iterator[Loss]:
     kubelets = hosts_of(run, "kubelet")
     absent = [(kubelet, window) for kubelet in kubelets for window in reach.absences(kubelet)]
     if absent:
-        is_replaceable = bool(_serving(run, reach, _middle(absent[0][1])))
+        is_replaceable = _can_evict(run, fault, absent[0][1])
         yield from (Loss(machine_of(run, kubelet), *window, is_replaceable) for kubelet, window in absent)
     for window in reach.cut_windows():
         serving = _serving(run, reach, _middle(window))
         for kubelet in kubelets if serving else ():
             if not _reaches_api(reach, kubelet, serving):
-                yield Loss(machine_of(run, kubelet), *window, is_replaceable=True)
+                yield Loss(machine_of(run, kubelet), *window, _can_evict(run, fault, window))
+
+
+def _can_evict(run: Run, fault: InjectedFault, loss: Window) -> bool:
+    _, needed = predict_steps(timing_of(run))["evicted"]
+    return all(_serving(run, view, time) for view, time in _views(run, fault, loss, needed))
 
 
 def _reaches_api(reach: Reach, host: str, apiservers: list[str]) -> bool:

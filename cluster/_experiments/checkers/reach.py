@@ -1,4 +1,4 @@
-"""Says, by the effects of one fault, which hosts did not run and which could not reach each other."""
+"""Says, by the effects of faults, which hosts did not run and which could not reach each other."""
 
 from __future__ import annotations
 
@@ -10,19 +10,25 @@ from cluster._experiments.history.run import InjectedFault, Run
 
 
 class Reach:
-    """What one fault did to the hosts of a run. A time that nothing has ended lasts until the end of the run."""
+    """What one fault, or several at once, did to the hosts of a run. A time without an end lasts as long as the run."""
 
-    def __init__(self, run: Run, fault: InjectedFault) -> None:
+    def __init__(self, run: Run, *faults: InjectedFault) -> None:
         self._run = run
         self._on: dict[str, list[Effect]] = {}
         self._cuts: list[tuple[frozenset[str], frozenset[str]]] = []
         self._cut_during: list[Window] = []
-        for effect in fault.effects:
+        for effect in (effect for fault in faults for effect in fault.effects):
             if effect.kind == "cut":
                 self._cuts.append((frozenset(effect.targets), frozenset(effect.receivers)))
                 self._cut_during = [self._window(effect)]
             for name in (*effect.targets, *effect.receivers):
                 self._on.setdefault(name, []).append(effect)
+
+    @classmethod
+    def at(cls, run: Run, time: float) -> Reach:
+        """Returns what all the faults did that were in force at this time."""
+        in_force = (fault for fault in run.strikes if any(each.since <= time < each.until for each in fault.effects))
+        return cls(run, *in_force)
 
     def _window(self, effect: Effect) -> Window:
         return effect.since, min(effect.until, max(effect.since, self._run.meta.seconds))

@@ -106,3 +106,27 @@ def test_a_node_that_came_back_is_not_charged_with_the_eviction_of_a_later_loss(
     both = replace(lost, events=events, strikes=strikes, meta=replace(lost.meta, timing={"node_monitor_grace": 2.0}))
     finding = run_check("failover", both, workload="web", within=6)
     assert (finding.outcome, finding.looked_at) == ("ok", 1)
+
+
+@pytest.mark.parametrize(
+    ("strikes", "expected"),
+    [
+        ([strike("pause", 2, 19, A)], "violated"),
+        ([strike("pause", 2, 19, A, B)], "unknown"),
+        ([strike("pause", 2, 19, A), strike("pause", 2, 19, B)], "unknown"),
+        ([strike("pause", 2, 19, A), strike("isolate", 1.5, 19, B)], "unknown"),
+        ([strike("pause", 2, 19, A), strike("pause", 10, 19, B)], "violated"),
+    ],
+)
+def test_no_leader_is_demanded_while_any_faults_leave_no_majority(strikes: list[Any], expected: str) -> None:
+    assert run_check("failover", run(records=FAILOVER[:1], strikes=strikes)).outcome == expected
+
+
+@pytest.mark.parametrize("action", ["kill", "isolate"])
+@pytest.mark.parametrize(("away", "expected"), [((A,), "violated"), ((A, B), "unknown")])
+def test_no_eviction_is_demanded_while_other_faults_stop_the_api(action: str, away: Any, expected: str) -> None:
+    lost = lost_node(9.0)
+    strikes = (strike(action, 5, 30, "worker-1"), *(strike("kill", 5, 30, member) for member in away))
+    meta = replace(lost.meta, seconds=40, timing={"node_monitor_grace": 2.0, "default_toleration": 3.0})
+    never_evicted = replace(lost, events=lost.events[:4], strikes=strikes, meta=meta)
+    assert run_check("failover", never_evicted, workload="web").outcome == expected
