@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from cluster._experiments.history.effects import ON_LINKS
+from cluster._experiments.history.effects import HARMLESS, ON_LINKS
 from cluster._experiments.history.run import EVENT_SPOOLING, ContainerLog, InjectedFault, ObjectEvent, Run
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.pod_health import container_statuses
@@ -115,7 +115,8 @@ def fault_before(run: Run, crash: Crash) -> InjectedFault | None:
     earlier = [fault for fault in run.strikes if fault.since <= crash.times[0] and fault.proof == "confirmed"]
     on_itself, on_links = [], []
     for fault in earlier:
-        effects = [effect for effect in fault.effects if not names.isdisjoint((*effect.targets, *effect.receivers))]
+        harms = (effect for effect in fault.effects if effect.kind not in HARMLESS)
+        effects = [effect for effect in harms if not names.isdisjoint((*effect.targets, *effect.receivers))]
         if any(effect.kind not in ON_LINKS for effect in effects):
             on_itself.append(fault)
         elif effects:

@@ -45,6 +45,7 @@ EffectKind = Literal[
 ]
 """The `kind` of an effect, as `run.json` stores it."""
 
+HARMLESS: tuple[EffectKind, ...] = ("started", "recorded")
 NOT_RUNNING: tuple[EffectKind, ...] = ("ended", "stopped", "removed")
 ON_LINKS: tuple[EffectKind, ...] = ("cut", "slowed", "lossy", "disturbed")
 ON_DISKS: tuple[EffectKind, ...] = ("unsynced lost", "wiped", "damaged", "disk failing", "disk lying", "disk slowed")

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._experiments.checkers.crashes import Crash, crashes_in, error_line, fatal_line
+from cluster._experiments.checkers.crashes import Crash, crashes_in, error_line, fatal_line, fault_before
 from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.history.run import AskedCondition, ContainerLog, TimelineEvent
@@ -140,3 +140,10 @@ def test_a_warning_is_never_taken_for_the_error():
     assert error_line(warnings) == ""
     assert error_line(["error: the log is torn", *warnings]) == "error: the log is torn"
     assert error_line(["ERROR cannot parse INFO", *warnings]) == "ERROR cannot parse INFO"
+
+
+@pytest.mark.parametrize(("action", "args"), [("poweron", {}), ("resume", {}), ("crashPoint", {"record": True})])
+def test_a_crash_is_not_the_work_of_a_fault_that_only_starts_or_records(action, args):
+    off = strike("poweroff", 2, 14, "worker-0")
+    both = run(strikes=[off, strike(action, 3, 3, "worker-0", args=args)])
+    assert fault_before(both, Crash("default/db", "db", "worker-0", [5])).action == "poweroff"
