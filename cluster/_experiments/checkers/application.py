@@ -19,6 +19,7 @@ from cluster._base.cluster_names import HUB, in_world, split
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.fault_windows import fault_end, machine_of
 from cluster._experiments.checkers.inventory import Inventory, ObjectName, SeenPod
+from cluster._experiments.history.effects import Effect
 from cluster._experiments.history.members import cluster_of_client
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Contact, InjectedFault, Run, TimelineEvent
@@ -251,6 +252,15 @@ def pods_under(run: Run, pods: Iterable[SeenPod], fault: InjectedFault) -> list[
     """Returns those of the pods that were on a machine of the fault while it lasted."""
     machines = machines_of(run, fault)
     return [pod for pod in pods if pod.was_on(machines, fault.since, fault_end(fault, run))]
+
+
+def effects_on_pods(pods: Sequence[SeenPod], fault: InjectedFault) -> list[Effect]:
+    """Returns the effects of a fault that name one of these pods, or the machine on which it was then."""
+
+    def meets(effect: Effect, pod: SeenPod) -> bool:
+        return POD + pod.name in effect.targets or pod.was_on(effect.targets, effect.since, effect.until)
+
+    return [effect for effect in fault.effects if any(meets(effect, pod) for pod in pods)]
 
 
 def _meets_pods(application: Application, fault: InjectedFault) -> bool:

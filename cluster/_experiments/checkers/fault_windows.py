@@ -24,6 +24,9 @@ STORE_PREFIX = "store-"
 
 
 def fault_end(fault: InjectedFault, run: Run) -> float:
+    """Returns when the fault was undone, or when later faults had brought all its targets back."""
+    if fault.returns and len(fault.returns) == len(fault.targets):
+        return max(time for _, time in fault.returns)
     return run.meta.seconds if fault.until is None else fault.until
 
 

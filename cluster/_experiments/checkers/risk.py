@@ -23,6 +23,7 @@ from cluster._experiments.checkers import fairness
 from cluster._experiments.checkers.application import (
     Application,
     changes_reaching_pods,
+    effects_on_pods,
     pods_struck,
     touch_of,
     without_addons,
@@ -285,13 +286,20 @@ class Exposure:
         return pods_struck(self._run, self._application, fault) if self._application else frozenset()
 
     def _of_fault(self, fault: InjectedFault) -> Hazard:
-        until = fault_end(fault, self._run) - fault.healing
+        until = min(fault_end(fault, self._run) - fault.healing, self._end_of_effects(fault))
         if fault.effects and fault.effects == tuple(fault.effects_of(*fairness.BEYOND_HEALING)):
             until = min(until, fault.since + fault.installing)  # it damages what is there, and nothing later
         kinds = {kind for kind, _ in fault.objects}
         spares_processes = bool(kinds) and kinds <= _BESIDE_PODS
         ends = fault.did(*_ENDING) and not spares_processes
         return Hazard(fault.name, fault.since, until, self._pods_of(fault), ends, fault.may_miss)
+
+    def _end_of_effects(self, fault: InjectedFault) -> float:
+        """The targets of a fault may come back one by one, and those count that served the clients."""
+        members = self._application.members if self._application else ()
+        serving = [pod for pod in members if pod.name in self._serving]
+        effects = effects_on_pods(serving, fault) or fault.effects
+        return max((effect.until for effect in effects), default=math.inf)
 
     def _of_change(self, change: TimelineEvent, application: Application) -> Hazard:
         """A change lasts until the last pod has gone. One that ends no pod, such as a NetworkPolicy, goes on."""

@@ -227,7 +227,8 @@ def _write_summary(directory: Path, run: Run, place: str) -> None:
 
 def _strike_row(fault: InjectedFault) -> dict[str, Any]:
     """The effects are for other programs. `load` derives them anew, as it does for the folders that lack them."""
-    return asdict(fault) | {"effects": [effect.to_data() for effect in fault.effects]}
+    recorded = {name: value for name, value in asdict(fault).items() if name != "returns"}
+    return recorded | {"effects": [effect.to_data() for effect in fault.effects]}
 
 
 def _member_summary(member: MemberRecord) -> dict[str, Any]:

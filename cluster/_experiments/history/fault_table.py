@@ -20,13 +20,15 @@ Effects = Callable[[FaultRecord], Iterable[Effect]]
 @dataclass(frozen=True, slots=True)
 class Nature:
     """Describes the faults of one action. The `family` gives their colour in reports, `words` say what happened to a
-    target, and `counts` is what their rules count as evidence."""
+    target, and `counts` is what their rules count as evidence. The actions in `ended_by` bring a target back before the
+    fault is undone."""
 
     family: str
     effects: Effects
     words: str = ""
     counts: str = "message"
     words_by_way: Mapping[str, str] = field(default_factory=dict)
+    ended_by: tuple[str, ...] = ()
 
     def words_for(self, fault: FaultRecord) -> str:
         if _only_records(fault):
@@ -225,8 +227,8 @@ NATURES: Mapping[str, Nature] = {
     "halfOpen": Nature("network", _on_links("disturbed"), counts="connection"),
     "dns": Nature("network", _just("disturbed"), counts="lookup"),
     "http": Nature("network", _just("disturbed"), counts="request"),
-    "kill": Nature("process", _kill, "was down"),
-    "pause": Nature("process", _pause, "was paused"),
+    "kill": Nature("process", _kill, "was down", ended_by=("restart", "poweron")),
+    "pause": Nature("process", _pause, "was paused", ended_by=("resume",)),
     "resume": Nature("process", _just("started")),
     "restart": Nature("process", _restart, "was restarting"),
     "crashLoop": Nature("process", _restart, "crashed repeatedly"),
@@ -234,7 +236,7 @@ NATURES: Mapping[str, Nature] = {
     "stress": Nature("process", _just("strained")),
     "idle": Nature("process", _just("ended")),
     "ambush": Nature("process", _just("ambushed"), "was ambushed"),
-    "poweroff": Nature("machine", _power_off, "was powered off"),
+    "poweroff": Nature("machine", _power_off, "was powered off", ended_by=("poweron", "restart")),
     "poweron": Nature("machine", _just("started")),
     "crashPoint": Nature("machine", _crash_point, "was powered off"),
     "join": Nature("machine", _just("joined")),

@@ -6,8 +6,9 @@ read and written by `cluster._experiments.execution.run_directory`.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from operator import attrgetter, eq, ge, gt, le, lt, ne
 from typing import Any, Literal
@@ -97,6 +98,9 @@ class Meta:
 class InjectedFault(FaultRecord):
     """One fault of the timeline, with the effects that follow from its record."""
 
+    returns: tuple[tuple[str, float], ...] = ()
+    """The targets that a later fault brought back before this one was undone, each with the time. `Run` fills it in."""
+
     @property
     def nature(self) -> Nature:
         return NATURES.get(self.action, UNKNOWN)
@@ -104,7 +108,20 @@ class InjectedFault(FaultRecord):
     @cached_property
     def effects(self) -> tuple[Effect, ...]:
         """What it did, to which targets, and from when to when. One that could not be injected has none."""
-        return () if self.error else tuple(self.nature.effects(self))
+        if self.error:
+            return ()
+        return tuple(part for effect in self.nature.effects(self) for part in self._until_returns(effect))
+
+    def _until_returns(self, effect: Effect) -> list[Effect]:
+        """Divides an effect by when its targets came back. One with times of its own has them from the journal."""
+        whole = self.since, math.inf if self.until is None else self.until
+        if not self.returns or (effect.since, effect.until) != whole:
+            return [effect]
+        returns = dict(self.returns)
+        by_end: dict[float, list[str]] = {}
+        for name in effect.targets:
+            by_end.setdefault(returns.get(name, effect.until), []).append(name)
+        return [replace(effect, targets=tuple(names), until=until) for until, names in by_end.items()]
 
     def effects_of(self, *kinds: EffectKind) -> list[Effect]:
         return [effect for effect in self.effects if effect.kind in kinds]
@@ -117,6 +134,20 @@ class InjectedFault(FaultRecord):
     def is_one_way(self) -> bool:
         """Whether it divides sides, and loses the messages of only one direction."""
         return bool(self.groups) and len(self.effects_of("cut", "lossy")) == 1
+
+
+def _with_returns(fault: InjectedFault, faults: Sequence[InjectedFault]) -> InjectedFault:
+    actions = fault.nature.ended_by
+    if not actions:
+        return fault
+    end = math.inf if fault.until is None else fault.until
+    later = (each for each in faults if each.action in actions and fault.since < each.since < end)
+    found: dict[str, float] = {}
+    for each in sorted(later, key=attrgetter("since")):
+        for name in each.targets if each.proof == "confirmed" else ():
+            found.setdefault(name, each.since)
+    returns = tuple((name, found[name]) for name in fault.targets if name in found)
+    return fault if returns == fault.returns else replace(fault, returns=returns)
 
 
 Role = Literal["steady", "steady again", "await", "trigger", "change", "sync", "left out", ""]
@@ -312,6 +343,10 @@ class Run:
     """The ways that connections took in the data path or the simulator. The probes of kubelets are not among them."""
     masked_scenario: str = ""
     """The scenario's text without the values of Secrets, which is the one to show. It is empty if there are none."""
+
+    def __post_init__(self) -> None:
+        """What one fault did depends on those after it, and only the run has them all."""
+        object.__setattr__(self, "strikes", tuple(_with_returns(fault, self.strikes) for fault in self.strikes))
 
     def __repr__(self) -> str:
         """Returns a short text, because `asyncio.run` of Python 3.11 formats its result twice and discards that."""

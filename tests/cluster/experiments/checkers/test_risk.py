@@ -411,3 +411,19 @@ def test_the_line_after_a_violation_suspects_a_client_that_answered_while_no_pod
     case = replace(case, operations=(case.operations[0], read(None, 16, 17, **OWN)))
     second = summary(case, evaluate(case, [ManualCheckRequest("linearizable")])).splitlines()[1]
     assert second.startswith("check the experiment: The client answered `ok` at 17.0 s") == has_hint
+
+
+@pytest.mark.parametrize(
+    ("fault", "ending", "target", "outcome"),
+    [
+        (on("pause", 2, "db-0"), "resume", "pod/default/db-0", "unknown"),
+        (on("pause", 2, "db-0", "db-1"), "resume", "pod/default/db-0", "unknown"),
+        (on("pause", 2, "db-0", "db-1"), "resume", "pod/default/db-1", "holds"),
+        (on("kill", 2, "db-0"), "restart", "pod/default/db-0", "unknown"),
+        (on("kill", 2, "db-0"), "resume", "pod/default/db-0", "holds"),
+        (power_cut(2), "poweron", "worker-0", "unknown"),
+        (power_cut(2), "poweron", "worker-1", "holds"),
+    ],
+)
+def test_a_fault_risks_no_write_after_another_has_brought_its_target_back(fault, ending, target, outcome):
+    assert judge("set", replace(fault, until=14), strike(ending, 3, 3, target)).outcome == outcome
