@@ -7,10 +7,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from cluster._base.cluster_names import in_world
-from cluster._experiments.checkers.application import Application, pods_struck
+from cluster._experiments.checkers.application import Application, effects_on_pods, pods_struck
 from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
 from cluster._experiments.checkers.fault_windows import fault_end
-from cluster._experiments.history.effects import ON_LINKS
+from cluster._experiments.history.effects import ON_LINKS, Effect, EffectKind
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import InjectedFault, Run
 from cluster._kubernetes.api.meta import key_of
@@ -19,6 +19,7 @@ from cluster._world.container_rules import container_label
 from cluster._world.faults import OUTSIDE, POD
 from cluster._world.ruleset import is_traffic
 
+_DOWN: tuple[EffectKind, ...] = ("ended", "containers ended", "powered off")
 _DYING = 0.05
 """Seconds after the beginning of a fault, and before its end, in which a pod may still or again run."""
 _QUIET = 1.0
@@ -92,9 +93,18 @@ def answer_of_the_dead(
         return None
     if pods_struck(run, application, fault) != application.pods:
         return None
-    since = fault.since + _DYING
-    until = fault_end(fault, run) - fault.healing - _DYING
+    ends = [effect for effect in effects_on_pods(application.members, fault) if effect.kind in _DOWN]
+    if not ends:
+        return None
+    since = max(effect.since for effect in ends) + _DYING
+    until = min(_surely_until(run, fault, effect) for effect in ends) - _DYING
     return next((o for o in operations if o.outcome == "ok" and since < o.start and o.end < until), None)
+
+
+def _surely_until(run: Run, fault: InjectedFault, effect: Effect) -> float:
+    """An effect without an end of its own stops at some moment while its fault is undone."""
+    end = fault_end(fault, run)
+    return effect.until if effect.until < end else end - fault.healing
 
 
 def _was_synced(run: Run, cut: InjectedFault, writes: Sequence[Operation]) -> bool:

@@ -101,6 +101,8 @@ def confirm_faults(
         if result is None or fault.error:
             found.append(fault)
             continue
+        if result.absences:
+            fault = replace(fault, absences=tuple(result.absences))
         match result.evidence:
             case "rules":
                 own = tuple(rule for rule in result.rules if rule not in result.container_rules)

@@ -77,7 +77,9 @@ class Effect:
 
 @dataclass(frozen=True, slots=True)
 class Absence:
-    """A time in which a host did not run, by the journal. `until` is None if it never ran again."""
+    """A time in which a host did not run, by the journal, or a pod, by the action that ended it.
+
+    `until` is None if it never ran again."""
 
     host: str
     kind: Literal["ended", "stopped"]

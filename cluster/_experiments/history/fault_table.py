@@ -86,12 +86,14 @@ def _losing(fault: FaultRecord) -> Iterable[Effect]:
 
 
 def _absent(fault: FaultRecord, kind: EffectKind, *, lingers: bool = False) -> Iterator[Effect]:
-    """The journal has the times of hosts. For pods, and without a journal, those of the fault stand in."""
+    """The journal has the times of hosts. For pods without times of their own, and without a journal, those of the
+    fault stand in."""
     whole = _effect(fault, kind, lingers=lingers)
     if fault.absences is None:
         yield whole
         return
-    if pods := tuple(name for name in fault.targets if name.startswith(POD)):
+    timed = {absence.host for absence in fault.absences}
+    if pods := tuple(name for name in fault.targets if name.startswith(POD) and name not in timed):
         yield replace(whole, targets=pods)
     for absence in fault.absences:
         if absence.kind == kind:
@@ -169,13 +171,17 @@ def _disk(fault: FaultRecord) -> Iterable[Effect]:
 
 
 def _lose_unsynced(fault: FaultRecord) -> Iterator[Effect]:
+    """The targets serve while their disks lie. Where no absence has the time of the cut, undoing the fault made it."""
     lie = _effect(fault, "disk lying")
-    cut_at = min((absence.since for absence in fault.absences or ()), default=lie.until)
+    undoing = fault.healing if fault.planned else 0.0
+    cut_at = min((absence.since for absence in fault.absences or ()), default=lie.until - undoing)
+    ends = [replace(each, since=max(each.since, cut_at)) for each in _absent(fault, "ended")]
+    cut = replace(lie, since=cut_at, until=max((each.until for each in ends), default=lie.until))
     yield replace(lie, until=cut_at)
-    yield from _absent(fault, "ended")
+    yield from ends
     if fault.losses is not None:
-        yield replace(lie, kind="containers ended", since=cut_at)
-    yield replace(lie, kind="unsynced lost", since=cut_at)
+        yield replace(cut, kind="containers ended")
+    yield replace(cut, kind="unsynced lost")
 
 
 def _lose_disk(fault: FaultRecord) -> Iterator[Effect]:

@@ -13,6 +13,7 @@ from cluster._experiments.execution.context import COMMANDS, RunContext
 from cluster._experiments.execution.nemesis.programs import Hit, Reach
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.targets import Drawn, TargetKind, TargetResolver
+from cluster._experiments.history.effects import Absence
 from cluster._experiments.history.run import Eviction
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.model import Condition, Step, Target
@@ -47,6 +48,8 @@ class ActionResult:
     """The kind and the name, with its namespace, of each object that it has changed."""
     losses: list[VolumeLoss] | None = None
     """What the volumes lost, if it ends the real containers of machines. An action may fill it until it is undone."""
+    absences: list[Absence] = field(default_factory=list)
+    """When its pods did not run, if that is only a part of the fault. An action may fill it until it is undone."""
     container_rules: tuple[str, ...] = ()
     """The rules by which a fault of machines reaches their containers."""
     holder: str = ""

@@ -10,6 +10,7 @@ from cluster._experiments.execution.nemesis.action import ActionContext, ActionR
 from cluster._experiments.execution.nemesis.power import cut_power
 from cluster._experiments.execution.nemesis.process import restart_stopped
 from cluster._experiments.execution.nemesis.workers import named_workers
+from cluster._experiments.history.effects import Absence
 from cluster._experiments.scenario.target import names_pods
 from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
 from cluster._world.container_rules import VolumeFault
@@ -57,6 +58,7 @@ async def lose_unsynced(act: ActionContext) -> ActionResult:
     lie = VolumeFault(calls=("sync",), error=0, way="lie", spared=SERVICE_ACCOUNT)
     lies = await act.install_rules([replace(lie, src=liars)], longer=_LIE_MARGIN) if liars else ()
     lost, losses, cuts = asyncio.Event(), list[VolumeLoss](), list[ActionResult]()
+    absences, now = list[Absence](), act.context.log.now
 
     async def fail_power() -> None:
         for host in targets:
@@ -64,12 +66,14 @@ async def lose_unsynced(act: ActionContext) -> ActionResult:
         if machines and not cuts:
             cuts.append(await cut_power(act, machines, PowerCut()))
             losses.extend(cuts[0].losses or ())
+            absences.extend(Absence(pod, "ended", now(), None) for pod in liars if on_pods)
         await act.undo_rules((*rules, *lies))()
         lost.set()
 
     async def boot() -> None:
         for cut in cuts:
             if cut.undo is not None:
+                absences[:] = [replace(absence, until=now()) for absence in absences]
                 await cut.undo()
                 cut.undo = None
         await restart_stopped(act.context, targets)
@@ -93,6 +97,7 @@ async def lose_unsynced(act: ActionContext) -> ActionResult:
 
     name = f"disks of {act.listed(await _as_named(act) if liars else targets)} lose unsynced data"
     result = ActionResult(name, targets or (*liars, *machines), (), act.plain_args(), (*rules, *lies), undo=undo)
+    result.absences = absences
     if liars and act.has_real_containers:
         result.losses, result.container_rules = losses, () if on_pods else lies
     return result

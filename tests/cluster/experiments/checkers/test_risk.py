@@ -9,6 +9,7 @@ from cluster._base.errors import UsageError
 from cluster._experiments.checkers.checker import Risk
 from cluster._experiments.checkers.narrow_workloads import narrowings
 from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
+from cluster._experiments.history.effects import Absence
 from cluster._experiments.history.run import Contact, LinkCount, TimelineEvent
 from cluster._experiments.report.junit import junit
 from cluster._experiments.report.page import render_report
@@ -427,3 +428,12 @@ def test_the_line_after_a_violation_suspects_a_client_that_answered_while_no_pod
 )
 def test_a_fault_risks_no_write_after_another_has_brought_its_target_back(fault, ending, target, outcome):
     assert judge("set", replace(fault, until=14), strike(ending, 3, 3, target)).outcome == outcome
+
+
+@pytest.mark.parametrize(("cut_at", "is_named"), [(None, False), (17.5, False), (15.5, True)])
+def test_a_pod_serves_while_its_disk_lies_and_is_down_only_after_the_cut(cut_at, is_named):
+    absences = (Absence("pod/default/db-0", "ended", cut_at, 18.4),) if cut_at else ()
+    lie = strike("loseUnsynced", 4, 18.5, "pod/default/db-0", "worker-0", absences=absences, losses=(), healing=1)
+    lie = replace(lie, on_containers=True)
+    verdict = judge("set", lie, events=[seen(0, "ADDED", PODS[0])])
+    assert any("kept every pod down" in clause for clause in verdict.untested) == is_named
