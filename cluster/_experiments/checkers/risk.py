@@ -45,6 +45,8 @@ from cluster._kubernetes.api.meta import key_of
 _ENDING: tuple[EffectKind, ...] = ("ended", "containers ended", "powered off", "removed", "evicted", "deleted")
 _BESIDE_PODS = {"ConfigMap", "Secret", "Service", "Ingress", "NetworkPolicy", "PersistentVolumeClaim"}
 """The kinds of objects whose deletion leaves a pod running."""
+_OPENING = 1.0
+"""A client sends its first request within so many seconds after it has connected."""
 
 Idleness = Literal["unused", "too early", "too late"]
 """Why a hazard has put nothing at risk."""
@@ -97,9 +99,10 @@ class Exposure:
     def missing_pods(self, least: int) -> Missing | None:
         """Returns a ground if the final reads have reached fewer pods than a check wants to compare."""
         read = self._read_at_last
-        if not read or len(read) >= least:
+        if len(read) >= least or not self._reached(_healing_since(self._run)):
             return None
-        text = f"the final reads reached only {_pods(read)}, and the check needs {least} pods to compare"
+        reached = f"reached only {_pods(read)}" if read else "were not seen to reach any pod"
+        text = f"the final reads {reached}, and the check needs {least} pods to compare"
         return Missing("risk", f"{text}; let CAPSTAN_CLIENT choose the replica that a client asks")
 
     def _idleness(self, hazard: Hazard, span: _Span, stake: Stake) -> Idleness | None:
@@ -338,8 +341,7 @@ class Exposure:
     @cached_property
     def _read_at_last(self) -> frozenset[str]:
         """The pods that the final reads have reached. Those are made by new processes, and so on new connections."""
-        healing, _ = self._run.meta.phases.get("healing", (-math.inf, 0.0))
-        return self._reached(healing)
+        return self._reached(_final_reads_since(self._run))
 
     @cached_property
     def _asked(self) -> frozenset[str]:
@@ -364,6 +366,24 @@ class Exposure:
             found |= new
             waiting += new
         return frozenset(found)
+
+
+def _healing_since(run: Run) -> float:
+    since, _ = run.meta.phases.get("healing", (-math.inf, 0.0))
+    return since
+
+
+def _final_reads_since(run: Run) -> float:
+    """Returns the time from which only the final readers connected. The other clients run on after healing."""
+    reports = (run.finals.get("clients") or {}).values()
+    if recorded := [float(report["finalReadsSince"]) for report in reports if "finalReadsSince" in report]:
+        return min(recorded)
+    # Earlier releases did not keep it. It lies after the last ordinary operation, and shortly before the first read.
+    own = [o for o in run.operations if o.workload in run.meta.own_clients]
+    first_read = min((o.start for o in own if o.mode == FINAL_MODE), default=-math.inf)
+    ends = (o.failure.time if o.failure else o.end for o in own if o.mode != FINAL_MODE)
+    last_ordinary = max((end for end in ends if end <= first_read), default=-math.inf)
+    return max(_healing_since(run), last_ordinary, first_read - _OPENING)
 
 
 def _writes_during(hazards: Sequence[Hazard], writes: Sequence[Operation]) -> int | None:

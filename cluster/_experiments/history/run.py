@@ -329,7 +329,8 @@ class Run:
     """The state after healing: "store": {member: {"revision", "hash"}}, "unanswered": {member: error}, "conflicts":
     writes that an eventual store reports as dropped, "keys": {key: value} as finally read. "clients" has for each
     workload with an own client: the "names" of its clients, the "restarts" of their processes, the seconds of
-    "starting" these, its "problem", and as "lookAlikes" a pod for each image that only resembled a database."""
+    "starting" these, its "problem", as "finalReadsSince" the time from which only the final readers ran, and as
+    "lookAlikes" a pod for each image that only resembled a database."""
     gaps: tuple[Gap, ...] = ()
     """The gaps that the observer has noticed itself."""
     logs: tuple[ContainerLog, ...] = ()

@@ -154,6 +154,7 @@ class OwnClients:
     async def read_finally(self) -> None:
         """Reads every key that a client tried to write, with a new process for each client."""
         await self._note_look_alikes()
+        self.report["finalReadsSince"] = self.context.log.now()
         try:
             if self._type and (read := self._type.read_finally):
                 await read_until_agreed(self._final_readers(), read, self._ledger, self.program.within)

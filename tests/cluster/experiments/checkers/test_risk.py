@@ -437,3 +437,18 @@ def test_a_pod_serves_while_its_disk_lies_and_is_down_only_after_the_cut(cut_at,
     lie = replace(lie, on_containers=True)
     verdict = judge("set", lie, events=[seen(0, "ADDED", PODS[0])])
     assert any("kept every pod down" in clause for clause in verdict.untested) == is_named
+
+
+@pytest.mark.parametrize(
+    ("report", "connected", "outcome"),
+    [
+        ({"finalReadsSince": 15.6}, 15.5, "unknown"),
+        ({"finalReadsSince": 14.5}, 14.6, "holds"),
+        ({}, 14.2, "unknown"),
+        ({}, 15.9, "holds"),
+    ],
+)
+def test_the_connection_of_an_ordinary_client_after_healing_is_no_final_read(report, connected, outcome):
+    finals = {"clients": {"db": {"names": [], "restarts": 0, "starting": 0.0, "problem": "", **report}}}
+    contacts = [asks("db-0"), asks("db-1", connected)]
+    assert judge("replicas-agree", on("kill", 8, "db-0"), contacts=contacts, finals=finals).outcome == outcome
