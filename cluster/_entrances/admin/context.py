@@ -40,6 +40,11 @@ class SimulatedContext(StandingContext):
         self.injected: list[ActionResult] = []
         """The faults that its user has injected."""
 
+    async def rule_faults_in_force(self) -> list[str]:
+        """Returns the names of its user's faults that have a rule in force. `heal` by ID removes only the rules."""
+        rules = {rule.id for rule in await self.world.rules_in_force()}
+        return [fault.name for fault in self.injected if fault.undo and rules.intersection(fault.rules)]
+
     async def custody_of_run(self, *, borrows: bool) -> SimulatedCustody:
         """Returns the custody for a run or a strike that begins now."""
         from cluster._entrances.admin.simulated_custody import SimulatedCustody  # commands do without the simulator

@@ -359,7 +359,7 @@ async def in_cluster(
         runner = Runner(context.world, loaded, seed, there)
         if isinstance(context, SimulatedContext):
             runner.context.custody = await context.custody_of_run(borrows=True)
-            runner.context.earlier_faults = [fault.name for fault in context.injected if fault.undo and fault.rules]
+            runner.context.earlier_faults = await context.rule_faults_in_force()
         done = await carry_out(runner)
     return _result(done, loaded, place)
 

@@ -86,3 +86,11 @@ def test_a_run_and_a_strike_leave_the_faults_from_before():
         cluster.pause("proxy-0", lasting="500ms")  # it ends during the run, and must not come back
         cluster.run(OVERLAPPING)
         assert state_of(cluster) == healthy
+
+
+def test_a_run_names_only_the_earlier_faults_that_are_still_in_force():
+    with capstan.Cluster.simulated(masters=1, workers=1) as cluster:
+        cluster.heal(*cluster.isolate("proxy-0").ids)
+        left = cluster.delay("1ms")
+        run = cluster.run("capstan: 1\ntimeline: [{wait: 10ms}]\nsettle: 0s\nchecks: [faults-hit]").run
+        assert run.moments[0].text.startswith(f"{left.name} was in force before the run")
