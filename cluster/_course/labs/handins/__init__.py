@@ -5,7 +5,6 @@ exports     divides them among the students
 roster      reads the list of the class
 matching    finds a hand-in's row in that list
 students    grades each hand-in under its student's name
-judges      runs the gradings, side by side if it can
 copies      remarks on hand-ins that equal a reference or each other
 gradebook   writes the list back with the marks
 feedback    packs a file for each student

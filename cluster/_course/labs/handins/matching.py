@@ -52,8 +52,12 @@ def _by_export(
         return None if is_namesakes and not roster.platform else both or None
     if named:
         return None if roster.platform and hand_in.id.isdigit() else named
-    is_unconfirmed = any(each.is_named and each not in started for each in numbered)
-    return None if is_unconfirmed and not roster.platform else numbered
+    if roster.platform:
+        return numbered
+    if not numbered:
+        # A row that has a name would have been found by it.
+        return [each for each in started if not each.is_named]
+    return numbered if all(each in started for each in numbered) else None
 
 
 def _shown(students: Sequence[Student]) -> str:

@@ -20,8 +20,10 @@ _ID = re.compile(r"id|identifier")
 _LOGIN = re.compile(r".*(login|mail|user ?name|user id|id number).*")
 _NO_TITLE = re.compile(r"@|\(\d+\)$")
 """Matches an address, which may contain "mail", and the title of an assignment in Canvas."""
-_PARTICIPANT = re.compile(r"\D+?(\d+)")
-"""Moodle writes "Participant 12" for the 12 in the names of its export."""
+_PARTICIPANT = re.compile(r"\D{3,}[ /]\D*(\d+)")
+"""Moodle writes "Participant 12" or "Teilnehmer/in12" for the 12 in the names of its export.
+
+A university's own number, such as "stud12", does not match."""
 POINTS_POSSIBLE = "points possible"
 _NO_STUDENTS = (POINTS_POSSIBLE, "student, test", "test student")
 """Canvas adds these rows to its gradebook."""
@@ -83,8 +85,7 @@ class Table(NamedTuple):
         if has_names and "section" in titles:
             return "Canvas"
         numbers = [number for row in self.rows for number in _cells(row, self.columns.id[:1])]
-        # A university's own numbers may begin with a letter or two.
-        is_worded = all(_PARTICIPANT.fullmatch(each) and not any(map(str.isdigit, each[:3])) for each in numbers)
+        is_worded = all(map(_PARTICIPANT.fullmatch, numbers))
         return "Moodle" if numbers and is_worded and len(titles) > 3 else ""
 
 

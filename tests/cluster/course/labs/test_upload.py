@@ -19,6 +19,8 @@ from tests.cluster.course.labs.folders import change, drop_search, write, zipped
 from tests.cluster.course.labs.test_hand_ins import solution, tar
 
 OWN = "id,name,login\n1,Student A,sa\n2,Student B,sb\n3,Wei Li,wl\n4,Wei Li,lw\n"
+NAMELESS = "id,email\n1,sa@example.org\n2,sb@example.org\n"
+LETTERED = "id,name,email,group\nstud1,Student A,sa@example.org,x\nstud2,Student B,sb@example.org,x\n"
 OF_CANVAS = 'Student,ID,SIS Login ID,Section\n"A, Student",1,sa,x\n"B, Student",2,sb,x\n'
 
 
@@ -37,6 +39,13 @@ OF_CANVAS = 'Student,ID,SIS Login ID,Section\n"A, Student",1,sa,x\n"B, Student",
         (OWN, "Wei Li", "", "", "doubt"),
         (OWN, "Wei Li", "3", "lw", "doubt"),
         (OWN, "Student A", "1", "sb", "other"),
+        (NAMELESS, "Student A", "2", "laptop", "doubt"),
+        (NAMELESS, "Student A", "2", "sa", "doubt"),
+        (NAMELESS, "Student A", "1", "sa", "1"),
+        (NAMELESS, "Student A", "77", "sa@example.org", "1"),
+        (OWN, "Stranger", "77", "sa", None),
+        (LETTERED, "Married Name", "2", "laptop", None),
+        (LETTERED, "Student A", "2", "laptop", "stud1"),
         (OF_CANVAS, "marriedname", "2", "", "2"),
         (OF_CANVAS, "astudent", "77", "sa", "doubt"),
         (OF_CANVAS, "astudent", "2", "sb", "doubt"),
