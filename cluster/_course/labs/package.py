@@ -17,6 +17,7 @@ from cluster._base.errors import UsageError
 from cluster._course.labs import sealed
 from cluster._course.labs.archives import files_below, zipped
 from cluster._course.labs.definition import PARTS, Lab, read_files, read_mapping, shipped_lab
+from cluster._course.labs.ours import sources
 
 _ROOT = Path(__file__).parents[3]
 _PACKAGES = ("capstan", "cluster", "nodes", "store")
@@ -79,7 +80,7 @@ def _earlier_solutions(labs: Sequence[Lab]) -> dict[str, set[str]]:
     """Returns the shipped labs on which these rest, each with the files of its solution that they run."""
     waiting: list[tuple[str, set[str]]] = []
     for lab in labs:
-        waiting += [(source, {file}) for file, source in lab.builds_on.items()]
+        waiting += [(source.name, {file}) for file in lab.builds_on for source in sources(lab, file)]
         waiting.append((lab.extends, set()))
         if subject := lab.settings.get("subject"):
             waiting.append((subject, {"raft.py", f"{lab.settings.get('module', 'raft')}.py"}))

@@ -15,7 +15,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from cluster._course.labs.definition import Lab, load_lab, shipped_folders
-from cluster._course.labs.ours import our_text
+from cluster._course.labs.ours import our_text, sources
 from cluster._course.labs.submission import Submission
 
 LEAST_SHARE = 0.8
@@ -69,14 +69,23 @@ def _references(lab: Lab) -> dict[str, Shapes]:
 
 def _own_work(lab: Lab, submission: Submission) -> dict[str, Shapes]:
     """Returns the shapes of each file without those that its author was given, unless too few are left."""
-    ours = {name: our_text(lab, name, {}) for name in lab.builds_on if name in submission.ours}
-    given = _all_shapes(lab.files("skeleton", {})).keys() | _all_shapes(ours).keys()
+    given = set(_all_shapes(lab.files("skeleton", {})))
+    for name in submission.ours:
+        for text in _handed_out(lab, name):
+            given.update(_shapes_in(text))
     work: dict[str, Shapes] = {}
     for file, text in submission.files.items():
         own = {digest: nodes for digest, nodes in _all_shapes({file: text}).items() if digest not in given}
         if sum(own.values()) >= LEAST_NODES:
             work[file] = own
     return work
+
+
+def _handed_out(lab: Lab, name: str) -> list[str]:
+    """Returns the texts with which `--ours` may have begun a file that was then carried over to this lab."""
+    is_used = name in lab.files("skeleton", {})
+    takers = [lab, *sources(lab, name)] if is_used else map(load_lab, shipped_folders())
+    return [our_text(taker, name, {}) for taker in takers if name in taker.builds_on]
 
 
 def _remark_on_references(file: str, shapes: Shapes, references: Mapping[str, Shapes]) -> str:

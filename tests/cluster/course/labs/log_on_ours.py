@@ -1,11 +1,11 @@
 """Lab 3 as a subclass of a sealed lab 2. It uses only the names that the file of `--ours` lists."""
 
-import ours_raft
+import ours_02_raft
 
 from cluster.labs.raft import Append, AppendReply, Entry, Vote
 
 
-class Node(ours_raft.Node):
+class Node(ours_02_raft.Node):
     def __init__(self, config, stored, rng, now):
         super().__init__(config, stored, rng, now)
         self.log, self.saved, self.commit, self.applied, self.led = [Entry(0, 0, b"")], 1, 0, 0, 0
@@ -45,7 +45,7 @@ class Node(ours_raft.Node):
             super().step(message, now)
         else:
             super().step(AppendReply(message.src, message.dst, message.term, 0), now)
-            self.send(ours_raft.VoteReply, message.src, False)
+            self.send(ours_02_raft.VoteReply, message.src, False)
 
     def on_append(self, message):
         prev = message.prev_index
@@ -68,7 +68,7 @@ class Node(ours_raft.Node):
             return
         index = self.base[peer] = self.has[peer] = max(self.has[peer], message.index)
         holders = [self.config.id, *(name for name, last in self.has.items() if last >= index)]
-        is_quorum = 2 * ours_raft.weight(holders) > ours_raft.weight(self.config.members)
+        is_quorum = 2 * ours_02_raft.weight(holders) > ours_02_raft.weight(self.config.members)
         if is_quorum and self.log[index].term == self.term:
             self.commit = max(self.commit, index)
 

@@ -51,6 +51,12 @@ def test_what_students_were_given_is_no_copy():
     assert remarks("3", ours, ours, ours=["raft.py"]) == [[], []]
 
 
+@pytest.mark.parametrize(("lab", "taken", "file"), [("4", "2", "raft.py"), ("14", "12", "kv.py")])
+def test_what_was_given_in_an_earlier_lab_and_carried_over_is_no_copy(lab, taken, file):
+    assert remarks(lab, {file: reference(taken, file)}, ours=[file]) == [[]]
+    assert remarks(lab, {file: reference(taken, file)}) != [[]]
+
+
 @pytest.mark.parametrize(("lab", "taken"), [("2", "02-election"), ("2", "03-log"), ("3", "03-log")])
 def test_a_reference_is_remarked_on_whatever_the_folder_claims(lab, taken):
     [[remark]] = remarks(lab, {"raft.py": reference(taken, "raft.py")}, ours=["raft.py"])

@@ -8,7 +8,7 @@ import zipfile
 from pathlib import Path
 
 from cluster._course.labs.definition import read_files, shipped_folders, shipped_lab
-from cluster._course.labs.ours import first_text
+from cluster._course.labs.ours import first_text, with_ours
 from cluster._course.labs.package import _course
 from tests.cluster.course.labs.folders import change, solve, write
 
@@ -33,9 +33,19 @@ def test_a_file_that_imports_ours_goes_on_in_its_lab_and_solves_no_earlier_one(l
     write({"three/raft.py": first + ON_OURS})
     text = lab("check three --seeds 1", 1)
     assert ("started with our raft.py" in text, "ada: 94 of 100" in text) == (True, True)
+    # The student's subclass keeps its base when the file is carried over to a lab that builds on a later solution.
+    lab("start 4 four --carry-over three")
+    shutil.copy(shipped_lab("4").folder / "reference/wal.py", "four")
+    assert "ok   one-vote-per-term" in lab("check four --seeds 1", 1)
     lab("start 2 two --student ada")
     write({"two/raft.py": first})
-    assert "ours_raft is not available" in lab("check two --seeds 1", 2)
+    assert "ours_02_raft is not available" in lab("check two --seeds 1", 2)
+
+
+def test_our_module_without_a_number_is_that_of_the_lab_before():
+    files = with_ours(shipped_lab("4"), {"raft.py": "import ours_raft, ours_02_raft, ours_03_raft, ours_04_raft"}, {})
+    assert files.keys() == {"raft.py", "ours_raft.py", "ours_02_raft.py", "ours_03_raft.py"}
+    assert files["ours_raft.py"] == files["ours_03_raft.py"] != files["ours_02_raft.py"]
 
 
 def test_students_install_the_package_and_take_its_labs(lab):
@@ -68,6 +78,6 @@ def test_students_install_the_package_and_take_its_labs(lab):
     shutil.copy("twelve/raft.py", "first.py")
     solve("twelve", "12", "ada")
     shutil.copy("first.py", "twelve/raft.py")
-    assert "from ours_raft import *" in Path("first.py").read_text()
+    assert "from ours_04_raft import *" in Path("first.py").read_text()
     assert "ada: 94 of 100" in student("check twelve --seeds 1", 1)
     assert "ada: 94 of 100" in lab("check twelve --seeds 1", 1)
