@@ -117,6 +117,8 @@ def grade_text(grade: Grade, folder: str | None, explained: int | None = None) -
         lines += ["", *outcome_lines(grade.search)]
         if found := grade.search.found:
             lines.append(_failure_text(grade, folder, found))
+        if unsafe := grade.search.unsafe:
+            lines += ["", "search: a rule of safety is broken too:", _failure_text(grade, folder, unsafe)]
     lines += [f"\n{score.name}:\n{score.detail}" for score in grade.scores if score.detail]
     lines += ["", *(f"note: {note}" for note in grade.notes), *by_rubric(grade), headline(grade)]
     if grade.error_seed is not None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hmac
 import math
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import zip_longest
 from random import Random
@@ -162,10 +163,18 @@ class Tally:
         except SolutionError as error:
             self.error = str(error)
             return None
-        if outcome.found:
-            self._found[explore.check_of(self._lab, outcome.found.rule)] = outcome.found
-            self._broken[outcome.found.rule] = None
+        self._count(outcome.found)
+        if outcome.found and self._lab.rubric == SAFETY and not self.unsafe():
+            # The first failure ends a search, so a harmless mistake would hide one that the rubric does not let pass.
+            with suppress(SolutionError):
+                outcome.unsafe = explore.search(solution, factor, SAFETY_RULES).found
+            self._count(outcome.unsafe)
         return outcome
+
+    def _count(self, found: Failure | None) -> None:
+        if found:
+            self._found[explore.check_of(self._lab, found.rule)] = found
+            self._broken[found.rule] = None
 
     def unsafe(self) -> list[str]:
         """Returns the broken rules of safety for which the lab has a check."""

@@ -226,6 +226,7 @@ def grade_submission(
     Without a `rubric`, the folder keeps the one under which it was started."""
     if search is None:
         search = 1 if hidden else min(1, len(seeds) / lab.public)
+    lab = replace(lab, rubric=rubric or submission.rubric or lab.rubric)
     parameters = submission.parameters(lab, student)
     problem = submission.problem(lab, parameters)
     notes = [*submission.notes, *(one_line(text) for text in submission.unreadable.values() if text != problem)]
@@ -251,7 +252,7 @@ def grade_submission(
     grade.options = submission.options(lab, student)
     grade.options_at_home = submission.options_at_home(lab, student)
     grade.notes += notes
-    grade.rubric = rubric or submission.rubric or lab.rubric
+    grade.rubric = lab.rubric
     if submission.rubric not in ("", grade.rubric):
         grade.notes.append(f"the folder was started under the rubric {submission.rubric}, and graded under {rubric}")
     return grade

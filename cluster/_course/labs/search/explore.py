@@ -7,7 +7,7 @@ when a replay on newly started hosts shows it too.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 
 from cluster._base.errors import UsageError
@@ -49,12 +49,14 @@ MAX_ORDER = 100
 Order = tuple[Step, ...]
 
 
-def search(solution: Solution, factor: float) -> Outcome:
-    """Searches `factor` times as far as the lab does by default. Raises SolutionError if the CPU limit is reached."""
+def search(solution: Solution, factor: float, only: Collection[str] | None = None) -> Outcome:
+    """Searches `factor` times as far as the lab does by default. Raises SolutionError if the CPU limit is reached.
+
+    With `only`, it goes on past the orders that break other rules."""
     if solution.lab.search in PLANS:
-        return sweep.search(solution, factor)
+        return sweep.search(solution, factor, only)
     for exact in (False, True):
-        explorer = _Explorer(solution)
+        explorer = _Explorer(solution, only)
         broken = explorer.run(factor, exact)
         # Without a failure, the last order is replayed to see that the copies have behaved as the hosts do.
         sim, _, views = _play(solution, explorer.order)
@@ -72,8 +74,8 @@ class _Explorer:
 
     Its `order` is the one that was tried last, or after a pass without a failure the last that was kept."""
 
-    def __init__(self, solution: Solution) -> None:
-        self._solution = solution
+    def __init__(self, solution: Solution, only: Collection[str] | None) -> None:
+        self._solution, self._only = solution, only
         self._hosts = Hosts(solution)
         self._steps = 0
         self.covered: list[Coverage] = []
@@ -127,9 +129,15 @@ class _Explorer:
         try:
             return after if after.take(step) else None
         except BrokenRule as broken:
-            if _is_judged(self._solution, broken.rule):
+            if self._is_wanted(broken.rule) and _is_judged(self._solution, broken.rule):
                 raise
-            return None
+        except SolutionError as error:
+            if self._is_wanted(NO_EXCEPTION) or isinstance(error, OutOfCpuError):
+                raise
+        return None
+
+    def _is_wanted(self, rule: str) -> bool:
+        return self._only is None or rule in self._only
 
 
 def check_of(lab: Lab, rule: str) -> str:

@@ -7,7 +7,7 @@ Each round has other delays, leaders and disks.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import islice
 from math import ceil
@@ -21,18 +21,25 @@ from cluster._course.labs.simulation import ANY_LOSS, Simulation, Solution, Stop
 from cluster._course.labs.trace import Trace
 
 
-def search(solution: Solution, factor: float) -> Outcome:
-    """Plays `factor` times as many rows as the plan has. Raises OutOfCpuError if the CPU limit is reached."""
+def search(solution: Solution, factor: float, only: Collection[str] | None = None) -> Outcome:
+    """Plays `factor` times as many rows as the plan has. Raises OutOfCpuError if the CPU limit is reached.
+
+    With `only`, a row goes on with new hosts after a case that breaks another rule."""
     rows = PLANS[solution.lab.search]
     cases: Counter[str] = Counter()
     for round_, row in islice(_rounds(rows, ceil(factor)), int(factor * len(rows))):
-        sim = Simulation(solution, TRIAL, round_, None, ANY_LOSS)
-        played = _play(sim, row, range(1, MOST_MESSAGES + 1))
-        cases[row.topic] += len(played)
-        if sim.out_of_cpu:
-            raise OutOfCpuError(sim.error)
-        if sim.failures:
-            return _confirmed(solution, row, round_, played, cases)
+        first = 1
+        while first <= MOST_MESSAGES:
+            sim = Simulation(solution, TRIAL, round_, None, ANY_LOSS)
+            played = _play(sim, row, range(first, MOST_MESSAGES + 1))
+            cases[row.topic] += len(played)
+            if sim.out_of_cpu:
+                raise OutOfCpuError(sim.error)
+            if not sim.failures:
+                break
+            if only is None or sim.failures.keys() & only:
+                return _confirmed(solution, row, round_, played, cases)
+            first += max(1, len(played))
     return Outcome([], cases=cases)
 
 

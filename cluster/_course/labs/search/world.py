@@ -54,12 +54,14 @@ class Coverage:
 class Outcome:
     """The result of a search. `found` has ended it, in the last of the scopes. `doubt` says why it shows nothing.
 
-    A sweep has no scopes, and counts its `cases` by their topic."""
+    A sweep has no scopes, and counts its `cases` by their topic. `unsafe` is the find of a second search, which looks
+    only for rules of safety."""
 
     covered: list[Coverage]
     found: Failure | None = None
     doubt: str = ""
     cases: Mapping[str, int] | None = None
+    unsafe: Failure | None = None
 
 
 def text_of(order: Sequence[Step]) -> str:

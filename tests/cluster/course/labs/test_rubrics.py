@@ -2,12 +2,15 @@
 
 import csv
 import json
+import re
 from pathlib import Path
 
 import pytest
 
-from cluster._course.labs.definition import shipped_lab
+from cluster._course.labs.definition import edited, shipped_lab
+from cluster._course.labs.explain import grade_text
 from cluster._course.labs.rubrics import SAFETY_RULES
+from cluster._course.labs.submission import Submission, grade_submission
 from cluster._course.labs.trials.registry import RULES
 from tests.cluster.course.labs.folders import change, solve
 
@@ -26,6 +29,17 @@ def test_only_a_broken_rule_of_safety_limits_the_points(lab, check, is_limited):
     text = lab("check mine --seeds 3", 1)
     assert f"FAIL {check}" in text
     assert ("ada: 30 of 100" in text, "the rubric safety (minus" in text) == (is_limited, is_limited)
+
+
+def test_a_harmless_mistake_does_not_hide_a_stale_read_from_the_search():
+    lab = shipped_lab("12")
+    parameters = lab.parameters_of("ada")
+    files = lab.files("reference", parameters)
+    for name in ("get-waits-for-an-earlier-command", "pause-grows-slowly"):
+        files = edited(files, lab.wrong[name].replace, name)
+    grade = grade_submission(lab, Submission(Path(), files, lab.name, "ada"), "ada", [0], hidden=True, rubric="safety")
+    assert (grade.search.found.rule, grade.unsafe, grade.points) == ("answers-resume", ["one-order"], 30)
+    assert re.findall(r"broken: (\S+):", grade_text(grade, None)) == ["answers-resume", "one-order"]
 
 
 @pytest.mark.usefixtures("short")

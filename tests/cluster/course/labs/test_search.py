@@ -50,6 +50,13 @@ def test_the_search_alone_finds_a_mistake_within_its_default_bound(solution, num
     assert (found.rule, len(found.steps)) == (rule, steps)
 
 
+def test_a_search_for_some_rules_goes_on_past_an_exception(solution):
+    raises = {"self.heartbeat(now)\n            case Append": "1 / 0\n            case Append"}
+    both = solution("2", shipped_lab("2").wrong["vote-twice"].replace | raises)
+    assert explore.search(both, 1).found.rule == "no-exception"
+    assert explore.search(both, 1, ["one-vote-per-term"]).found.rule == "one-vote-per-term"
+
+
 @pytest.mark.parametrize(
     ("number", "changes"),
     [
