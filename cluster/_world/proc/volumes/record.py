@@ -1,7 +1,8 @@
 """A record has the files of a pod's volumes as they were at one moment, and every call that has changed them since.
 
-Its folder has a folder for each disk, with two files: `calls` is a stream of msgpack, and `data` has the bytes that
-were written. The files from before the record stand first, as the calls that would have made them, at the time 0.
+Its folder has a folder for each disk, with three files: `calls` is a stream of msgpack, `data` has the bytes that were
+written, and `begin` has the time at which the disk was copied. The files from before the record stand first, as the
+calls that would have made them, at the time 0.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from typing import Literal, NamedTuple
 
 import msgpack
 
-CALLS, DATA = "calls", "data"
+CALLS, DATA, BEGIN = "calls", "data", "begin"
 MOST_CALLS, MOST_BYTES = 200_000, 2 << 30
 """The limits of one disk's record. The bytes include the files from before it."""
 INTERRUPTED = "a power cut or the end of a file server has interrupted the record"
@@ -58,11 +59,15 @@ class Record:
     def __init__(self, folder: Path) -> None:
         self._disks = sorted(folder.iterdir())
         self._data: dict[str, Path] = {}
+        self._begin = max(float((disk / BEGIN).read_text()) for disk in self._disks)
 
     def calls(self) -> Iterator[Call]:
-        """Yields the calls of all disks in the order of their times, up to the first "end"."""
+        """Yields the calls of all disks in the order of their times, up to the first "end".
+
+        Each disk was copied at its own moment. Until the last of these, no state of all disks is known, so the calls
+        before it get the time 0 too."""
         for call in heapq.merge(*map(self._calls_of, self._disks), key=attrgetter("time")):
-            yield call
+            yield call._replace(time=0.0) if 0 < call.time < self._begin else call
             if call.kind == "end":
                 return
 

@@ -8,6 +8,7 @@ import stat
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, suppress
+from pathlib import Path
 from typing import Any, NamedTuple
 
 import msgpack
@@ -41,6 +42,7 @@ class Recorder:
         self._packer, self._files = msgpack.Packer(), ExitStack()
         try:
             os.makedirs(folder)
+            Path(folder, record.BEGIN).write_text(repr(time.monotonic()))
             self._calls = self._files.enter_context(open(f"{folder}/{record.CALLS}", "wb"))
             self._data = self._files.enter_context(open(f"{folder}/{record.DATA}", "wb"))
             for name, (path, mount) in volumes.items():

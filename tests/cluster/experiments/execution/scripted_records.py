@@ -5,7 +5,7 @@ import stat
 import msgpack
 
 from cluster._experiments.execution.crash_states.disk import Disk
-from cluster._world.proc.volumes.record import CALLS, DATA, Call, Record
+from cluster._world.proc.volumes.record import BEGIN, CALLS, DATA, Call, Record
 
 TOP = 1
 
@@ -58,6 +58,7 @@ class Script:
         (self.folder / "record/0").mkdir(parents=True)
         rows = [*self.calls, Call(self.time + 1, "end")]
         (self.folder / "record/0" / CALLS).write_bytes(b"".join(msgpack.packb(tuple(row)) for row in rows))
+        (self.folder / "record/0" / BEGIN).write_text("1.0")
         (self.folder / "record/0" / DATA).write_bytes(self.data)
         return Record(self.folder / "record")
 

@@ -9,6 +9,7 @@ import os
 import stat
 import tarfile
 from random import Random
+from types import SimpleNamespace
 
 import pytest
 
@@ -16,6 +17,7 @@ from cluster._base.errors import UsageError
 from cluster._experiments.execution.crash_states import bundle
 from cluster._experiments.execution.crash_states.choices import random_state, usual_states
 from cluster._experiments.execution.crash_states.digests import Digests
+from cluster._experiments.execution.crash_states.disk import Disk, numbered_calls
 from cluster._experiments.execution.crash_states.evidence import cause_of, cut_of
 from cluster._experiments.execution.crash_states.folder import StateFolder
 from cluster._experiments.execution.crash_states.plan import Plan, pairs_at_fault
@@ -29,6 +31,8 @@ from cluster._experiments.execution.crash_states.state import (
     fits_ext4,
     latest_moment,
 )
+from cluster._world.proc.volumes.record import Record
+from cluster._world.proc.volumes.recorder import Recorder
 from cluster._world.proc.volumes.undo_log import Target, UndoLog
 from tests.cluster.experiments.execution.scripted_records import Script
 
@@ -284,3 +288,24 @@ def test_a_strangers_archive_writes_nothing_outside_of_its_folder(tmp_path, memb
     with pytest.raises(UsageError):
         bundle.unpack(tmp_path / "after.tar", tmp_path / "out")
     assert sorted(os.listdir(tmp_path)) == ["after.tar", "out"]
+
+
+def test_a_record_of_two_disks_begins_when_the_last_was_copied(tmp_path):
+    def begin(number, name):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "f").write_bytes(b"0")
+        return Recorder(f"{tmp_path}/record/{number}", {name: (bytes(tmp_path / name), "")}, number << 40)
+
+    inode = SimpleNamespace(path=bytes(tmp_path / "data/f"), links=1)
+    first = begin(0, "data")
+    inode.ino = os.stat(inode.path).st_ino
+    first.on_file("write", inode, b"1", length=1, size=1)
+    second = begin(1, "other")
+    first.on_file("write", inode, b"2", length=1, size=1)
+    assert (first.end(), second.end()) == ("", "")
+
+    record, folder = Record(tmp_path / "record"), StateFolder(tmp_path / "state")
+    assert [(number, call.kind) for number, call in numbered_calls(record)] == [(1, "write"), (2, "end")]
+    disk = Disk(record, tmp_path / "durable")
+    folder.write(disk, ())
+    assert (files_in(folder), disk.unsynced) == ({"f": b"1"}, {})
