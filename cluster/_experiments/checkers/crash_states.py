@@ -42,7 +42,7 @@ def _judge(run: Run, options: Options) -> Finding:
         return _violation(failing, states, figures)
     for sweep in sweeps:
         if why := sweep.problem or ("" if sweep.ending else "the run was interrupted"):
-            tried = f" after {counted(sweep.states, 'state')}" if sweep.states else ""
+            tried = f" after {counted(sweep.tried, 'state')}" if sweep.tried else ""
             text = f"the states of pod {sweep.pod} cannot be judged{tried}: {why}"
             return Finding(CHECK, "unknown", text, states, figures=figures, missing="data")
     # The sweep has its own rule of what was at risk, since no fault has struck the run itself.
@@ -72,8 +72,9 @@ def _success(sweep: Sweep) -> str:
     states = counted(sweep.states, "state") + (" that ext4 can leave" if sweep.order == "ext4" else "")
     inner = f", {sweep.in_recovery} of them from a cut in its recovery" if sweep.in_recovery else ""
     pairs = f"{sweep.pairs_tried} of {counted(sweep.pairs, 'pair')} of call and file in {counted(sweep.calls, 'call')}"
+    scope = f"{sweep.left_out} more gave a check too little to judge; together they" if sweep.left_out else "they"
     return (
-        f"pod {sweep.pod} recovered from {states}{inner}, as judged by {checks}; they cover {pairs}, and "
+        f"pod {sweep.pod} recovered from {states}{inner}, as judged by {checks}; {scope} cover {pairs}, and "
         + (_ENDINGS[sweep.ending])
     )
 

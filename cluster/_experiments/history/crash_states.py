@@ -55,12 +55,19 @@ class Sweep:
     states: int = 0
     in_recovery: int = 0
     failed: int = 0
-    """The distinct states that were tried, those of them that a second cut has left, and those that failed."""
+    """The distinct states that were put to the checks, those of them that a second cut has left, and those that
+    failed."""
+    left_out: int = 0
+    """The further states on which the pod has started and answered, but which gave a check too little to judge."""
     recoveries: int = 0
     seconds: float = 0.0
     program_seconds: float = 0.0
     """How often the pod was started, the time of the whole sweep, and the part of it in starts and final reads."""
     findings: list[CrashFinding] = field(default_factory=list)
+
+    @property
+    def tried(self) -> int:
+        return self.states + self.left_out
 
 
 def sweeps_in(finals: Mapping[str, Any]) -> list[Sweep]:

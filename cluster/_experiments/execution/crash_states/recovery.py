@@ -52,6 +52,13 @@ class Harm(NamedTuple):
     is_timeout: bool = False
 
 
+class Doubt(NamedTuple):
+    """Why a check has not decided on a recovery. Unless it `lacks_data`, it has crashed, timed out or given up."""
+
+    text: str
+    lacks_data: bool
+
+
 @dataclass(frozen=True, slots=True)
 class Reader:
     """The client of a workload. It runs at a `site`, or in the container whose ids begin with `container`.
@@ -74,6 +81,7 @@ class Attempt:
 
     reads: list[Operation] = field(default_factory=list)
     harm: Harm | None = None
+    doubt: Doubt | None = None
     output: dict[str, list[str]] = field(default_factory=dict)
     seconds: float = 0.0
 

@@ -21,7 +21,7 @@ from cluster._experiments.execution.crash_states.evidence import Cut, cause_of, 
 from cluster._experiments.execution.crash_states.folder import StateFolder
 from cluster._experiments.execution.crash_states.judge import History
 from cluster._experiments.execution.crash_states.plan import Pair, Plan, pair_of, pairs_at_fault
-from cluster._experiments.execution.crash_states.recovery import Attempt, Harm, Place
+from cluster._experiments.execution.crash_states.recovery import Attempt, Doubt, Harm, Place
 from cluster._experiments.execution.crash_states.shrink import shrink
 from cluster._experiments.execution.crash_states.state import (
     Moment,
@@ -122,6 +122,12 @@ class Search:
         self._rng = Random(0)
         self._seen: dict[int, int] = {}
         """Maps the digest of each state to the most operations that had ended when it was tried."""
+        self._latest = 0
+        """The digest of the state that has its turn."""
+        self._in_recovery: set[int] = set()
+        self._left_out: dict[int, str] = {}
+        self._undecided: dict[int, str] = {}
+        """These two have the doubt about each state that gave a check too little, or on which one gave up."""
         self._causes: list[_Cause] = []
         self._cut_recoveries: set[tuple[Pair, bool]] = set()
         self._patience = limits.within
@@ -133,10 +139,20 @@ class Search:
 
     async def run(self, record: Record, plan: Plan, rng: Random) -> None:
         """Raises Unjudged, OSError and StatusError."""
-        self._rng, tried_pairs = rng, set[Pair]()
+        self._rng = rng
         await self._measure(record, plan.calls)
+        await self._try_all(plan)
+        if self._sweep.findings:
+            return
+        if doubts := list(self._undecided.values()):
+            raise Unjudged(f"a check has not decided on {len(doubts)} of them; {doubts[0]}")
+        if not self._sweep.states:
+            raise Unjudged(next(iter(self._left_out.values()), "the time of `search` was over before the first state"))
+
+    async def _try_all(self, plan: Plan) -> None:
+        tried_pairs = set[Pair]()
         for round in plan.rounds(self._new_place()):
-            before = self._sweep.states
+            before = self._sweep.tried
             for disk, states in round.states():
                 for state in states:
                     if ending := self._ending():
@@ -145,14 +161,14 @@ class Search:
                     await self._try_first(disk, state)
                 tried_pairs.add(plan.pair_of(disk.recent[-1].call))
                 self._sweep.pairs_tried = len(tried_pairs)
-            if not round.is_usual and self._sweep.states == before:
+            if not round.is_usual and self._sweep.tried == before:
                 self._sweep.ending = "exhausted"
                 return
 
     def _ending(self) -> Ending:
         if self._sweep.failed >= MOST_FAILURES or len(self._causes) >= MOST_FINDINGS:
             return "failures"
-        if self._sweep.states >= self._limits.states:
+        if self._sweep.tried >= self._limits.states:
             return "states"
         return "time" if asyncio.get_running_loop().time() >= self._deadline else ""
 
@@ -184,10 +200,24 @@ class Search:
         digest, ended = self._digests.of(case.disk, case.state), self._history.ended_by(case.time)
         if self._seen.get(digest, -1) >= ended:
             return False
-        self._sweep.in_recovery += digest not in self._seen and case.first is not None
-        self._seen[digest] = ended
-        self._sweep.states = len(self._seen)
+        if digest not in self._seen and case.first is not None:
+            self._in_recovery.add(digest)
+        self._seen[digest], self._latest = ended, digest
         return True
+
+    async def _try(self, case: Case) -> Harm | None:
+        attempt = await self._recover(case)
+        self._count(attempt.doubt)
+        return attempt.harm
+
+    def _count(self, doubt: Doubt | None) -> None:
+        """Counts the state that has its turn. If it had an earlier one, more has been acknowledged by now."""
+        self._left_out.pop(self._latest, None)
+        if doubt is not None:
+            (self._left_out if doubt.lacks_data else self._undecided)[self._latest] = doubt.text
+        sweep = self._sweep
+        sweep.states, sweep.left_out = len(self._seen) - len(self._left_out), len(self._left_out)
+        sweep.in_recovery = len(self._in_recovery.difference(self._left_out))
 
     async def _try_first(self, disk: Disk, state: State) -> None:
         await asyncio.sleep(0)  # a long run of equal states must not keep Ctrl-C waiting
@@ -195,9 +225,8 @@ class Search:
         case = Case(disk, state, moment.time + self.offset)
         if not self._is_new(case):
             return
-        attempt = await self._recover(case)
-        if attempt.harm is not None:
-            await self._on_harm(case, attempt.harm, moment)
+        if harm := await self._try(case):
+            await self._on_harm(case, harm, moment)
         elif self._is_worth_a_cut(case):
             await self._cut_recovery(case)
         self.on_progress()
@@ -207,17 +236,17 @@ class Search:
         kind = case.last_pair, bool(damages_of(case.disk, case.state))
         if kind in self._cut_recoveries or self._folder.is_untouched():
             return False
-        if self._sweep.in_recovery > _IN_RECOVERY_SHARE * self._sweep.states:
+        if len(self._in_recovery) > _IN_RECOVERY_SHARE * self._sweep.tried:
             return False
         self._cut_recoveries.add(kind)
         return True
 
     async def _cut_recovery(self, case: Case) -> None:
-        scratch, most = self._new_place(), self._sweep.states + _IN_ONE_RECOVERY
+        scratch, most = self._new_place(), len(self._in_recovery) + _IN_ONE_RECOVERY
         for again in await self._second_cuts(case, scratch):
-            if self._ending() or self._sweep.states >= most:
+            if self._ending() or len(self._in_recovery) >= most:
                 break
-            if self._is_new(again) and (harm := (await self._recover(again)).harm):
+            if self._is_new(again) and (harm := await self._try(again)):
                 await self._on_harm(again, harm, None)
         remove_tree(scratch)
 
@@ -318,6 +347,7 @@ class Search:
                 return await self._found(case._replace(state=each), attempt)
         if not harm.is_timeout:
             raise Unjudged(f"one state did harm, and did not when it was tried again: {harm.text}")
+        self._count(attempt.doubt)
         self._patience = min(self._limits.within, 2 * self._patience)
         return None
 

@@ -9,7 +9,6 @@ from pathlib import Path
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.checkers.application import application_of, without_addons
-from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
 from cluster._experiments.checkers.inventory import Inventory, SeenPod
 from cluster._experiments.checkers.own_clients import unanswered_at_last
 from cluster._experiments.execution.context import RunContext
@@ -19,7 +18,7 @@ from cluster._experiments.execution.crash_states.judge import History, Judge
 from cluster._experiments.execution.crash_states.plan import Plan
 from cluster._experiments.execution.crash_states.recovery import Place, Reader, RecoveringPod
 from cluster._experiments.execution.crash_states.search import Found, Limits, Search
-from cluster._experiments.execution.crash_states.trial import Trials, Unjudged
+from cluster._experiments.execution.crash_states.trial import Trials, Unjudged, may_have_written
 from cluster._experiments.execution.recordings import Recording
 from cluster._experiments.execution.workloads.own_operations import Request
 from cluster._experiments.history.crash_states import BUNDLES, Sweep
@@ -137,7 +136,7 @@ class _Sweeper:
         sweep.calls, sweep.pairs = plan.calls, len(plan.pairs)
         history = History([o for o in self._run.operations if o.workload in sweep.workloads])
         during = (o for o in history.operations if recording.since < o.end < recording.until)
-        sweep.writes = sum(o.kind == "own" or is_acknowledged_write(o) for o in during)
+        sweep.writes = sum(map(may_have_written, during))
         if not sweep.writes:
             raise Unjudged("no write was acknowledged during the record; give `record` more time")
         if not plan.calls:
@@ -148,14 +147,12 @@ class _Sweeper:
         search.offset, search.on_progress = offset, self._report
         search.publish = self._publisher(trials, judge)
         await search.run(record, plan, rng)
-        if not trials.decided and not sweep.findings:
-            raise Unjudged(trials.last_doubt or "the time of `search` was over before the first state")
 
     def _report(self) -> None:
         log, sweep = self._context.log, self._sweep
         if log.now() >= self._reported + _REPORT_EVERY:
             self._reported = log.now()
-            log.report_progress(f"states of pod {sweep.pod}: {sweep.states} tried, {sweep.failed} failed")
+            log.report_progress(f"states of pod {sweep.pod}: {sweep.tried} tried, {sweep.failed} failed")
 
     def _publisher(self, trials: Trials, judge: Judge) -> Callable[[Found], None]:
         context, secrets = self._context, self._secrets
@@ -194,8 +191,8 @@ class _Sweeper:
         sweep.states, sweep.ending = 1, "exhausted"
         if attempt.harm is not None:
             sweep.failed, sweep.findings = 1, [replace(stored.finding, harm=self._secrets.in_text(attempt.harm.text))]
-        elif not trials.decided:
-            raise Unjudged(trials.last_doubt)
+        elif attempt.doubt is not None:
+            raise Unjudged(attempt.doubt.text)
 
 
 def _has_claim(pod: SeenPod) -> bool:

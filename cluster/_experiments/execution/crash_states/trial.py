@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from cluster._experiments.checkers.checker import Finding
+from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
 from cluster._experiments.checkers.clients.final_readers import READ_BY_ALL
 from cluster._experiments.execution.crash_states.judge import Judge
 from cluster._experiments.execution.crash_states.recording import order_record
-from cluster._experiments.execution.crash_states.recovery import Attempt, Harm, Place, RecoveringPod
+from cluster._experiments.execution.crash_states.recovery import Attempt, Doubt, Harm, Place, RecoveringPod
 from cluster._experiments.history.crash_states import Sweep
 from cluster._experiments.history.record import Operation
 from cluster._world.proc.supervisor.container_protocol import RecordRequest
@@ -27,12 +28,27 @@ def _in_words(finding: Finding) -> str:
     return text
 
 
+def may_have_written(o: Operation) -> bool:
+    """Returns whether it is an acknowledged write, or an answered operation of which only its author knows that."""
+    return (o.kind == "own" and o.outcome == "ok") or is_acknowledged_write(o)
+
+
+def _doubt(findings: Sequence[Finding], history: Sequence[Operation]) -> Doubt | None:
+    """Returns the gravest doubt. Before the first write nothing can be lost, whatever a check makes of that."""
+    unknown = [each for each in findings if each.outcome == "unknown"]
+    if not unknown:
+        return None
+    is_at_stake = any(map(may_have_written, history))
+    given_up = [each for each in unknown if is_at_stake and each.missing != "data"]
+    first = (given_up or unknown)[0]
+    return Doubt(f"{first.check}: {first.summary}", lacks_data=not given_up)
+
+
 class Trials:
-    """Makes the trials of one sweep, and counts them there. `decided` counts those that a check has found to be ok."""
+    """Makes the trials of one sweep, and counts them there."""
 
     def __init__(self, sweep: Sweep, pod: RecoveringPod, judge: Judge) -> None:
-        self.pod, self.decided = pod, 0
-        self.last_doubt = ""
+        self.pod = pod
         self._sweep, self._judge = sweep, judge
 
     async def recover(self, place: Place, history: Sequence[Operation], within: float, *, is_judged: bool) -> Attempt:
@@ -42,10 +58,8 @@ class Trials:
         findings = self._judge.findings([*history, *attempt.reads])
         if wrong := next((each for each in findings if each.outcome == "violated"), None):
             attempt.harm = Harm(wrong.check, _in_words(wrong))
-        elif any(each.outcome == "ok" for each in findings):
-            self.decided += 1
         else:
-            self.last_doubt = f"{findings[0].check}: {findings[0].summary}"
+            attempt.doubt = _doubt(findings, history)
         return attempt
 
     async def record_recovery(self, place: Place, history: Sequence[Operation], within: float) -> Record:

@@ -4,11 +4,16 @@ import asyncio
 import itertools
 from random import Random
 
+import pytest
+
+from cluster._experiments.checkers.checker import Finding, nothing_to_check
 from cluster._experiments.execution.crash_states.judge import History
 from cluster._experiments.execution.crash_states.plan import Plan
 from cluster._experiments.execution.crash_states.recovery import Attempt, Harm
 from cluster._experiments.execution.crash_states.search import Limits, Search
+from cluster._experiments.execution.crash_states.trial import Trials, Unjudged
 from cluster._experiments.history.crash_states import Sweep
+from cluster._experiments.history.record import Operation
 from tests.cluster.experiments.execution.scripted_records import Script
 
 
@@ -43,15 +48,19 @@ class Store:
         pass
 
 
-def findings_in(script):
+def swept(script, trials, operations=(), states=100):
     sweep, record, rng = Sweep("default/db", "", order="posix"), script.record(), Random(0)
 
     async def run():
-        search = Search(sweep, Store(script.folder), History([]), Limits(100, 600, 1), script.folder / "scratch")
+        search = Search(sweep, trials, History(operations), Limits(states, 600, 1), script.folder / "scratch")
         await search.run(record, Plan(record, rng), rng)
 
     asyncio.run(run())
-    return sweep.findings
+    return sweep
+
+
+def findings_in(script):
+    return swept(script, Store(script.folder)).findings
 
 
 def test_the_first_of_two_cuts_is_shrunk_too(tmp_path):
@@ -72,3 +81,43 @@ def test_a_harm_that_needs_no_loss_is_one_cause_for_as_long_as_it_lasts(tmp_path
     assert [(each.cause, each.states) for each in whole] == [
         ("the power fails after the resize of /data/db to 0 bytes and no call is lost", 3)
     ]
+
+
+class TwoChecks:
+    """Stands for a pod that always starts, and for its judge. One check is always ok, and the other says `doubt`
+    unless `db` is new."""
+
+    def __init__(self, doubt):
+        self.doubt, self.is_new = doubt, False
+
+    async def recover(self, place, history, within, *, reads):
+        self.is_new = (place.folder / "data/db").read_bytes() == b"new"
+        return Attempt()
+
+    def findings(self, operations):
+        return [Finding("set", "ok", "holds"), *([] if self.is_new else [self.doubt])]
+
+
+def swept_with(doubt, folder, acknowledged_at=0.5, data=b"new"):
+    script, both = Script(folder).create("db").write("db", 0, b"old").begin().write("db", 0, data), TwoChecks(doubt)
+    add = Operation("client", 0, "add", "key", 1, 0.0, acknowledged_at, "ok")
+    return swept(script, Trials(Sweep("default/db", ""), both, both), [add])
+
+
+CRASHED, IDLE = Finding("own", "unknown", "KeyError"), nothing_to_check("lost-writes", "writes")
+
+
+def test_a_check_that_gives_up_on_one_state_is_not_hidden_by_another(tmp_path):
+    with pytest.raises(Unjudged, match="not decided on 1 of them; own: KeyError"):
+        swept_with(CRASHED, tmp_path)
+
+
+@pytest.mark.parametrize(("doubt", "acknowledged_at"), [(IDLE, 0.5), (CRASHED, 99.0)], ids=["idle", "early"])
+def test_a_state_with_nothing_to_judge_does_not_count_as_recovered(doubt, acknowledged_at, tmp_path):
+    sweep = swept_with(doubt, tmp_path, acknowledged_at)
+    assert (sweep.states, sweep.left_out) == (1, 1)
+
+
+def test_a_sweep_without_any_judged_state_is_unknown(tmp_path):
+    with pytest.raises(Unjudged, match="nothing to check"):
+        swept_with(IDLE, tmp_path, data=b"odd")
