@@ -236,13 +236,17 @@ class Search:
         kind = case.last_pair, bool(damages_of(case.disk, case.state))
         if kind in self._cut_recoveries or self._folder.is_untouched():
             return False
-        if len(self._in_recovery) > _IN_RECOVERY_SHARE * self._sweep.tried:
+        if len(self._in_recovery) > _IN_RECOVERY_SHARE * self._sweep.tried or not self._room_in_recovery():
             return False
         self._cut_recoveries.add(kind)
         return True
 
+    def _room_in_recovery(self) -> int:
+        """Returns how many states the next recovery may add, so that it does not use up a small search."""
+        return min(_IN_ONE_RECOVERY, int(_IN_RECOVERY_SHARE * self._limits.states) - len(self._in_recovery))
+
     async def _cut_recovery(self, case: Case) -> None:
-        scratch, most = self._new_place(), len(self._in_recovery) + _IN_ONE_RECOVERY
+        scratch, most = self._new_place(), len(self._in_recovery) + self._room_in_recovery()
         for again in await self._second_cuts(case, scratch):
             if self._ending() or len(self._in_recovery) >= most:
                 break

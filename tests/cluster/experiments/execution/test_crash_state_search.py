@@ -121,3 +121,25 @@ def test_a_state_with_nothing_to_judge_does_not_count_as_recovered(doubt, acknow
 def test_a_sweep_without_any_judged_state_is_unknown(tmp_path):
     with pytest.raises(Unjudged, match="nothing to check"):
         swept_with(IDLE, tmp_path, data=b"odd")
+
+
+class BusyStore(Store):
+    """Each of its recoveries makes many calls."""
+
+    def repairs(self, files):
+        return True
+
+    async def record_recovery(self, place, history, within):
+        script = Script(next(self.folders)).create("db").write("db", 0, b"old").begin()
+        for number in range(30):
+            script.write("db", 0, b"%03d" % number).sync("db")
+        return script.record()
+
+
+@pytest.mark.parametrize(("states", "in_recovery"), [(3, 0), (12, 3)])
+def test_second_cuts_take_a_quarter_of_a_small_search(states, in_recovery, tmp_path):
+    script = Script(tmp_path).create("db").write("db", 0, b"old").begin()
+    for number in range(12):
+        script.write("db", 0, b"n%02d" % number).sync("db")
+    sweep = swept(script, BusyStore(tmp_path), states=states)
+    assert (sweep.states, sweep.in_recovery) == (states, in_recovery)
