@@ -13,16 +13,19 @@ from __future__ import annotations
 import json
 import os
 import tarfile
+import tempfile
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
+from itertools import chain
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
 
 from cluster._base.durable import make_folder, replace_file, replacing
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
 from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
 from cluster._experiments.checkers.crash_states import where_possible
+from cluster._experiments.execution.crash_states.disk import write_sparsely
 from cluster._experiments.execution.crash_states.evidence import Cut
 from cluster._experiments.execution.workloads.own_operations import Request
 from cluster._experiments.history.crash_states import CHECK, CrashFinding
@@ -31,7 +34,7 @@ from cluster._experiments.history.secret_values import ORDINARY, PRIVATE, mode_f
 from cluster._experiments.report.crash_bundle import bundle_page, bundle_text
 from cluster._experiments.scenario import reader, writer
 from cluster._experiments.scenario.model import CheckSpec, Scenario, Step
-from cluster._world.proc.volumes.record import CHUNK
+from cluster._world.proc.volumes.record import CHUNK, chunks_of
 
 FORMAT = 1
 BEFORE, AFTER, HISTORY, FINDING, REPLAY = (
@@ -59,19 +62,47 @@ class Evidence:
 
 
 def pack(folder: Path, archive: Path, *, is_private: bool) -> None:
-    """Writes the volumes in a folder as an archive. No link is followed."""
-
-    def anonymous(member: tarfile.TarInfo) -> tarfile.TarInfo:
-        member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
-        return member
-
+    """Writes the volumes in a folder as an archive. No link is followed, and holes stay holes."""
     make_folder(archive.parent)
     with (
         replacing(archive, PRIVATE if is_private else ORDINARY) as file,
-        tarfile.open(fileobj=file, mode="w:gz", compresslevel=1) as tar,
+        tarfile.open(fileobj=file, mode="w:gz", compresslevel=1, format=tarfile.PAX_FORMAT) as tar,
     ):
         for volume in sorted(folder.iterdir()):
-            tar.add(volume, volume.name, filter=anonymous)
+            _pack_tree(tar, volume, volume.name)
+
+
+def _pack_tree(tar: tarfile.TarFile, path: Path, name: str) -> None:
+    if path.is_socket() and not path.is_symlink():  # tar has no member for it
+        return
+    member = tar.gettarinfo(path, name)
+    member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
+    if member.isfile():
+        _pack_file(tar, member, path)
+    else:
+        tar.addfile(member)
+    for inner in sorted(path.iterdir()) if member.isdir() else ():
+        _pack_tree(tar, inner, f"{name}/{inner.name}")
+
+
+def _pack_file(tar: tarfile.TarFile, member: tarfile.TarInfo, path: Path) -> None:
+    """A file with holes gets GNU's sparse format 1.0, which `tarfile` reads but does not write: a map of its parts,
+    and then these parts."""
+    with path.open("rb") as file:
+        if os.fstat(file.fileno()).st_blocks * tarfile.BLOCKSIZE >= member.size:
+            tar.addfile(member, file)
+            return
+        parts = [*((offset, len(data)) for offset, data in chunks_of(file.fileno())), (member.size, 0)]
+        table = "".join(f"{number}\n" for number in (len(parts), *chain(*parts))).encode()
+        with tempfile.TemporaryFile(dir=path.parent) as packed:
+            packed.write(table + bytes(-len(table) % tarfile.BLOCKSIZE))
+            packed.writelines(data for _, data in chunks_of(file.fileno()))
+            fields = {"major": "1", "minor": "0", "name": member.name, "realsize": str(member.size)}
+            member.pax_headers = {f"GNU.sparse.{key}": value for key, value in fields.items()}
+            # A reader that does not know the format must not take the map for the file.
+            member.name, member.size = f"GNUSparseFile.0/{tar.offset}", packed.tell()
+            packed.seek(0)
+            tar.addfile(member, packed)
 
 
 def write(folder: Path, evidence: Evidence, scenario: Scenario, step: Step, judges: Sequence[CheckSpec]) -> None:
@@ -153,7 +184,7 @@ def unpack(archive: Path, folder: Path) -> list[str]:
                 _unpack_member(tar, member, folder)
                 if member.isdir() or member.isfile():
                     (folders if member.isdir() else files).add(member.name)
-    except (OSError, tarfile.TarError, EOFError) as error:
+    except (OSError, tarfile.TarError, EOFError, ValueError, OverflowError) as error:
         raise UsageError(f"cannot be unpacked: {error}", place=str(archive), remedy=_REMEDY) from None
     return sorted(name for name in folders if name and "/" not in name)
 
@@ -170,8 +201,20 @@ def _unpack_member(tar: tarfile.TarFile, member: tarfile.TarInfo, folder: Path) 
     elif member.isfifo():
         os.mkfifo(path)
     else:
-        source = tar.extractfile(member) if member.isfile() else None
         with path.open("xb") as file:
-            while source and (data := source.read(CHUNK)):
-                file.write(data)
+            if member.isfile():
+                _unpack_data(tar, member, file.fileno())
     path.chmod(member.mode & 0o3777 | (0o700 if member.isdir() else 0o400))
+
+
+def _unpack_data(tar: tarfile.TarFile, member: tarfile.TarInfo, fd: int) -> None:
+    """Zeros become holes too, since the archives of earlier releases have the holes written out."""
+    source = tar.extractfile(member)
+    assert source is not None
+    parts = cast("list[tuple[int, int]] | None", member.sparse) or [(0, member.size)]
+    for offset, length in parts:
+        end = min(offset + length, member.size)
+        for start in range(offset, end, CHUNK):
+            source.seek(start)
+            write_sparsely(fd, source.read(min(CHUNK, end - start)), start)
+    os.ftruncate(fd, member.size)

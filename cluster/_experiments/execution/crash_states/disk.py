@@ -294,10 +294,10 @@ def apply(record: Record, changes: Iterable[Change], fd: int) -> None:
         if change.call.kind == "resize" and (change.shrinks or change.size_after > os.fstat(fd).st_size):
             os.ftruncate(fd, change.size_after)
         for start in range(change.start, change.end, CHUNK):
-            _write_sparsely(fd, record.read(change.call, start, min(start + CHUNK, change.end)), start)
+            write_sparsely(fd, record.read(change.call, start, min(start + CHUNK, change.end)), start)
 
 
-def _write_sparsely(fd: int, data: bytes, offset: int) -> None:
+def write_sparsely(fd: int, data: bytes, offset: int) -> None:
     """Appends zeros as a hole. Databases fill their logs with zeros, which each state would have to copy."""
     if _ZEROS.startswith(data) and offset >= os.fstat(fd).st_size:
         os.ftruncate(fd, offset + len(data))

@@ -309,3 +309,40 @@ def test_a_record_of_two_disks_begins_when_the_last_was_copied(tmp_path):
     disk = Disk(record, tmp_path / "durable")
     folder.write(disk, ())
     assert (files_in(folder), disk.unsynced) == ({"f": b"1"}, {})
+
+
+@pytest.mark.parametrize("reader", ["ours", "tarfile"])
+def test_the_holes_of_a_file_are_neither_packed_nor_unpacked(reader, tmp_path):
+    data, out, archive, size = tmp_path / "volumes/data", tmp_path / "out", tmp_path / "after.tar.gz", 1 << 30
+    name, parts = "é" * 100, {0: b"a" * PAGE, 5 << 20: b"b" * 10}
+    data.mkdir(parents=True)
+    with (data / name).open("wb") as file:
+        for offset, part in parts.items():
+            os.pwrite(file.fileno(), part, offset)
+        file.truncate(size)
+    os.link(data / name, data / "ü-link")
+    (data / "ü-plain").write_bytes(b"plain")
+    bundle.pack(data.parent, archive, is_private=False)
+    assert archive.stat().st_size < 10_000
+    if reader == "ours":
+        bundle.unpack(archive, out)
+    else:
+        with tarfile.open(archive) as tar:
+            tar.extraction_filter = lambda member, _: member
+            tar.extractall(out)
+    with (out / "data" / name).open("rb") as file:
+        assert file.read(6 << 20) == (parts[0].ljust(5 << 20, b"\0") + parts[5 << 20]).ljust(6 << 20, b"\0")
+    found = (out / "data/ü-link").stat()
+    assert (found.st_size, found.st_nlink, found.st_blocks < 1000) == (size, 2, True)
+    assert (out / "data/ü-plain").read_bytes() == b"plain"
+
+
+def test_an_archive_with_its_holes_written_out_is_unpacked_with_holes(tmp_path):
+    contents = b"a" + bytes(8 << 20)
+    (tmp_path / "data").mkdir()
+    (tmp_path / "data/f").write_bytes(contents)
+    with tarfile.open(tmp_path / "after.tar", "w") as tar:
+        tar.add(tmp_path / "data", "data")
+    bundle.unpack(tmp_path / "after.tar", tmp_path / "out")
+    file = tmp_path / "out/data/f"
+    assert (file.read_bytes() == contents, file.stat().st_blocks * 512 < 2 << 20) == (True, True)
