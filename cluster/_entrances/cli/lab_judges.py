@@ -23,6 +23,7 @@ from cluster._course.labs.process.client import one_line
 from cluster._course.labs.submission import Submission, grade_submission
 from cluster._course.maelstrom.challenges import Challenge
 from cluster._course.maelstrom.grading import grade_challenge, lab_of
+from cluster._world.proc.supervisor.os_process import die_with
 
 
 @contextmanager
@@ -42,7 +43,7 @@ def lab_judge(lab: Lab, key: bytes, wrap: Sequence[str], rubric: str, jobs: int 
     places = context.SimpleQueue()
     for number in range(jobs):
         places.put(cores[number::jobs] or [cores[number % len(cores)]])
-    pool = ProcessPoolExecutor(jobs, context, _prepare_worker, (places.get,))
+    pool = ProcessPoolExecutor(jobs, context, _prepare_worker, (os.getpid(), places.get))
     try:
         yield lambda _, submission, student: pool.submit(_in_worker, work_for(submission, student)).result
     except BaseException:
@@ -59,7 +60,8 @@ def _cores() -> list[int]:
     return list(range(os.cpu_count() or 1))
 
 
-def _prepare_worker(own_cores: Callable[[], list[int]]) -> None:
+def _prepare_worker(command: int, own_cores: Callable[[], list[int]]) -> None:
+    die_with(command)
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches the command too, which ends its workers
     signal.signal(signal.SIGTERM, _leave)
     # A grader and its solution take turns, and waking each other on one core costs much less than on two.
