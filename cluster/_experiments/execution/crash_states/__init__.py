@@ -16,6 +16,7 @@
     sweeps      prepares that search when a run has ended
     evidence    what a state has done to each call, as values
     bundle      the folder of a finding, and the way back from it to its state
+    set_up      the entries of the timeline that the replay of a bundle keeps
 
 docs/reference/volumes.md has the model of a disk.
 """

@@ -27,6 +27,7 @@ from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_w
 from cluster._experiments.checkers.crash_states import where_possible
 from cluster._experiments.execution.crash_states.disk import write_sparsely
 from cluster._experiments.execution.crash_states.evidence import Cut
+from cluster._experiments.execution.crash_states.set_up import with_set_up
 from cluster._experiments.execution.workloads.own_operations import Request
 from cluster._experiments.history.crash_states import CHECK, CrashFinding
 from cluster._experiments.history.record import FINAL_MODE, Operation, freeze, from_text, to_text
@@ -34,6 +35,7 @@ from cluster._experiments.history.secret_values import ORDINARY, PRIVATE, mode_f
 from cluster._experiments.report.crash_bundle import bundle_page, bundle_text
 from cluster._experiments.scenario import reader, writer
 from cluster._experiments.scenario.model import CheckSpec, Scenario, Step
+from cluster._experiments.scenario.semantics import minimum_duration
 from cluster._world.proc.volumes.record import CHUNK, chunks_of
 
 FORMAT = 1
@@ -136,10 +138,11 @@ def _replay(scenario: Scenario, step: Step, judges: Sequence[CheckSpec]) -> str:
     if step.time_limit is not None:
         entry["within"] = step.time_limit
     steps = json.dumps({"sequence": [{"await": "operations ok >= 20"}, entry]})
-    timeline = reader.entry(steps, scenario.shape).timeline
+    timeline = with_set_up(scenario.timeline, step, reader.entry(steps, scenario.shape).timeline[0])
     checks = (CheckSpec("", CHECK), *(replace(each, expect="ok", because="") for each in judges))
     again = replace(scenario, name="replay", title=f"{scenario.title}: one state again", teaches="", nemesis=None)
-    return writer.dump(replace(again, timeline=timeline[0].steps, seconds=1.0, checks=checks, states_folder=True))
+    seconds = minimum_duration(timeline) + 1.0
+    return writer.dump(replace(again, timeline=timeline, seconds=seconds, checks=checks, states_folder=True))
 
 
 # ── the way back ─────────────────────────────────────────────────────────────────────────────────────────────
