@@ -29,8 +29,9 @@ from cluster._experiments.execution.targets import TargetResolver
 from cluster._experiments.history.run import LinkCount
 from cluster._experiments.scenario import reader
 from cluster._experiments.scenario.actions import ACTIONS
+from cluster._experiments.scenario.crash_states import tries_states
 from cluster._experiments.scenario.model import ClusterShape, Scenario, Step
-from cluster._experiments.scenario.semantics import walk_steps
+from cluster._experiments.scenario.semantics import NO_COMMANDS, queries, walk_steps
 from cluster._experiments.scenario.target import may_be_pod, names_machines_by_pods, names_pods, parse
 from cluster._experiments.scenario.target_kinds import refusals
 from cluster._experiments.scenario.yaml_source import FileError
@@ -175,8 +176,16 @@ class Injector:
     async def read(self, entry: Entry, place: str = "entry") -> Scenario:
         """Validates an entry against the cluster as it is now. Raises UsageError, and changes nothing."""
         scenario = read(entry, await self.context.shape(), place)
+        # Not as `joined`: the entry has this cluster's own shape, and unlike a run it may change members and workers.
         check_supported(scenario, self.context.environment.name)
+        if self.context.spec.runtime == "simulated" and queries(scenario):
+            remedy = "a cluster whose workers are neither packed nor simulated"
+            raise UsageError(NO_COMMANDS, place=place, remedy=remedy)
         for step in walk_steps(scenario.timeline):
+            if tries_states(step):
+                text = "the pod of a record does not return to its volumes, so it needs a cluster of a run's own"
+                remedy = "put it into a scenario and `run` that without --cluster, or cut the power with `n`"
+                raise UsageError(text, place=place, remedy=remedy)
             if step.cluster and step.action in RESHAPING_ACTIONS:
                 text = f"{step.action} changes what a running member consists of, which its hub does not keep"
                 raise UsageError(text, place=place, remedy=f"leave out `cluster`, and give it to {step.cluster} itself")
