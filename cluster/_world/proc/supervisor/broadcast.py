@@ -215,8 +215,19 @@ class FaultRegistry:
         return removed
 
     def _drop(self, rule_id: str) -> None:
-        self._aside.pop(rule_id, None)
-        self.senders.pop(rule_id, None)
+        sender = self.senders.pop(rule_id, None)
+        aside = self._aside.pop(rule_id, None)
+        if aside and sender:
+            self._pass_on(sender.key, *aside)
+
+    def _pass_on(self, key: str, ended: Rule, borrower: Borrower) -> None:
+        """Lends what the fault `key` had replaced with the rule `ended` to the borrower of that rule.
+
+        It would otherwise come back at the end of that fault, beside the rule that has replaced both."""
+        for id, (rule, to) in self._aside.items():
+            is_same_setting = type(rule) is type(ended) and rule.src == ended.src
+            if to == key and is_same_setting:
+                self._aside[id] = rule, borrower
 
     async def skew(self, machine: str, offset: float, rate: float) -> None:
         skew = self.skews[machine] = (offset, rate, self._time())
