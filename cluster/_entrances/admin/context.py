@@ -14,6 +14,7 @@ from cluster._base.config import ClusterSpec
 from cluster._entrances.admin.boot import folders, member_environments, worker_folders
 from cluster._entrances.admin.certificates import make_identities
 from cluster._entrances.admin.session import Session, load_spec, save_spec, unique
+from cluster._entrances.admin.simulated_clocks import SimulatedClocks
 from cluster._entrances.admin.startup import wait_started
 from cluster._experiments.execution.context import OBSERVER, RunContext, RunEnvironment
 from cluster._experiments.execution.nemesis.action import ActionResult
@@ -39,6 +40,7 @@ class SimulatedContext(StandingContext):
         super().__post_init__()
         self.injected: list[ActionResult] = []
         """The faults that its user has injected."""
+        self.clocks = SimulatedClocks(self.world, self.cluster)
 
     async def rule_faults_in_force(self) -> list[str]:
         """Returns the names of its user's faults that have a rule in force. `heal` by ID removes only the rules."""
@@ -49,9 +51,9 @@ class SimulatedContext(StandingContext):
         """Returns the custody for a run or a strike that begins now."""
         from cluster._entrances.admin.simulated_custody import SimulatedCustody  # commands do without the simulator
 
-        contexts = (self, *self.standing_members.values())
-        others = {each.cluster: each.injected for each in contexts if isinstance(each, SimulatedContext)}
-        custody = SimulatedCustody(self, others, borrows=borrows)
+        contexts = [each for each in (self, *self.standing_members.values()) if isinstance(each, SimulatedContext)]
+        others = {each.cluster: each.injected for each in contexts}
+        custody = SimulatedCustody(self, others, [each.clocks for each in contexts], borrows=borrows)
         await custody.note_state()
         return custody
 

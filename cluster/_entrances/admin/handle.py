@@ -13,7 +13,7 @@ from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.admin import boot, changes, faults, options, startup, waiting
 from cluster._entrances.admin.certificates import KUBECONFIG
-from cluster._entrances.admin.context import LiveContext
+from cluster._entrances.admin.context import LiveContext, SimulatedContext
 from cluster._entrances.admin.exposed_ports import ExposedPort, exposed_ports, reachable
 from cluster._entrances.admin.fault_list import current_status
 from cluster._entrances.admin.notebook import clusters
@@ -305,6 +305,8 @@ class AsyncCluster:
         result = await self._running.inject({**entry, "for": lasting} if lasting else entry, action)
         if not isinstance(self._running.context, LiveContext):
             self._simulated.add(action, result, lasting)
+        if isinstance(self._running.context, SimulatedContext):
+            self._running.context.clocks.add(action, result)
         fault = AsyncFault(self, result, lasting)
         self._running.faults.append(fault)
         return fault

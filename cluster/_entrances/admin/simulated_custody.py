@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
-from dataclasses import replace
 
 from cluster._base.cluster_names import in_world
 from cluster._base.errors import UsageError
+from cluster._entrances.admin.simulated_clocks import SimulatedClocks
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
 from cluster._experiments.scenario.actions import ACTIONS
@@ -14,7 +14,6 @@ from cluster._world.faults import Rule
 from cluster._world.interface import HostStatus
 from cluster._world.member_world import MemberWorld
 from cluster._world.sim import SimWorld
-from cluster._world.sim.host import Machine
 
 
 class SimulatedCustody:
@@ -22,7 +21,14 @@ class SimulatedCustody:
 
     What its `restart`, `resume` and `poweron` overrule comes back only if it `borrows`."""
 
-    def __init__(self, context: RunContext, others: Mapping[str, Sequence[ActionResult]], *, borrows: bool) -> None:
+    def __init__(
+        self,
+        context: RunContext,
+        others: Mapping[str, Sequence[ActionResult]],
+        clocks: Sequence[SimulatedClocks],
+        *,
+        borrows: bool,
+    ) -> None:
         world = context.world.whole if isinstance(context.world, MemberWorld) else context.world
         assert isinstance(world, SimWorld)
         self._world = world
@@ -30,13 +36,12 @@ class SimulatedCustody:
         self._others = others
         self._borrows = borrows
         self._hosts: dict[str, HostStatus] = {}
-        self._clocks: dict[str, Machine] = {}
+        self._clocks = clocks
         self._rules: Sequence[Rule] = ()
 
     async def note_state(self) -> None:
         """Keeps the state that `put_back` returns to."""
         self._hosts = dict(await self._world.host_statuses())
-        self._clocks = {host.machine.name: replace(host.machine) for host in self._world.network.hosts.values()}
         self._rules = list(await self._world.rules_in_force())
 
     async def carry_out(self, action: ActionContext, act: Callable[[], Awaitable[ActionResult]]) -> ActionResult:
@@ -69,12 +74,9 @@ class SimulatedCustody:
     async def _hold_again(self, names: Collection[str]) -> None:
         """Gives those of these hosts and machines that the user's faults hold their state from before."""
         world, statuses = self._world, await self._world.host_statuses()
+        for clocks in self._clocks:
+            await clocks.restore(names)
         for name in sorted(self._held().intersection(names)):
-            if (clock := self._clocks.get(name)) and (clock.offset, clock.rate, clock.drift) != (0, 1, 1):
-                if clock.drift != 1:
-                    await world.drift(name, clock.drift)
-                gained = (world.time() - clock.since) * (clock.rate - 1)
-                await world.skew(name, offset=clock.offset + gained, rate=clock.rate)
             if name not in self._hosts or name not in statuses:
                 continue
             before, now = self._hosts[name].state, statuses[name].state

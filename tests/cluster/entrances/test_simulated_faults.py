@@ -1,5 +1,7 @@
 """A simulated cluster lists and ends its faults by the same rule as one of processes."""
 
+import itertools
+
 import pytest
 
 import capstan
@@ -94,3 +96,21 @@ def test_a_run_names_only_the_earlier_faults_that_are_still_in_force():
         left = cluster.delay("1ms")
         run = cluster.run("capstan: 1\ntimeline: [{wait: 10ms}]\nsettle: 0s\nchecks: [faults-hit]").run
         assert run.moments[0].text.startswith(f"{left.name} was in force before the run")
+
+
+def test_a_clock_shows_the_latest_fault_that_is_left():
+    with capstan.Cluster.simulated(masters=1, workers=1) as cluster:
+        machine = cluster._async._running.context.world.network.hosts["kubelet-0"].machine
+        for order in itertools.permutations((1, 20, 300)):
+            left = {by: cluster.fault("clockJump", "worker-0", by=f"{by}s") for by in sorted(order)}
+            for by in order:
+                left.pop(by).heal()
+                assert machine.offset == max(left, default=0), order
+        drift, jump = cluster.fault("clockDrift", "worker-0", rate=2), cluster.fault("clockJump", "worker-0", by="1s")
+        cluster.fault("clockJump", "worker-0", by="20s", lasting="500ms")  # it ends during the strike
+        cluster.strike("clockJump: {targets: worker-0, by: 300s}", "1s")
+        assert (machine.offset, machine.drift) == (1, 2)
+        drift.heal()
+        assert (machine.offset, machine.drift) == (1, 1)
+        jump.heal()
+        assert machine.offset == 0
