@@ -85,7 +85,7 @@ class SupervisorCustody:
         """Lists a fault before it is in the store. A drain takes long, and this process may be killed meanwhile."""
         begun.targets = tuple(in_world(step.cluster, name) if step.cluster else name for name in targets)
         begun.holder = holder
-        begun.id = await self._world.call("keep", **_details(step, begun) | {"lasting": 0.0})
+        begun.id = await self._world.call("keep", **_details(step, begun) | {"lasting": 0.0, "unfinished": True})
 
     def _attend(self, key: str, result: ActionResult) -> None:
         task = asyncio.create_task(_undo_when_asked(self._world, key, result))

@@ -1,4 +1,4 @@
-"""A program that ends the faults in a cluster's store, such as cordons, whose own program is gone.
+"""A program that ends the faults in a cluster's store, such as cordons, that are due and whose own program is gone.
 
 The supervisor starts it with the cluster's folder (`supervisor/stored_faults.py`), and keeps its output in its log.
 """
@@ -26,7 +26,9 @@ async def _heal_orphans(where: Path) -> None:
     """Raises the first error at the end, so that a cordon that waits for the alarm's end does not keep the alarm."""
     errors = []
     async with Session.at(where, observer=True) as session:
-        for row in orphans_in(await session.world.status()):
+        orphans = orphans_in(await session.world.status())
+        due = [row for row in orphans if row.get("due", True)]  # the supervisor of an earlier release does not say
+        for row in due:
             try:
                 await heal_row(session, row)
             except (StatusError, UsageError, OSError) as error:

@@ -11,7 +11,8 @@ Operations, each {op, req, ...} -> ok:
     drift {machine, rate} -> {}                              evidence {} -> {rule: [[src, dst, hit, passed], ...]}
     fault {rules: [data], for: seconds} -> {ids, silent}     heal {id: str | None} -> {healed, silent}
     rules {} -> [data], those in force                       revive {name} -> {}: boot it, unless a fault holds it
-    keep {fault, targets, parts, wipes, lasting, loop, stored, holder} -> id    end {key} -> {}    (`held_faults.py`)
+    keep {fault, targets, parts, wipes, lasting, loop, stored, holder, unfinished} -> id    (`held_faults.py`)
+    end {key} -> {}
     own {borrows} -> {}: the caller's faults end with its connection          release {} -> [error]: they end now
     (A request with `run: key` is that run's, and the run is an owner apart from the connection.)
     unite {id, parts} -> {}: these rules are one fault, and `status` gives each of them this id as `partOf`

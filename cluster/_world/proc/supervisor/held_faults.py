@@ -64,6 +64,8 @@ class _Fault:
     """Whether a client keeps the fault going, so that it ends with that client."""
     is_stored: bool = False
     """Whether the fault is in the cluster's store, so that only a client of the cluster can undo it."""
+    is_due: bool = False
+    """Whether the healer is to undo this stored fault once it has no client. Any other stays until it is healed."""
     holder: str = ""
     """The word under which it keeps nodes cordoned. Any client can end the cordon with it."""
     expires: float = 0.0
@@ -116,6 +118,7 @@ class HeldFaults:
         for left in self.stored.load():
             fault = self._add(left.key, left.type, None)
             fault.targets, fault.holder, fault.is_stored = left.targets, left.holder, True
+            fault.is_due = True
         if self._faults:
             spawn(self.stored.heal())
 
@@ -215,6 +218,7 @@ class HeldFaults:
         is_new = not fault.targets
         fault.targets, fault.parts, fault.wipes = tuple(request["targets"]), tuple(request["parts"]), request["wipes"]
         fault.holder, fault.is_loop, fault.is_stored = request.get("holder", ""), is_loop, is_stored
+        fault.is_due = bool(request.get("unfinished"))  # nobody has asked for half a fault
         if fault.needs_client:
             fault.client = sender.owner.client
         if seconds := float(request["lasting"]):
@@ -466,6 +470,7 @@ class HeldFaults:
     async def _heal_unasked(self, fault: _Fault) -> None:
         if self._faults.get(fault.key) is not fault:
             return
+        fault.is_due = True
         try:
             await (self.stored.heal() if fault.is_stored and fault.client is None else self._heal(fault))
         except (UsageError, OSError) as error:
@@ -481,13 +486,16 @@ class HeldFaults:
                 fault.tell_healers(error)
             await fault.is_wanted.wait()
 
-    def leave(self, client: object, tied: Iterable[Owner]) -> None:
+    def leave(self, client: object, tied: list[Owner]) -> None:
         """Notes that a connection has ended, and undoes the faults of those of its owners that end with it."""
         orphans = [each for each in self._faults.values() if each.client is client]
         for fault in orphans:
             fault.client = None
+            # A strike that could not undo its fault has been released, and is no longer among `tied`.
+            if fault.owner is not None and (fault.owner.is_tied or fault.owner in tied):
+                fault.is_due = True
             fault.tell_healers()
-        if (tied := list(tied)) or orphans:
+        if tied or orphans:
             self._spawn(self._clear_up(tied, orphans))
 
     async def _clear_up(self, owners: list[Owner], orphans: list[_Fault]) -> None:
@@ -497,7 +505,8 @@ class HeldFaults:
         for fault in orphans:
             if fault.is_loop:
                 await self._heal_unasked(fault)
-        if any(fault.is_stored and fault.key in self._faults for fault in orphans):  # last, because it needs the API
+        left = [fault for fault in orphans if fault.is_stored and fault.key in self._faults]
+        if any(fault.is_due for fault in left):  # last, because it needs the API
             await self.stored.heal()
 
     # ── listing ──────────────────────────────────────────────────────────────────────────────────────────────
@@ -518,5 +527,6 @@ class HeldFaults:
             **{"src": src or [*held, *{**fault.skews, **fault.drifts}], "dst": [], "kinds": [], "both": False},
             **{"hosts": hosts, "parts": list(fault.parts), "attended": fault.client is not None},
             **({"offset": offset, "rate": rate} if fault.type in ("clockJump", "clockDrift") else {}),
+            **({"due": fault.is_due} if fault.is_stored else {}),
             **({"holder": fault.holder} if fault.holder else {}),
         }

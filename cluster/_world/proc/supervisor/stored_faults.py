@@ -67,7 +67,7 @@ class StoredFaults:
             self._saved = faults
 
     async def heal(self) -> None:
-        """Returns when a healer has ended all of these faults that have no client, or has given up."""
+        """Returns when a healer has ended all of these faults that are due and have no client, or has given up."""
         async with self._turn:
             if self._is_stopped:
                 return

@@ -1,0 +1,42 @@
+"""Which cordons the supervisor hands to the healer once their program is gone."""
+
+import asyncio
+from unittest.mock import AsyncMock, Mock
+
+import pytest
+
+from cluster._entrances.admin import healer
+from cluster._world.proc.supervisor.held_faults import HeldFaults
+from cluster._world.proc.supervisor.owners import Owner, Sender
+
+CORDON = {"targets": ["worker-0"], "parts": [], "wipes": False, "lasting": 0, "stored": True}
+
+
+@pytest.mark.parametrize(
+    ("is_tied", "details", "is_healed"),
+    [(False, {}, False), (True, {}, True), (False, {"lasting": 1e-9}, True), (False, {"unfinished": True}, True)],
+    ids=["of a program", "of a strike", "whose time is over", "half done"],
+)
+def test_a_cordon_outlasts_a_program_that_has_not_tied_it(tmp_path, monkeypatch, is_tied, details, is_healed):
+    supervisor = Mock(time=lambda: 0.0, faults=AsyncMock(senders={}), registry=Mock(records={}))
+    supervisor.layout.stored_faults = tmp_path / "faults.json"
+    session, healed = AsyncMock(), AsyncMock()
+    session.__aenter__.return_value = session
+    monkeypatch.setattr(healer.Session, "at", lambda *_, **__: session)
+    monkeypatch.setattr(healer, "heal_row", healed)
+
+    async def play():
+        tasks = []
+        held = HeldFaults(supervisor, lambda work: tasks.append(asyncio.create_task(work)))
+        session.world.status.side_effect = lambda: {"held": held.data()}
+        held.stored.heal = lambda: healer._heal_orphans(tmp_path)
+        other, owner = Owner(object()), Owner(object(), is_tied)
+        await held.keep(Sender(other, "other", "cordon"), CORDON)
+        held.leave(other.client, [])
+        id = await held.keep(Sender(owner, "own", "cordon"), CORDON | details)
+        held.leave(owner.client, [owner] if is_tied else [])
+        await asyncio.sleep(0.001)
+        await asyncio.gather(*tasks)
+        assert {call.args[1]["id"] for call in healed.await_args_list} == ({id} if is_healed else set())
+
+    asyncio.run(play())
