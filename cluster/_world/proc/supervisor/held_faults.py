@@ -218,7 +218,7 @@ class HeldFaults:
         is_new = not fault.targets
         fault.targets, fault.parts, fault.wipes = tuple(request["targets"]), tuple(request["parts"]), request["wipes"]
         fault.holder, fault.is_loop, fault.is_stored = request.get("holder", ""), is_loop, is_stored
-        fault.is_due = bool(request.get("unfinished"))  # nobody has asked for half a fault
+        fault.is_due = bool(request.get("unfinished"))  # a fault that is half done must not outlast its client
         if fault.needs_client:
             fault.client = sender.owner.client
         if seconds := float(request["lasting"]):
