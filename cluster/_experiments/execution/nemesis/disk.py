@@ -4,6 +4,7 @@ unsynced data. Each is a rule that the host's disk applies (cluster/_world/disk_
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Iterable
 from dataclasses import replace
 
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult
@@ -14,7 +15,7 @@ from cluster._experiments.history.effects import Absence
 from cluster._experiments.scenario.target import names_pods
 from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
 from cluster._world.container_rules import VolumeFault
-from cluster._world.faults import DiskFault
+from cluster._world.faults import POD, DiskFault
 from cluster._world.power import PowerCut, VolumeLoss
 
 LIE_DURATION = 1.0
@@ -43,6 +44,15 @@ async def disk(act: ActionContext) -> ActionResult:
     return ActionResult(f"disk of {act.listed(targets)}: {way}", targets, (), act.plain_args(), rules, undo=undo)
 
 
+def _pods_ended(targets: Iterable[str], time: float) -> list[Absence]:
+    """The journal has the times of hosts only."""
+    return [Absence(name, "ended", time, None) for name in targets if name.startswith(POD)]
+
+
+def _lasting_until(absences: Iterable[Absence], time: float) -> list[Absence]:
+    return [replace(absence, until=time) for absence in absences]
+
+
 async def _as_named(act: ActionContext) -> tuple[str, ...]:
     """Returns the pods and machines of the entry, without taking a machine apart into its hosts."""
     return await act.resolver.resolve(act.arg("targets"), act.rng, "ends", drawn=act.drawn)
@@ -66,14 +76,14 @@ async def lose_unsynced(act: ActionContext) -> ActionResult:
         if machines and not cuts:
             cuts.append(await cut_power(act, machines, PowerCut()))
             losses.extend(cuts[0].losses or ())
-            absences.extend(Absence(pod, "ended", now(), None) for pod in liars if on_pods)
+            absences.extend(_pods_ended(liars, now()))
         await act.undo_rules((*rules, *lies))()
         lost.set()
 
     async def boot() -> None:
         for cut in cuts:
             if cut.undo is not None:
-                absences[:] = [replace(absence, until=now()) for absence in absences]
+                absences[:] = _lasting_until(absences, now())
                 await cut.undo()
                 cut.undo = None
         await restart_stopped(act.context, targets)
