@@ -52,8 +52,11 @@ def _by_export(
         return None if is_namesakes and not roster.platform else both or None
     if named:
         return None if roster.platform and hand_in.id.isdigit() else named
-    if roster.platform:
-        return numbered
+    return numbered if roster.platform else _by_login(numbered, started)
+
+
+def _by_login(numbered: list[Student], started: list[Student]) -> list[Student] | None:
+    """Returns the rows of a teacher's own roster for a hand-in whose name has none, or None if that is doubtful."""
     if not numbered:
         # A row that has a name would have been found by it.
         return [each for each in started if not each.is_named]
