@@ -182,7 +182,7 @@ def availability_rows(run: Run) -> list[AvailabilityRow]:
                 in_partition = True
                 side = _side(operation.site, groups, run.meta.machines)
                 if operation.workload in run.meta.own_clients:
-                    side = _side_of_own_client(operation, groups.get(side) if band.strike.groups else None)
+                    side = _side_of_own_client(operation, groups.get(side))
                 place = (band.strike.id, band.strike.name or band.strike.action, side, operation_label(operation))
                 rows.setdefault(place, []).append(request)
         if not in_partition:

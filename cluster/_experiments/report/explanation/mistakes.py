@@ -7,9 +7,11 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from cluster._experiments.checkers.application import application_of, without_addons
+from cluster._experiments.checkers.application import Application, application_of, without_addons
 from cluster._experiments.checkers.checker import Finding, Verdict
 from cluster._experiments.checkers.near_misses import answer_of_the_dead
+from cluster._experiments.checkers.registry import check_named
+from cluster._experiments.checkers.subjects import scope_of
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.code_spans import ours
@@ -30,15 +32,17 @@ def usual_mistakes(run: Run, verdict: Verdict) -> Iterator[Section]:
         numbers = valid_indexes(finding.evidence.get("operations"), run.operations)
         shown = [run.operations[n] for n in numbers if run.operations[n].workload in run.meta.own_clients]
         if finding.outcome == "violated" and not result.as_expected and shown:
-            sentences += [*_wrong_mount(run, finding), *_failure_for_unknown(shown), *_retries(run, shown[0].workload)]
-            sentences += _answers_of_the_dead(run, shown)
+            application = without_addons(application_of(run, [shown[0].workload]))
+            sentences += [*_wrong_mount(run, finding, application), *_failure_for_unknown(finding, shown)]
+            sentences += [*_retries(run, finding, shown), *_answers_of_the_dead(run, application, shown)]
     if sentences:
         yield section(TITLE, run.meta.seconds, run.meta.seconds, sentences, ())
 
 
-def _wrong_mount(run: Run, finding: Finding) -> Iterator[str]:
-    cuts = [fault for fault in run.strikes if fault.did("containers ended")]
-    volumes = [loss for fault in cuts for loss in fault.losses or ()]
+def _wrong_mount(run: Run, finding: Finding, application: Application) -> Iterator[str]:
+    first_lost, pods = finding.figures.get("lostFrom", 0.0), scope_of(application)
+    cuts = [fault for fault in run.strikes if fault.did("containers ended") and fault.since >= first_lost]
+    volumes = [loss for fault in cuts for loss in fault.losses or () if not pods or loss.pod in pods]
     has_other_cause = any(fault.did("wiped", "damaged", "disk failing", "deleted") for fault in run.strikes)
     has_lost_bytes = any(loss.bytes or loss.names or loss.spared for loss in volumes)
     if not finding.figures.get("lost") or not volumes or has_lost_bytes or has_other_cause:
@@ -52,7 +56,9 @@ def _wrong_mount(run: Run, finding: Finding) -> Iterator[str]:
     )
 
 
-def _failure_for_unknown(shown: Sequence[Operation]) -> Iterator[str]:
+def _failure_for_unknown(finding: Finding, shown: Sequence[Operation]) -> Iterator[str]:
+    if check_named(finding.check).needs.requests:
+        return  # It shows failed operations because they failed, and not because they took effect.
     refused = (each for each in shown if each.outcome == "fail" and each.kind != "read")
     if doubtful := next((each for each in refused if _UNCERTAIN.search(each.error)), None):
         yield ours(
@@ -62,8 +68,7 @@ def _failure_for_unknown(shown: Sequence[Operation]) -> Iterator[str]:
         )
 
 
-def _answers_of_the_dead(run: Run, shown: Sequence[Operation]) -> Iterator[str]:
-    application = without_addons(application_of(run, [shown[0].workload]))
+def _answers_of_the_dead(run: Run, application: Application, shown: Sequence[Operation]) -> Iterator[str]:
     for fault in run.strikes:
         if ghost := answer_of_the_dead(run, application, fault, shown):
             yield ours(
@@ -75,7 +80,10 @@ def _answers_of_the_dead(run: Run, shown: Sequence[Operation]) -> Iterator[str]:
             return
 
 
-def _retries(run: Run, workload: str) -> Iterator[str]:
+def _retries(run: Run, finding: Finding, shown: Sequence[Operation]) -> Iterator[str]:
+    workload = shown[0].workload
+    if run.meta.own_clients[workload] == "set" and finding.evidence.get("kind") != "duplicated":
+        return  # A set may be allowed its duplicates.
     own = (each for each in run.operations if each.workload == workload and each.outcome == "ok")
     first = next(filter(_has_duplicate, own), None)
     if first is None or run.meta.own_clients[workload] not in ("set", "append"):
