@@ -169,8 +169,10 @@ def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseConte
         states_folder="folder" in given,
         application=_application(given["application"], reading) if "application" in given else "",
     )
-    scenario = _with_check_of_states(scenario)
-    return replace(scenario, nemesis=nemesis_section.read(part, reading)) if "nemesis" in given else scenario
+    if "nemesis" in given:
+        # A hunt adds its own checks only to a file that has none. Each plan is read again, and gets this one then.
+        return replace(scenario, nemesis=nemesis_section.read(part, reading))
+    return _with_check_of_states(scenario)
 
 
 def _with_check_of_states(scenario: Scenario) -> Scenario:

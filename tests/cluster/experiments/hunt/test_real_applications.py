@@ -125,6 +125,13 @@ def test_a_few_seeds_have_every_theme(first):
     assert {plan_of(scenario, seed, "proc").theme for seed in range(first, first + 34)} == OF_REPLICAS
 
 
+def test_a_record_in_the_timeline_does_not_take_the_place_of_the_hunts_checks():
+    clients = {"type": "set", "client": {"command": ["./client"]}}
+    record = [{"crashPoint": "pod:db-0", "record": "5s"}]
+    scenario = read(None, cluster={"objects": [workload()]}, workload=clients, timeline=record, nemesis="all")
+    assert {"crash-states", "set"} <= {each.check for each in for_seed(scenario, 1, "proc").checks}
+
+
 def test_a_single_pod_with_a_volume_has_its_states_tried_first():
     alone = hunt(workload(replicas=1))
     first = next(iter(order_of(alone, range(10**6), "proc", is_count=True)))
