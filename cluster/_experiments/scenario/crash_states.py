@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 from cluster._experiments.scenario.actions import ACTIONS
-from cluster._experiments.scenario.model import Step
+from cluster._experiments.scenario.model import Scenario, Step
 
 CHECK = "crash-states"
 _OF_LIVE_CUTS = ("n", "upTo", "calls", "volume", "files", "containers", "unsynced", "restart", "untilReady")
@@ -20,6 +21,17 @@ def tries_states(step: Step) -> bool:
 def bundle_of(step: Step) -> Path:
     """Returns the folder that `state` names. It is found from the scenario's file, so that a bundle can be moved."""
     return Path(step.place.rpartition(":")[0]).parent / str(step.args["state"])
+
+
+def with_absolute_bundles(scenario: Scenario) -> Scenario:
+    """Returns the scenario in a form that names the same bundles wherever its text is read."""
+
+    def anchored(step: Step) -> Step:
+        if step.action == "crashPoint" and step.args.get("state"):
+            return replace(step, args={**step.args, "state": str(bundle_of(step).absolute())})
+        return replace(step, steps=tuple(map(anchored, step.steps))) if step.steps else step
+
+    return replace(scenario, timeline=tuple(map(anchored, scenario.timeline)))
 
 
 def problems(step: Step) -> Iterator[tuple[str, str]]:

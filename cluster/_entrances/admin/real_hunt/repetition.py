@@ -14,6 +14,7 @@ from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.statistics import CampaignStatistics
 from cluster._experiments.hunt.realizing import for_seed
 from cluster._experiments.scenario import writer
+from cluster._experiments.scenario.crash_states import with_absolute_bundles
 from cluster._experiments.scenario.model import Scenario
 
 
@@ -21,7 +22,8 @@ def repeat(
     scenario: Scenario, seeds: range, folder: HuntFolder, jobs: int, on: str, on_result: Callable[[Result], None]
 ) -> CampaignStatistics:
     """Returns the figures, also after Ctrl-C. The folder keeps the records of the first runs that have not held."""
-    scenario, statistics, began = replace(scenario, states_folder=True), CampaignStatistics(seeds), time.monotonic()
+    scenario = with_absolute_bundles(replace(scenario, states_folder=True))
+    statistics, began = CampaignStatistics(seeds), time.monotonic()
     orders = (Order(name_of(seed), seed, writer.dump(for_seed(scenario, seed, "proc"))) for seed in seeds)
     try:
         with folder.in_use(), open_player(folder, for_seed(scenario, seeds[0], "proc"), jobs, on) as player:

@@ -4,8 +4,8 @@ import json
 
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.crash_states import bundle
-from cluster._experiments.scenario import reader
-from cluster._experiments.scenario.crash_states import tries_states
+from cluster._experiments.scenario import reader, writer
+from cluster._experiments.scenario.crash_states import bundle_of, tries_states, with_absolute_bundles
 from cluster._experiments.scenario.semantics import walk_steps
 
 POD = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "db"}}
@@ -38,3 +38,12 @@ def test_changes_of_objects_stay_with_their_waits_and_faults_go(tmp_path):
 
 def test_without_a_set_up_only_the_state_is_tried(tmp_path):
     assert [each.action for each in replayed(tmp_path, [*FAULT, {"wait": "9s"}, RECORD])] == ["await", "crashPoint"]
+
+
+def test_a_worker_that_reads_only_the_text_of_a_replay_finds_its_bundle(tmp_path):
+    workload = {"type": "set", "client": {"command": ["true"]}}
+    timeline = [{"sequence": [{"crashPoint": "pod:db", "state": "."}]}]
+    text = json.dumps({"capstan": 1, "worlds": ["proc"], "workload": workload, "timeline": timeline, "checks": ["set"]})
+    scenario = with_absolute_bundles(reader.read(text, str(tmp_path / "replay.yaml"), tmp_path, CHECKS))
+    [sequence] = reader.read(writer.dump(scenario), "scenario.yaml", None, CHECKS).timeline
+    assert bundle_of(sequence.steps[0]) == tmp_path
