@@ -289,6 +289,8 @@ class Check:
     """In a federation it judges each cluster by itself, or the whole run unless one is named, or it compares them."""
     vary: Callable[[Check, Options], Check] | None = None
     """Returns the check with the subject and the needs that it has with these options, if they depend on any."""
+    assumes_healing: bool = False
+    """What it demands is promised only once no fault is in force."""
 
     @property
     def judges_hits(self) -> bool:

@@ -370,6 +370,9 @@ def _newest_revisions(run: Run) -> dict[str, int]:
 def _find(grounds: Grounds, name: str, options: Options, revisions: Mapping[str, int]) -> Finding:
     run, check = grounds.run, CHECKS[name]
     finding = grounds.judge(name, check, options)
+    if finding.outcome == "violated" and check.assumes_healing and run.meta.left_in_force:
+        summary = f"{finding.summary}, but {run.meta.left_in_force}"
+        finding = replace(finding, outcome="unknown", summary=summary)
     if run.members:
         return finding  # each cluster counts its own revisions
     if finding.about == "application":

@@ -160,5 +160,6 @@ CHECKS: Mapping[str, Check] = {
         _check_converged,
         ("finals",),
         about="store",
+        assumes_healing=True,
     ),
 }

@@ -328,6 +328,7 @@ class Runner:
             acts_for_pods=any(each.type == "lock" and each.options.get("pods") for each in scenario.workloads),
             interrupted=self.log.interrupted,
             raised=self.log.raised,
+            left_in_force=cluster_setup.stopped_before(context),
             problem_kind=self.log.problem_kind,
             pod_network=context.spec.pod_network,
         )

@@ -92,6 +92,8 @@ class Meta:
     pod_network: str = LOOPBACK
     has_secrets: bool = False
     """Whether the scenario or the cluster has Secrets. The run's texts are then masked, and its raw files private."""
+    left_in_force: str = ""
+    """A sentence about the faults and stopped hosts that a running cluster had before the run, and so after healing."""
 
 
 @dataclass(frozen=True)

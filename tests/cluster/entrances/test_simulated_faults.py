@@ -98,6 +98,17 @@ def test_a_run_names_only_the_earlier_faults_that_are_still_in_force():
         assert run.moments[0].text.startswith(f"{left.name} was in force before the run")
 
 
+def test_replicas_that_an_earlier_fault_keeps_apart_violate_nothing():
+    scenario = "capstan: 1\nworkload: [{type: register, rate: 5}]\n"
+    scenario += "timeline: [{kill: proxy-0, for: 1s}]\nchecks: [converged]"
+    with capstan.Cluster.simulated(masters=3, workers=1, store="eventual") as cluster:
+        cluster.isolate("store-2")
+        result = cluster.run(scenario)
+    assert result.outcome == "unknown"
+    assert "different revisions" in result.reason
+    assert "but isolate store-2 was in force before the run" in result.reason
+
+
 def test_a_clock_shows_the_latest_fault_that_is_left():
     with capstan.Cluster.simulated(masters=1, workers=1) as cluster:
         machine = cluster._async._running.context.world.network.hosts["kubelet-0"].machine

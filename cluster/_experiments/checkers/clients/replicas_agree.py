@@ -87,5 +87,6 @@ CHECKS: Mapping[str, Check] = {
         about="store",
         needs=Needs(clients=READ_BY_ALL, stake="writes", sees_losses=False),
         vary=_with_pods,
+        assumes_healing=True,
     )
 }
