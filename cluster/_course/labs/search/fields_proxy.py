@@ -142,10 +142,11 @@ def _play_doubled(sim: Simulation, case: tuple[FieldChange, str]) -> None:
     objects = _objects(proxy.affinity)
     sim.scene(f"each slice lists each endpoint twice, and a change is made in {copies}")
     usual = objects[change.name]
-    states = (
-        _joined(usual if copies == _SECOND else obj, usual if copies == _FIRST else obj)
-        for obj in change.there_and_back(sim, usual, begins_changed=False)
-    )
+
+    def doubled(changed: Object) -> Object:
+        return _joined(*{_BOTH: (changed, changed), _FIRST: (changed, usual), _SECOND: (usual, changed)}[copies])
+
+    states = map(doubled, change.there_and_back(sim, usual, begins_changed=False))
     first = {name: _joined(obj, obj) for name, obj in objects.items()} | {change.name: next(states)}
     for obj in chain(first.values(), states):
         proxy.report(obj)
@@ -224,10 +225,8 @@ def _play_neighbours(sim: Simulation, other: tuple[str, int, str]) -> None:
 _NEIGHBOURS = [("web", 90, "TCP"), ("web", 80, "UDP"), ("cart", 80, "TCP")]
 _SOME_STAY = [stays for stays in product((True, False), repeat=len(_CLIENTS)) if any(stays) and not all(stays)]
 _BOTH, _FIRST, _SECOND = "both copies", "the first copy", "the second copy"
-_DOUBLED = [
-    *((change, _BOTH) for change in _CHANGES),
-    *((change, copy) for copy in (_FIRST, _SECOND) for change in _CHANGES if change.path.startswith("endpoints")),
-]
+_OF_ENDPOINTS = [change for change in _CHANGES if change.path.startswith("endpoints")]
+_DOUBLED = [*product(_CHANGES, [_BOTH]), *product(_OF_ENDPOINTS, (_FIRST, _SECOND))]
 _TOPIC = "one field of a Service or a slice changes alone"
 ROWS = [
     *listed_rows("fields", _TOPIC, _play, list(product(_CHANGES, (False, True)))),

@@ -42,7 +42,8 @@ def usual_mistakes(run: Run, verdict: Verdict) -> Iterator[Section]:
 def _wrong_mount(run: Run, finding: Finding, application: Application) -> Iterator[str]:
     first_lost, pods = finding.figures.get("lostFrom", 0.0), scope_of(application)
     cuts = [fault for fault in run.strikes if fault.did("containers ended") and fault.since >= first_lost]
-    volumes = [loss for fault in cuts for loss in fault.losses or () if not pods or loss.pod in pods]
+    losses = (loss for fault in cuts for loss in fault.losses or ())
+    volumes = [loss for loss in losses if not pods or loss.pod in pods]
     has_other_cause = any(fault.did("wiped", "damaged", "disk failing", "deleted") for fault in run.strikes)
     has_lost_bytes = any(loss.bytes or loss.names or loss.spared for loss in volumes)
     if not finding.figures.get("lost") or not volumes or has_lost_bytes or has_other_cause:

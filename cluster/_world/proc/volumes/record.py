@@ -59,7 +59,7 @@ class Record:
     def __init__(self, folder: Path) -> None:
         self._disks = sorted(folder.iterdir())
         self._data: dict[str, Path] = {}
-        self._begin = max(float((disk / BEGIN).read_text()) for disk in self._disks)
+        self._begin = max((float((disk / BEGIN).read_text()) for disk in self._disks), default=0.0)
 
     def calls(self) -> Iterator[Call]:
         """Yields the calls of all disks in the order of their times, up to the first "end".
