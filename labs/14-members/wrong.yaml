@@ -31,7 +31,7 @@ cut-change-stays:
     "    def append_voters(self, voters, now):\n": "    def append_voters(self, voters, now):\n        self.latest = voters\n"
 vote-at-once:
   check: catch-up-first
-  says: had acknowledged 0 of the \d+ entries that were committed
+  says: had acknowledged 0 of the \d+ entries committed
   replace: {" if self.match[name] >= self.joining[name]]": "]"}
 waits-for-the-latest-commit:
   check: change-completes
