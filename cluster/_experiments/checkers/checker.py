@@ -68,6 +68,8 @@ class Finding:
     """The name of an own check, by which a hunt tells its violations from those of another."""
     judged: Sequence[Operation] | None = field(default=None, compare=False, repr=False)
     """The writes whose fate it knows, if these are not all that it has read. Only they count as at risk."""
+    untested: Sequence[str] = field(default=(), compare=False)
+    """A clause for each anomaly that it has seen and lets pass by default. The verdict keeps them."""
 
     @property
     def sentence(self) -> str:
@@ -178,6 +180,14 @@ class Risk:
     """The writes that began and were acknowledged while one fault was in force."""
     ended_pods: int | None = None
     """The pods whose processes a fault or a change has ended."""
+    unwiped_pods: int | None = None
+    """The serving pods with volumes that no fault has wiped, if several have volumes."""
+    overlapping_faults: int | None = None
+    """The faults that began while another was in force, if there were several."""
+    tearing_faults: int | None = None
+    """The faults that may have left a part of a write, if the power was cut."""
+    recorded_removals: int | None = None
+    """The renames and removals of files in the records of crash states."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,8 +10,9 @@ Only an ok needs a fair run. A violation is one whatever the faults did.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
 from cluster._base.cluster_names import in_world, split
 from cluster._experiments.checkers.application import (
@@ -132,6 +133,14 @@ def _takes_whole_machine(run: Run, fault: InjectedFault) -> bool:
 
 def has_volume(pod: SeenPod) -> bool:
     return any(kind in volume for volume in pod.object["spec"].get("volumes") or () for kind in _WRITABLE)
+
+
+def writable_mounts(pod: SeenPod) -> list[Mapping[str, Any]]:
+    """Returns the `volumeMounts` of its containers in which a program can keep data."""
+    spec = pod.object["spec"]
+    names = {volume["name"] for volume in spec.get("volumes") or () if not volume.keys().isdisjoint(_WRITABLE)}
+    mounts = (mount for container in spec["containers"] for mount in container.get("volumeMounts") or ())
+    return [mount for mount in mounts if mount["name"] in names and not mount.get("readOnly")]
 
 
 # ── what was not tested ──────────────────────────────────────────────────────────────────────────────────────

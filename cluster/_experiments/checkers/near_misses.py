@@ -9,6 +9,7 @@ from typing import Any
 from cluster._base.cluster_names import in_world
 from cluster._experiments.checkers.application import Application, effects_on_pods, pods_struck
 from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
+from cluster._experiments.checkers.fairness import writable_mounts
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.history.effects import ON_LINKS, Effect, EffectKind
 from cluster._experiments.history.record import Operation
@@ -20,6 +21,7 @@ from cluster._world.faults import OUTSIDE, POD
 from cluster._world.ruleset import is_traffic
 
 _DOWN: tuple[EffectKind, ...] = ("ended", "containers ended", "powered off")
+_ON_FILES: tuple[EffectKind, ...] = ("wiped", "damaged", "disk failing", "disk lying", "disk slowed")
 _DYING = 0.05
 """Seconds after the beginning of a fault, and before its end, in which a pod may still or again run."""
 _QUIET = 1.0
@@ -39,6 +41,10 @@ def near_misses(
     moves = [fault for fault in faults if fault.did("clock moved")]
     if moves and all(map(_is_one_jump_forward, moves)):
         yield "the clocks only jumped forward, so a time that comes twice may not show"
+    divisions = [fault for fault in faults if _divided_pods(application, fault)]
+    if divisions and all(_cut_off_clients(application, fault) for fault in divisions):
+        text = f"`{divisions[0].name}` cut off the clients too, so the answers of a pod without its peers may not show"
+        yield f"{text}; a `partition` between pods spares the clients"
     for fault in faults:
         if not fault.may_miss:
             yield from _of_one_fault(run, application, fault, cuts, operations)
@@ -55,14 +61,51 @@ def _of_one_fault(
         yield f"`{fault.name}` left the container {server} alone"
     if _hit_only_probes(application, fault):
         yield f"`{fault.name}` hit no connection of a client or a pod; `at` puts clients on the cluster's machines"
-    if fault.did("damaged") and (files := fault.args.get("files")):
-        yield f"`{fault.name}` damaged no file but {', '.join(files)}"
-    if fault.args.get("way") == "sync-error" and not any(cut.since >= fault.since for cut in cuts):
-        yield f"no power cut followed `{fault.name}`, and only that would show what a failed sync loses"
+    if fault.did(*_ON_FILES):
+        yield from _spared_files(run, application, fault)
+    if fault.args.get("way") == "sync-error":
+        yield from _harmless_failed_syncs(run, fault, cuts)
     if answer_of_the_dead(run, application, fault, operations):
         yield (
             f"the client answered `ok` while `{fault.name}` kept every pod down, so its answers may not be the server's"
         )
+
+
+def _spared_files(run: Run, application: Application, fault: InjectedFault) -> Iterator[str]:
+    if files := fault.args.get("files"):
+        yield f"`{fault.name}` hit no file but {', '.join(files)}"
+    if not (volume := fault.args.get("volume")):
+        return
+    struck = pods_struck(run, application, fault)
+    mounts = [mount for pod in application.members if pod.name in struck for mount in writable_mounts(pod)]
+    hit = {mount["name"] for mount in mounts if volume in (mount["name"], mount["mountPath"])}
+    if spared := sorted({mount["mountPath"] for mount in mounts if mount["name"] not in hit}):
+        yield f"`{fault.name}` left the files in {', '.join(spared)} alone"
+
+
+def _harmless_failed_syncs(run: Run, fault: InjectedFault, cuts: Sequence[InjectedFault]) -> Iterator[str]:
+    """The data of a sync that has failed stays unsynced, so the next one that succeeds saves it."""
+    later = [cut.since for cut in cuts if cut.since >= fault.since]
+    if not later:
+        yield f"no power cut followed `{fault.name}`, and only that would show what a failed sync loses"
+    elif min(later) > fault_end(fault, run):
+        yield f"`{fault.name}` ended before the power cut, so a later sync may have saved its data; try `sync-drop`"
+
+
+def _senders_hit(application: Application, fault: InjectedFault) -> set[str]:
+    """Returns the sources of the connections to the application's pods that a fault has cut."""
+    pods = {POD + name for name in application.pods}
+    links = fault.links if fault.did("cut") else ()
+    return {link.src for link in links if link.hit and link.dst.partition(":")[2] in pods}
+
+
+def _divided_pods(application: Application, fault: InjectedFault) -> bool:
+    return any(name.removeprefix(POD) in application.pods for name in _senders_hit(application, fault))
+
+
+def _cut_off_clients(application: Application, fault: InjectedFault) -> bool:
+    """Clients on several machines may have been on both sides of the cut."""
+    return (application.sites or {OUTSIDE}) <= _senders_hit(application, fault)
 
 
 def _is_one_jump_forward(fault: InjectedFault) -> bool:

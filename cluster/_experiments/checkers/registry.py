@@ -238,6 +238,7 @@ def _untested(grounds: Grounds, results: Sequence[CheckResult]) -> tuple[str, ..
     applications = list(dict.fromkeys(each.application for each in grounds.judged if each.application))
     store = _subjects_of(results) - {"application"} == {"store"}
     found = (*fairness.untested(grounds.run, grounds.subjects, applications, store=store), *grounds.unrisked)
+    found = (*found, *dict.fromkeys(clause for result in results for clause in result.finding.untested))
     found = (*found, *unjudged_data(grounds.run, applications, [check_named(r.finding.check) for r in results]))
     failing = grounds.with_uncounted_failures([name for each in applications for name in each.workloads])
     return (*found, f"no check counts the failed requests of {', '.join(failing)}") if failing else found

@@ -16,6 +16,7 @@ import math
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import accumulate
 from typing import Literal
 
 from cluster._base.cluster_names import in_world
@@ -41,6 +42,7 @@ from cluster._experiments.history.effects import EffectKind
 from cluster._experiments.history.record import FINAL_MODE, Operation
 from cluster._experiments.history.run import AT_ONCE, InjectedFault, Run, TimelineEvent
 from cluster._kubernetes.api.meta import key_of
+from cluster._world.power import VolumeLoss
 
 _ENDING: tuple[EffectKind, ...] = ("ended", "containers ended", "powered off", "removed", "evicted", "deleted")
 _BESIDE_PODS = {"ConfigMap", "Secret", "Service", "Ingress", "NetworkPolicy", "PersistentVolumeClaim"}
@@ -224,6 +226,10 @@ class Exposure:
             simulated_starts=self._simulated_starts(members, since),
             writes_during=_writes_during(hazards, writes),
             ended_pods=_ended_pods(hazards),
+            unwiped_pods=self._unwiped_pods(members),
+            overlapping_faults=_overlapping(hazards),
+            tearing_faults=self._tearing_faults(),
+            recorded_removals=self._recorded_removals(),
         )
 
     def _served_before_last_hazard(self, pods: Iterable[SeenPod]) -> frozenset[str]:
@@ -232,7 +238,7 @@ class Exposure:
         return self._serving.intersection(pod.name for pod in pods if pod.since < last_began)
 
     def _longest_fault_ms(self) -> int | None:
-        lasting = [fault for fault in self._struck if not fault.healed_at_once]
+        lasting = [fault for fault in self._struck if not fault.healed_at_once and not _acts_once(fault)]
         longest = max((fault_end(fault, self._run) - fault.since for fault in lasting), default=0.0)
         return round(1000 * longest) if longest > AT_ONCE else None
 
@@ -240,6 +246,22 @@ class Exposure:
         orders = [fault.args.get("order") for fault in self._struck if fault.did("unsynced lost") and fault.losses]
         orders += [sweep.order for sweep in sweeps_in(self._run.finals)]
         return len(orders) if set(orders) == {"ext4"} else None
+
+    def _unwiped_pods(self, pods: Iterable[SeenPod]) -> int | None:
+        keeping = self._served_before_last_hazard(filter(fairness.has_volume, pods))
+        wiped = {name for fault in self._struck if fault.did("wiped") for name in self._pods_of(fault)}
+        return len(keeping - wiped) if len(keeping) > 1 else None
+
+    def _tearing_faults(self) -> int | None:
+        return None if self._unsynced_bytes() is None else sum(map(self._may_have_torn, self._struck))
+
+    def _may_have_torn(self, fault: InjectedFault) -> bool:
+        has_taken_bytes = any(loss.bytes for loss in self._losses_of([fault]))
+        return fault.did("damaged") or (has_taken_bytes and fault.args.get("unsynced", "lost") != "lost")
+
+    def _recorded_removals(self) -> int | None:
+        counts = [sweep.removals for sweep in sweeps_in(self._run.finals) if sweep.removals is not None]
+        return sum(counts) if counts else None
 
     def _simulated_starts(self, pods: Iterable[SeenPod], since: float) -> int | None:
         if self._run.meta.runtime:
@@ -259,13 +281,15 @@ class Exposure:
 
     def _unsynced_bytes(self) -> int | None:
         """Returns what power cuts took from the application's volumes, or None if none of them could take any."""
-        members = self._application.members if self._application else ()
-        pods = {in_world(pod.cluster, key_of(pod.object)) for pod in members}
-        cuts = [fault for fault in self._struck if fault.did("unsynced lost")]
-        everywhere = [loss for fault in cuts for loss in fault.losses or ()]
-        losses = [loss for loss in everywhere if loss.pod in pods]
+        losses = self._losses_of(fault for fault in self._struck if fault.did("unsynced lost"))
         taken = [loss.bytes for loss in losses if loss.bytes or not loss.spared]
         return sum(taken) if taken else None
+
+    def _losses_of(self, faults: Iterable[InjectedFault]) -> list[VolumeLoss]:
+        """A machine without power takes data from the pods of other applications too."""
+        members = self._application.members if self._application else ()
+        pods = {in_world(pod.cluster, key_of(pod.object)) for pod in members}
+        return [loss for fault in faults for loss in fault.losses or () if loss.pod in pods]
 
     # ── hazards ──────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -290,8 +314,8 @@ class Exposure:
 
     def _of_fault(self, fault: InjectedFault) -> Hazard:
         until = min(fault_end(fault, self._run) - fault.healing, self._end_of_effects(fault))
-        if fault.effects and fault.effects == tuple(fault.effects_of(*fairness.BEYOND_HEALING)):
-            until = min(until, fault.since + fault.installing)  # it damages what is there, and nothing later
+        if _acts_once(fault):
+            until = min(until, fault.since + fault.installing)
         kinds = {kind for kind, _ in fault.objects}
         spares_processes = bool(kinds) and kinds <= _BESIDE_PODS
         ends = fault.did(*_ENDING) and not spares_processes
@@ -390,6 +414,19 @@ def _writes_during(hazards: Sequence[Hazard], writes: Sequence[Operation]) -> in
     if not writes:
         return None
     return sum(any(each.since <= write.start and write.end <= each.until for each in hazards) for write in writes)
+
+
+def _acts_once(fault: InjectedFault) -> bool:
+    """Such a fault damages what is there when it begins, and nothing later."""
+    return bool(fault.effects) and fault.effects == tuple(fault.effects_of(*fairness.BEYOND_HEALING))
+
+
+def _overlapping(hazards: Sequence[Hazard]) -> int | None:
+    """The `hazards` are in the order in which they began."""
+    if len(hazards) < 2:
+        return None
+    latest_ends = accumulate((hazard.until for hazard in hazards), max)
+    return sum(later.since < end for later, end in zip(hazards[1:], latest_ends, strict=False))
 
 
 def _ended_pods(hazards: Sequence[Hazard]) -> int:

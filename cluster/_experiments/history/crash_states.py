@@ -64,6 +64,8 @@ class Sweep:
     program_seconds: float = 0.0
     """How often the pod was started, the time of the whole sweep, and the part of it in starts and final reads."""
     findings: list[CrashFinding] = field(default_factory=list)
+    removals: int | None = None
+    """The record's renames and removals of files. It is None for a replay, and in the runs of earlier releases."""
 
     @property
     def tried(self) -> int:

@@ -129,6 +129,11 @@ def _of_faults(risk: Risk) -> Iterator[str]:
         yield "no write succeeded during a fault, so a replica that falls behind may not show"
     if risk.writes is not None and risk.ended_pods == 0 and not risk.states:
         yield "no fault ended a pod, so data that is only in memory may not show"
+    if risk.writes is not None and risk.ended_pods and risk.unwiped_pods:
+        unwiped = counted(risk.unwiped_pods, "pod")
+        yield f"no fault wiped the volumes of {unwiped}, so a write that has no copy elsewhere may not show"
+    if has_replicas and risk.overlapping_faults == 0:
+        yield "no two faults were in force at once"
     if risk.simulated_starts:
         started = counted(risk.simulated_starts, "pod")
         yield f"{started} without a readiness probe started, in no simulated time unless `startup` is set"
@@ -137,12 +142,16 @@ def _of_faults(risk: Risk) -> Iterator[str]:
 def _of_power_cuts(risk: Risk) -> Iterator[str]:
     if risk.states:
         yield f"{counted(risk.states, 'state')} of a power cut were tried"
+    if risk.recorded_removals == 0:
+        yield "no file was renamed or removed during the record, so a compaction may not have been tried"
+    if risk.tearing_faults == 0 and not risk.states:
+        yield "no power cut tore a write, as a `record` of crash states would"
     if risk.ext4_cuts:
         yield "with `order: ext4` a missing sync of a folder may not show"
     if risk.unsynced_bytes is not None:
         yield f"power cuts took {counted(risk.unsynced_bytes, 'unsynced byte')}"
     elif risk.writes is not None and risk.pods_read is not None and not risk.states:
-        yield "no fault took unsynced data, so a missing fsync would not show"
+        yield "no power cut took unsynced data, so a missing fsync would not show"
 
 
 def headline(verdict: Verdict) -> str:

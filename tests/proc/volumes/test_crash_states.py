@@ -115,6 +115,8 @@ def test_no_twin_is_blamed(name, tmp_path):
     verdict, sweep = play(tmp_path, scenario(name, "mended"), 0)
     assert sweep.pairs_tried == sweep.pairs
     assert verdict["risk"]["states"] == sweep.states >= 10
+    if name in ("no-sync", "two-renames"):
+        assert bool(verdict["risk"]["recorded_removals"]) == (name == "two-renames")
 
 
 def test_a_client_in_the_pod_recovers_there_and_ext4_forgives_an_unsynced_name(tmp_path):

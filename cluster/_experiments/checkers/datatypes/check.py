@@ -14,6 +14,7 @@ from cluster._experiments.checkers.datatypes.queues import judge_queues
 from cluster._experiments.checkers.datatypes.sets import judge_sets
 from cluster._experiments.checkers.datatypes.tally import Tally, full_finding
 from cluster._experiments.checkers.datatypes.tokens import judge_tokens
+from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.datatypes import KINDS_OF, first_misfit, operations_on
 from cluster._experiments.history.record import Operation
@@ -29,6 +30,13 @@ def _operations(run: Run, datatype: str) -> Sequence[Operation]:
     return operations_on(datatype, run.operations)
 
 
+def _forgiven(name: str, tally: Tally) -> list[str]:
+    if "stale" not in tally.allowed or not tally.counts["stale"]:
+        return []
+    stale = counted(tally.counts["stale"], "element")
+    return [f"later reads lacked {stale}, and `{name}` allows such stale reads without `linearizable: true`"]
+
+
 def _check(name: str, datatype: str, decide: Callable[..., Tally], doc: str, **declared: Option) -> dict[str, Check]:
     """Returns a check under its name. `decide` gets the operations, and the options as keywords."""
 
@@ -39,7 +47,7 @@ def _check(name: str, datatype: str, decide: Callable[..., Tally], doc: str, **d
             return Finding(name, "unknown", f"{place}: {misfit.sentence()}", missing="client")
         tally = decide(operations, **{option: options[option] for option in declared})
         tally.left_out["operations on other data"] += len(run.operations) - len(operations)
-        return full_finding(name, tally, run.operations)
+        return replace(full_finding(name, tally, run.operations), untested=_forgiven(name, tally))
 
     needs = Needs(clients=(datatype,), stake="writes" if datatype in _KEEPING else "operations")
     needs = replace(needs, sees_losses=datatype != "bank")  # a transfer that is lost whole leaves the total as it was

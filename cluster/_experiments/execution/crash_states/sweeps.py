@@ -134,6 +134,7 @@ class _Sweeper:
         record, rng = Record(recording.record), self._context.rng(f"states/{recording.folder.name}")
         plan, offset = Plan(record, rng), offset_of(self._context.log.now)
         sweep.calls, sweep.pairs = plan.calls, len(plan.pairs)
+        sweep.removals = sum(count for pair, count in plan.pairs.items() if pair.kind in ("rename", "remove"))
         history = History([o for o in self._run.operations if o.workload in sweep.workloads])
         during = (o for o in history.operations if recording.since < o.end < recording.until)
         sweep.writes = sum(map(may_have_written, during))

@@ -204,12 +204,13 @@ def test_every_form_of_a_verdict_says_what_was_at_risk():
         "there was one client, so no operations overlapped; the clients reached 1 pod of 3; "
         "the faults struck 1 pod that served clients; the longest fault lasted 1.0 s; "
         "no write succeeded during a fault, so a replica that falls behind may not show; "
-        "power cuts took 40 unsynced bytes"
+        "no power cut tore a write, as a `record` of crash states would; power cuts took 40 unsynced bytes"
     )
     assert summary(case, verdict).splitlines()[1] == f"at risk: {line}"
     assert line in junit(case, verdict)
     assert f"At risk: {line}" in render_report(case, verdict)
-    assert verdict.risk == Risk(1, 3, 1, 1, 0, 0, 40, 3, 0, 1, longest_fault_ms=1000, writes_during=0, ended_pods=1)
+    of_faults = {"longest_fault_ms": 1000, "writes_during": 0, "ended_pods": 1, "tearing_faults": 0}
+    assert verdict.risk == Risk(1, 3, 1, 1, 0, 0, 40, 3, 0, 1, **of_faults)
     assert from_data(json.loads(json.dumps(to_data(verdict)))).risk == verdict.risk
 
 
@@ -277,18 +278,95 @@ def test_a_fault_that_struck_the_pod_and_missed_its_data_is_named(fault, parts, 
     assert [each.startswith(clause) for each in verdict.untested] == ([True] if clause else [])
 
 
+@pytest.mark.parametrize(("cut_at", "is_named"), [(8.5, False), (10, True)])
+def test_a_failed_sync_is_tested_only_by_a_cut_while_syncs_fail(cut_at, is_named):
+    failing = on("disk", 8, "db-0", name="it", args={"way": "sync-error"})
+    untested = judge("set", failing, power_cut(cut_at, bytes=1)).untested
+    assert [each.startswith("`it` ended before the power cut") for each in untested] == [True] * is_named
+
+
+@pytest.mark.parametrize(("volume", "spared"), [("", ""), ("/data", "/wal"), ("wal", "/copy, /data")])
+def test_a_fault_of_one_volume_names_the_others(volume, spared):
+    db = pod("db-0", "worker-0", "db")
+    db["spec"]["volumes"] = [*({"name": name, "emptyDir": {}} for name in ("data", "wal")), {"name": "c", "secret": {}}]
+    paths = {"/data": "data", "/copy": "data", "/wal": "wal", "/config": "c"}
+    mounts = [{"name": name, "mountPath": path} for path, name in paths.items()]
+    db["spec"]["containers"] = [{"name": "db", "image": "x", "volumeMounts": mounts}]
+    wipe = on("disk", 8, "db-0", name="it", args={"way": "wipe", "volume": volume})
+    verdict = judge("set", wipe, on("kill", 10, "db-0"), events=[seen(0, "ADDED", db)])
+    assert verdict.untested == ((f"`it` left the files in {spared} alone",) if spared else ())
+
+
 @pytest.mark.parametrize(
-    ("args", "then", "clause"),
+    ("senders", "is_named"),
     [
-        ({"way": "flip", "files": ["*.log"]}, "kill", "`it` damaged no file but *.log"),
-        ({"way": "flip"}, "kill", ""),
-        ({"way": "sync-error"}, "kill", "no power cut followed `it`"),
-        ({"way": "sync-error"}, "poweroff", ""),
+        ([("pod/default/db-1", "outside")], True),
+        ([("pod/default/db-1", "worker-0")], False),
+        ([("outside",)], False),
+        ([("pod/default/db-1", "outside"), ("pod/default/db-1",)], False),
     ],
 )
-def test_a_fault_of_a_disk_says_what_it_left_alone(args, then, clause):
-    later = replace(power_cut(bytes=1), since=10, until=11) if then == "poweroff" else on("kill", 10, "db-0")
-    verdict = judge("set", on("disk", 8, "db-0", name="it", args=args), later)
+def test_a_cut_between_pods_says_if_no_client_could_ask_behind_it(senders, is_named):
+    links = [tuple(LinkCount(name, "tcp:pod/default/db-0", 1, 0) for name in names) for names in senders]
+    cuts = [on("isolate", 8 + 2 * n, "db-0", name="it", links=each) for n, each in enumerate(links)]
+    untested = judge("set", *cuts, contacts=BOTH).untested
+    assert [each.startswith("`it` cut off the clients too") for each in untested] == [True] * is_named
+
+
+@pytest.mark.parametrize(("found", "is_named"), [((), True), ((1,), False)])
+def test_a_set_says_that_it_has_let_stale_reads_pass(found, is_named):
+    case = database("set", on("kill", 8, "db-0"))
+    verdict = evaluate(
+        replace(case, operations=(*case.operations, read(found, 9, 10, **OWN))), [ManualCheckRequest("set")]
+    )
+    assert verdict.outcome == "holds"
+    assert [each.startswith("later reads lacked 1 element") for each in verdict.untested] == [True] * is_named
+
+
+@pytest.mark.parametrize(("wiped", "left"), [((), "2 pods"), (("db-1",), "1 pod"), (("db-0", "db-1"), "")])
+def test_the_line_of_risks_counts_the_replicas_that_kept_their_data(wiped, left):
+    wipes = [on("restart", 10, name, args={"disk": "wipe"}) for name in wiped]
+    line = at_risk(judge("set", on("kill", 8, "db-0"), *wipes, contacts=BOTH).risk)
+    assert (f"no fault wiped the volumes of {left}" in line) == bool(left)
+
+
+@pytest.mark.parametrize(("times", "is_named"), [((8,), False), ((8, 8.5), False), ((8, 10), True)])
+def test_the_line_of_risks_says_if_the_faults_only_followed_each_other(times, is_named):
+    faults = [on("pause", since, f"db-{n}") for n, since in enumerate(times)]
+    assert ("no two faults were in force at once" in at_risk(judge("set", *faults, contacts=BOTH).risk)) == is_named
+
+
+@pytest.mark.parametrize(
+    ("unsynced", "taken", "is_named"), [("lost", 9, True), ("prefix", 0, True), ("prefix", 9, False)]
+)
+def test_the_line_of_risks_says_if_no_write_was_torn(unsynced, taken, is_named):
+    line = at_risk(judge("set", power_cut(unsynced=unsynced, bytes=taken)).risk)
+    assert ("no power cut tore a write" in line) == is_named
+
+
+@pytest.mark.parametrize(("stored", "is_named"), [({"removals": 0}, True), ({"removals": 2}, False), ({}, False)])
+def test_the_line_of_risks_says_if_a_record_has_met_no_compaction(stored, is_named):
+    finals = {"crashStates": [{"pod": "default/db-0", "place": "", "states": 5, "findings": [], **stored}]}
+    line = at_risk(judge("set", on("kill", 8, "db-0"), finals=finals).risk)
+    assert ("no file was renamed or removed" in line) == is_named
+
+
+def test_a_wipe_does_not_last_until_it_is_undone():
+    wipe = strike("disk", 7, 14, "pod/default/db-0", args={"way": "wipe"})
+    assert judge("set", wipe, on("kill", 10, "db-0")).risk.longest_fault_ms == 1000
+
+
+@pytest.mark.parametrize(
+    ("args", "clause"),
+    [
+        ({"way": "flip", "files": ["*.log"]}, "`it` hit no file but *.log"),
+        ({"way": "full", "files": ["*.log"]}, "`it` hit no file but *.log"),
+        ({"way": "flip"}, ""),
+        ({"way": "sync-error"}, "no power cut followed `it`"),
+    ],
+)
+def test_a_fault_of_a_disk_says_what_it_left_alone(args, clause):
+    verdict = judge("set", on("disk", 8, "db-0", name="it", args=args), on("kill", 10, "db-0"))
     assert [each.startswith(clause) for each in verdict.untested] == ([True] if clause else [])
 
 
@@ -297,7 +375,7 @@ def test_the_line_of_risks_names_what_the_clients_and_the_faults_left_out():
     line = at_risk(verdict.risk)
     assert "one client, so no operations overlapped; the clients reached 1 pod of 3" in line
     assert "and spared 1 that served too; the longest fault lasted 1.0 s; " in line
-    assert line.endswith("no fault took unsynced data, so a missing fsync would not show")
+    assert line.endswith("no power cut took unsynced data, so a missing fsync would not show")
     assert "no fault ended a pod" not in line
     assert "served the reads" not in line
     line = at_risk(judge("set", on("kill", 8, "db-0"), contacts=BOTH).risk)
