@@ -1,4 +1,4 @@
-"""Finds the workloads of own clients whose writes the checks of a run do not judge, or whose loss they would miss."""
+"""Finds the workloads of own clients whose data no check judges, or whose losses or stale reads all would miss."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from cluster._experiments.checkers.application import Application
 from cluster._experiments.checkers.checker import Check, Needs
 from cluster._experiments.checkers.clients.acknowledged import is_acknowledged_write
 from cluster._experiments.history.crash_states import sweeps_in
+from cluster._experiments.history.effects import ON_LINKS
 from cluster._experiments.history.run import Run
 
 _BLIND = "no check looks for lost writes"
@@ -22,6 +23,8 @@ def unjudged_data(run: Run, applications: Sequence[Application], checks: Sequenc
     for workload in writing:
         if gap := _gap(run, workload, needs):
             gaps.setdefault(gap, []).append(workload)
+        if _could_replicas_lag(run, applications) and _misses_stale_reads(run.meta.own_clients[workload], needs):
+            gaps.setdefault("no check looks for stale reads", []).append(workload)
     for sweep in sweeps_in(run.finals):
         if not sweep.sees_losses:
             gaps.setdefault(_BLIND, []).extend(sweep.workloads)
@@ -42,6 +45,19 @@ def _gap(run: Run, workload: str, needs: Sequence[Needs]) -> str:
     if type == "register" and _is_overwritten_unread(run, workload):
         seeing = [each for each in seeing if each.stake == "writes"]
     return "" if seeing or has_own_check else _BLIND
+
+
+def _could_replicas_lag(run: Run, applications: Sequence[Application]) -> bool:
+    has_replicas = any(len(application.pods) > 1 for application in applications)
+    return has_replicas and any(fault.did(*ON_LINKS, "stopped") for fault in run.strikes)
+
+
+def _misses_stale_reads(type: str, needs: Sequence[Needs]) -> bool:
+    """Other types have one check each, which judges all of their reads."""
+    reading = [each for each in needs if type in each.clients]
+    if type not in ("register", "append") or not reading or any(each.any_workload for each in needs):
+        return False
+    return not any(each.stake == "operations" and each.sees_losses for each in reading)
 
 
 def _has_taken_data(run: Run) -> bool:

@@ -122,16 +122,17 @@ def at_risk(risk: Risk | None) -> str:
 
 
 def _of_faults(risk: Risk) -> Iterator[str]:
-    if risk.longest_fault_ms:
-        yield f"the longest fault lasted {risk.longest_fault_ms / 1000:.1f} s"
     has_replicas = (risk.pods or 0) > 1
+    if risk.longest_fault_ms:
+        doubt = ", so what follows a longer timeout may not show" if has_replicas else ""
+        yield f"the longest fault lasted {risk.longest_fault_ms / 1000:.1f} s{doubt}"
     if has_replicas and risk.writes_during == 0:
         yield "no write succeeded during a fault, so a replica that falls behind may not show"
     if risk.writes is not None and risk.ended_pods == 0 and not risk.states:
         yield "no fault ended a pod, so data that is only in memory may not show"
     if risk.writes is not None and risk.ended_pods and risk.unwiped_pods:
         unwiped = counted(risk.unwiped_pods, "pod")
-        yield f"no fault wiped the volumes of {unwiped}, so a write that has no copy elsewhere may not show"
+        yield f"the volumes of {unwiped} were never wiped, so a write that has no copy elsewhere may not show"
     if has_replicas and risk.overlapping_faults == 0:
         yield "no two faults were in force at once"
     if risk.simulated_starts:

@@ -366,7 +366,7 @@ def _checks(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
         at = set(known.looks_at) if known is not None else set()
         if wanted and not types & set(wanted):
             text = f"{check.check} has nothing to look at"
-            reading.problems.add(where, text, f"give it a workload of type {' or '.join(wanted)}")
+            reading.problems.add(where, text, _remedy_for_types(wanted, types))
         elif wanted and cluster not in (users := [w.cluster or HUB for w, _ in reading.workloads if w.type in wanted]):
             text = f"{check.check} looks at the store of {cluster}, which no workload of its kind uses"
             reading.problems.add(where, text, f"{check.check}: {{cluster: {users[0]}}}")
@@ -375,3 +375,9 @@ def _checks(scenario: Scenario, part: YamlPart, reading: ParseContext) -> None:
         elif at == {"events"} and scenario.shape.only == "store":
             text = f"{check.check} looks at API objects, and this cluster is the store alone"
             reading.problems.add(where, text, "cluster.only: cluster")
+
+
+def _remedy_for_types(wanted: Sequence[str], types: set[str]) -> str:
+    remedy = f"give it a workload of type {' or '.join(wanted)}"
+    namesakes = sorted(types & CHECK_WORKLOADS.keys())
+    return f"{remedy}, or use the check {namesakes[0]}, which judges your workload" if namesakes else remedy

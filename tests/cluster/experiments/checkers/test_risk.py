@@ -202,7 +202,8 @@ def test_every_form_of_a_verdict_says_what_was_at_risk():
     line = (
         "1 acknowledged write, and 3 operations during or after the faults; "
         "there was one client, so no operations overlapped; the clients reached 1 pod of 3; "
-        "the faults struck 1 pod that served clients; the longest fault lasted 1.0 s; "
+        "the faults struck 1 pod that served clients; "
+        "the longest fault lasted 1.0 s, so what follows a longer timeout may not show; "
         "no write succeeded during a fault, so a replica that falls behind may not show; "
         "no power cut tore a write, as a `record` of crash states would; power cuts took 40 unsynced bytes"
     )
@@ -327,7 +328,7 @@ def test_a_set_says_that_it_has_let_stale_reads_pass(found, is_named):
 def test_the_line_of_risks_counts_the_replicas_that_kept_their_data(wiped, left):
     wipes = [on("restart", 10, name, args={"disk": "wipe"}) for name in wiped]
     line = at_risk(judge("set", on("kill", 8, "db-0"), *wipes, contacts=BOTH).risk)
-    assert (f"no fault wiped the volumes of {left}" in line) == bool(left)
+    assert (f"the volumes of {left} were never wiped" in line) == bool(left)
 
 
 @pytest.mark.parametrize(("times", "is_named"), [((8,), False), ((8, 8.5), False), ((8, 10), True)])
@@ -374,7 +375,7 @@ def test_the_line_of_risks_names_what_the_clients_and_the_faults_left_out():
     verdict = judge("set", on("kill", 8, "db-0"), contacts=(asks("db-0"), dials("db-0", "db-1")))
     line = at_risk(verdict.risk)
     assert "one client, so no operations overlapped; the clients reached 1 pod of 3" in line
-    assert "and spared 1 that served too; the longest fault lasted 1.0 s; " in line
+    assert "and spared 1 that served too; the longest fault lasted 1.0 s, " in line
     assert line.endswith("no power cut took unsynced data, so a missing fsync would not show")
     assert "no fault ended a pod" not in line
     assert "served the reads" not in line
@@ -470,6 +471,20 @@ def test_a_check_that_cannot_notice_a_loss_does_not_stand_for_one_that_can(check
     verdict = judge(check, power_cut(bytes=5), contacts=BOTH)
     assert verdict.outcome == "holds"
     assert verdict.untested == (() if sees_losses else ("no check looks for lost writes of db",))
+
+
+@pytest.mark.parametrize(
+    ("action", "checks", "is_named"),
+    [
+        ("pause", ["lost-writes", "phantom-writes"], True),
+        ("pause", ["lost-writes", "linearizable"], False),
+        ("kill", ["lost-writes"], False),
+    ],
+)
+def test_a_verdict_says_if_no_check_judges_the_reads_of_a_replica_that_lagged(action, checks, is_named):
+    verdict = evaluate(database("register", on(action, 8, "db-0")), list(map(ManualCheckRequest, checks)))
+    assert verdict.outcome == "holds"
+    assert verdict.untested == (("no check looks for stale reads of db",) if is_named else ())
 
 
 @pytest.mark.parametrize(("since", "is_named"), [(15.5, True), (8, False)])

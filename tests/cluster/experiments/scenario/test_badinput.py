@@ -84,6 +84,11 @@ WRONG = [
         "keyspace or lock or lease or mixed",
     ),
     (
+        "capstan: 1\nworkload: {type: set, client: {command: [cat]}}\nchecks: [lost-writes]\n",
+        "f.yaml:3: checks[0]: lost-writes has nothing to look at; give it a workload of type register or "
+        "keyspace or append or watch, or use the check set, which judges your workload",
+    ),
+    (
         "capstan: 1\nchecks: [bound-once]\ncluster: {only: store}\n",
         "f.yaml:2: checks[0]: bound-once looks at API objects, and this cluster is the store alone; "
         "cluster.only: cluster",
