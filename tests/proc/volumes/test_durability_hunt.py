@@ -15,8 +15,8 @@ FAULTS = {"voter-cut", "acknowledger-cut", "cut-in-a-write", "sync-dropped"}
 
 @pytest.fixture(autouse=True)
 def _patience(monkeypatch):
-    """A hunt may need many runs, and the harness would end it after four minutes."""
-    monkeypatch.setattr(harness, "PATIENCE", 280)
+    """A hunt may need all of its 30 runs, and the harness would end it after four minutes."""
+    monkeypatch.setattr(harness, "PATIENCE", 900)
 
 
 def hunt(folder, bug, faults, seeds, status):
