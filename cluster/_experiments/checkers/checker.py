@@ -69,7 +69,7 @@ class Finding:
     judged: Sequence[Operation] | None = field(default=None, compare=False, repr=False)
     """The writes whose fate it knows, if these are not all that it has read. Only they count as at risk."""
     untested: Sequence[str] = field(default=(), compare=False)
-    """A clause for each anomaly that it has seen and lets pass by default. The verdict keeps them."""
+    """A clause for each anomaly that it has seen, and that its options let pass. The verdict keeps them."""
 
     @property
     def sentence(self) -> str:

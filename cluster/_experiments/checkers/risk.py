@@ -289,7 +289,8 @@ class Exposure:
         """A machine without power takes data from the pods of other applications too."""
         members = self._application.members if self._application else ()
         pods = {in_world(pod.cluster, key_of(pod.object)) for pod in members}
-        return [loss for fault in faults for loss in fault.losses or () if loss.pod in pods]
+        everywhere = [loss for fault in faults for loss in fault.losses or ()]
+        return [loss for loss in everywhere if loss.pod in pods]
 
     # ── hazards ──────────────────────────────────────────────────────────────────────────────────────────────
 

@@ -146,7 +146,7 @@ def _of_power_cuts(risk: Risk) -> Iterator[str]:
     if risk.recorded_removals == 0:
         yield "no file was renamed or removed during the record, so a compaction may not have been tried"
     if risk.tearing_faults == 0 and not risk.states:
-        yield "no power cut tore a write, as a `record` of crash states would"
+        yield "power cuts met single moments and tore no write, while a `record` of crash states tries many"
     if risk.ext4_cuts:
         yield "with `order: ext4` a missing sync of a folder may not show"
     if risk.unsynced_bytes is not None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs
@@ -30,11 +30,13 @@ def _operations(run: Run, datatype: str) -> Sequence[Operation]:
     return operations_on(datatype, run.operations)
 
 
-def _forgiven(name: str, tally: Tally) -> list[str]:
-    if "stale" not in tally.allowed or not tally.counts["stale"]:
-        return []
-    stale = counted(tally.counts["stale"], "element")
-    return [f"later reads lacked {stale}, and `{name}` allows such stale reads without `linearizable: true`"]
+def _forgiven(name: str, tally: Tally) -> Iterator[str]:
+    """Yields a clause for each kind of anomaly that was seen, and that an option lets pass."""
+    if "stale" in tally.allowed and (count := tally.counts["stale"]):
+        stale = counted(count, "element")
+        yield f"later reads lacked {stale}, and `{name}` allows such stale reads without `linearizable: true`"
+    if "duplicated" in tally.allowed and (count := tally.counts["duplicated"]):
+        yield f"`{name}` saw {counted(count, 'duplicate')}, and allows that without `duplicates: false`"
 
 
 def _check(name: str, datatype: str, decide: Callable[..., Tally], doc: str, **declared: Option) -> dict[str, Check]:
@@ -47,7 +49,7 @@ def _check(name: str, datatype: str, decide: Callable[..., Tally], doc: str, **d
             return Finding(name, "unknown", f"{place}: {misfit.sentence()}", missing="client")
         tally = decide(operations, **{option: options[option] for option in declared})
         tally.left_out["operations on other data"] += len(run.operations) - len(operations)
-        return replace(full_finding(name, tally, run.operations), untested=_forgiven(name, tally))
+        return replace(full_finding(name, tally, run.operations), untested=tuple(_forgiven(name, tally)))
 
     needs = Needs(clients=(datatype,), stake="writes" if datatype in _KEEPING else "operations")
     needs = replace(needs, sees_losses=datatype != "bank")  # a transfer that is lost whole leaves the total as it was

@@ -205,7 +205,8 @@ def test_every_form_of_a_verdict_says_what_was_at_risk():
         "the faults struck 1 pod that served clients; "
         "the longest fault lasted 1.0 s, so what follows a longer timeout may not show; "
         "no write succeeded during a fault, so a replica that falls behind may not show; "
-        "no power cut tore a write, as a `record` of crash states would; power cuts took 40 unsynced bytes"
+        "power cuts met single moments and tore no write, while a `record` of crash states tries many; "
+        "power cuts took 40 unsynced bytes"
     )
     assert summary(case, verdict).splitlines()[1] == f"at risk: {line}"
     assert line in junit(case, verdict)
@@ -324,6 +325,14 @@ def test_a_set_says_that_it_has_let_stale_reads_pass(found, is_named):
     assert [each.startswith("later reads lacked 1 element") for each in verdict.untested] == [True] * is_named
 
 
+def test_a_queue_says_that_it_has_let_duplicates_pass():
+    case = database("queue", on("kill", 8, "db-0"))
+    case = replace(case, operations=(*case.operations, op("dequeue", None, 13, 14, 1, **OWN)))
+    verdict = evaluate(case, [ManualCheckRequest("queue")])
+    assert verdict.outcome == "holds"
+    assert verdict.untested == ("`queue` saw 1 duplicate, and allows that without `duplicates: false`",)
+
+
 @pytest.mark.parametrize(("wiped", "left"), [((), "2 pods"), (("db-1",), "1 pod"), (("db-0", "db-1"), "")])
 def test_the_line_of_risks_counts_the_replicas_that_kept_their_data(wiped, left):
     wipes = [on("restart", 10, name, args={"disk": "wipe"}) for name in wiped]
@@ -342,7 +351,7 @@ def test_the_line_of_risks_says_if_the_faults_only_followed_each_other(times, is
 )
 def test_the_line_of_risks_says_if_no_write_was_torn(unsynced, taken, is_named):
     line = at_risk(judge("set", power_cut(unsynced=unsynced, bytes=taken)).risk)
-    assert ("no power cut tore a write" in line) == is_named
+    assert ("tore no write" in line) == is_named
 
 
 @pytest.mark.parametrize(("stored", "is_named"), [({"removals": 0}, True), ({"removals": 2}, False), ({}, False)])
