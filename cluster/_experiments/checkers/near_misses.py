@@ -41,7 +41,7 @@ def near_misses(
     moves = [fault for fault in faults if fault.did("clock moved")]
     if moves and all(map(_is_one_jump_forward, moves)):
         yield "the clocks only jumped forward, so a time that comes twice may not show"
-    divisions = [fault for fault in faults if _divided_pods(application, fault)]
+    divisions = [fault for fault in faults if _divided_replicas(application, fault)]
     if divisions and all(_cut_off_clients(application, fault) for fault in divisions):
         text = f"`{divisions[0].name}` cut off the clients too, so the answers of a pod without its peers may not show"
         yield f"{text}; a `partition` between pods spares the clients"
@@ -92,20 +92,21 @@ def _harmless_failed_syncs(run: Run, fault: InjectedFault, cuts: Sequence[Inject
         yield f"`{fault.name}` ended before the power cut, so a later sync may have saved its data; try `sync-drop`"
 
 
-def _senders_hit(application: Application, fault: InjectedFault) -> set[str]:
-    """Returns the sources of the connections to the application's pods that a fault has cut."""
-    pods = {POD + name for name in application.pods}
+def _connections_cut(fault: InjectedFault) -> list[tuple[str, str]]:
     links = fault.links if fault.did("cut") else ()
-    return {link.src for link in links if link.hit and link.dst.partition(":")[2] in pods}
+    return [(link.src, link.dst.partition(":")[2]) for link in links if link.hit]
 
 
-def _divided_pods(application: Application, fault: InjectedFault) -> bool:
-    return any(name.removeprefix(POD) in application.pods for name in _senders_hit(application, fault))
+def _divided_replicas(application: Application, fault: InjectedFault) -> bool:
+    """A pod of another workload may be just a client."""
+    groups = {POD + pod.name: pod.group for pod in application.members}
+    return any(source in groups and groups[source] == groups.get(target) for source, target in _connections_cut(fault))
 
 
 def _cut_off_clients(application: Application, fault: InjectedFault) -> bool:
     """Clients on several machines may have been on both sides of the cut."""
-    return (application.sites or {OUTSIDE}) <= _senders_hit(application, fault)
+    sources = {source for source, target in _connections_cut(fault) if target.removeprefix(POD) in application.pods}
+    return (application.sites or {OUTSIDE}) <= sources
 
 
 def _is_one_jump_forward(fault: InjectedFault) -> bool:

@@ -305,13 +305,14 @@ def test_a_fault_of_one_volume_names_the_others(volume, spared):
         ([("pod/default/db-1", "outside")], True),
         ([("pod/default/db-1", "worker-0")], False),
         ([("outside",)], False),
+        ([("pod/default/tools-0", "outside")], False),
         ([("pod/default/db-1", "outside"), ("pod/default/db-1",)], False),
     ],
 )
 def test_a_cut_between_pods_says_if_no_client_could_ask_behind_it(senders, is_named):
     links = [tuple(LinkCount(name, "tcp:pod/default/db-0", 1, 0) for name in names) for names in senders]
     cuts = [on("isolate", 8 + 2 * n, "db-0", name="it", links=each) for n, each in enumerate(links)]
-    untested = judge("set", *cuts, contacts=BOTH).untested
+    untested = judge("set", *cuts, contacts=(*BOTH, asks("tools-0"))).untested
     assert [each.startswith("`it` cut off the clients too") for each in untested] == [True] * is_named
 
 
