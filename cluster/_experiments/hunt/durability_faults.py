@@ -59,6 +59,16 @@ def _cut_after_sending(c: Choice, pods: str, write: int, leader: str) -> list[En
     return [{"crashPoint": pods, **point}, *c.lasting(partition=[leader, c.others(leader)])]
 
 
+def _after_a_vote(c: Choice) -> tuple[str, int]:
+    """Returns the pods to watch in an election, and the write at which a voter would store the winner's first entry.
+
+    A voter that stores the term and its vote in two writes is the first of all pods to make a third. If it stores them
+    in one, the winner is the first to make a second. So only one pod is watched then, which is a guess at the voter."""
+    model = c.model
+    guess = c.rng.choice(model.names or [f"1 of {model.everyone}"])
+    return c.rng.choice(((guess, 2), (model.everyone, 3)))
+
+
 def _voter_cut(c: Choice) -> list[Entry]:
     """A voter that is back from a reboot has to meet a second candidate of the same term.
 
@@ -67,9 +77,8 @@ def _voter_cut(c: Choice) -> list[Entry]:
     model, leader = c.model, _leader(c)
     late, apart = "old-leader-cut-off", "all-apart"
     is_back = {"when": f"pods {model.selector} ready >= {model.size}"}
-    off = round(c.rng.uniform(0.2, 1.0), 1)
-    # A voter stores the term and its vote in one write or in two. Its next write is the winner's first entry.
-    cut = _cut_after_sending(c, model.everyone, c.rng.choice((2, 3)), _leader(c))
+    off = round(c.rng.uniform(0.1, 0.5), 1)  # the voter gets its power back at once, so the lag must not be much longer
+    cut = _cut_after_sending(c, *_after_a_vote(c), _leader(c))
     return [
         {"partition": [model.everyone] * 2, "name": apart},
         {"partition": [leader, c.others(leader)], "name": late},
