@@ -286,16 +286,17 @@ class Search:
             known[0].finding.states += 1
             self._sweep.failed += 1
             return
-        scratch = self._new_place()
+        scratch, before_losses = self._new_place(), self._new_place()
         try:
             if moment is None:
                 case = await self._after_least_first_cut(case, harm, scratch)
             else:
                 case = await self._at_its_moment(case, harm, moment, scratch)
-            if found := await self._confirmed(case, harm):
+            if found := await self._confirmed(case, harm, before_losses):
                 self._add(found, symptom, known)
         finally:
             remove_tree(scratch)
+            remove_tree(before_losses)
 
     async def _at_its_moment(self, case: Case, harm: Harm, moment: Moment, scratch: Path) -> Case:
         """Returns the case at its own call if it does its harm there. Otherwise the later calls become its losses."""
@@ -339,16 +340,28 @@ class Search:
         found = (await self._recover(case)).harm
         return found is not None and _symptom(found, case) == _symptom(harm, case)
 
-    async def _confirmed(self, case: Case, harm: Harm) -> Found | None:
+    async def _before_its_losses(self, case: Case, harm: Harm, scratch: Path) -> Case:
+        """Returns the cut before the first lost call, if it leaves the same files and does the harm by itself."""
+        point = min((each.change.number for each in damages_of(case.disk, case.state)), default=0) - 1
+        if point < 1 or case.first is not None:
+            return case
+        disk = Disk(case.disk.record, scratch)
+        disk.advance(point)
+        if self._digests.of(disk, ()) != self._digests.of(case.disk, case.state):
+            return case
+        early = Case(disk, (), earliest_moment(disk).time + self.offset)
+        return early if await self._does(early, harm) else case
+
+    async def _confirmed(self, case: Case, harm: Harm, scratch: Path) -> Found | None:
         assert self._undamaged is not None
         if (control := await self._recover(self._undamaged, self._limits.within, is_judged=False)).harm:
             raise Unjudged(f"after a while, even on undamaged files, {control.harm.text}")
         shrunk = case._replace(state=await shrink(case.disk, case.state, self._shrinking(case, harm)))
-        for each in dict.fromkeys((shrunk.state, case.state)):
+        for each in dict.fromkeys((await self._before_its_losses(shrunk, harm, scratch), case)):
             self._folder.forget()
-            attempt = await self._recover(case._replace(state=each), self._limits.within)
+            attempt = await self._recover(each, self._limits.within)
             if attempt.harm is not None:
-                return await self._found(case._replace(state=each), attempt)
+                return await self._found(each, attempt)
         if not harm.is_timeout:
             raise Unjudged(f"one state did harm, and did not when it was tried again: {harm.text}")
         self._count(attempt.doubt)

@@ -48,8 +48,8 @@ class Store:
         pass
 
 
-def swept(script, trials, operations=(), states=100):
-    sweep, record, rng = Sweep("default/db", "", order="posix"), script.record(), Random(0)
+def swept(script, trials, operations=(), states=100, seed=0):
+    sweep, record, rng = Sweep("default/db", "", order="posix"), script.record(), Random(seed)
 
     async def run():
         search = Search(sweep, trials, History(operations), Limits(states, 600, 1), script.folder / "scratch")
@@ -80,6 +80,17 @@ def test_a_harm_that_needs_no_loss_is_one_cause_for_as_long_as_it_lasts(tmp_path
     whole = [each for each in findings_in(script) if not each.loses_calls]
     assert [(each.cause, each.states) for each in whole] == [
         ("the power fails after the resize of /data/db to 0 bytes and no call is lost", 3)
+    ]
+
+
+@pytest.mark.parametrize("turns", range(6))
+def test_a_cut_before_a_call_is_preferred_to_its_loss_whichever_has_its_turn_first(turns, tmp_path):
+    script = Script(tmp_path).create("db").write("db", 0, b"old").begin()
+    for number in range(4):
+        script.resize("db", 0).write("db", 0, b"n%02d" % number).sync("db")
+    findings = swept(script, Store(tmp_path), seed=turns).findings
+    assert [each.cause for each in findings] == [
+        "the power fails after the resize of /data/db to 0 bytes and no call is lost"
     ]
 
 
