@@ -75,8 +75,17 @@ def _success(sweep: Sweep) -> str:
     scope = f"{sweep.left_out} more gave a check too little to judge; together they" if sweep.left_out else "they"
     return (
         f"pod {sweep.pod} recovered from {states}{inner}, as judged by {checks}; {scope} cover {pairs}, and "
-        + (_ENDINGS[sweep.ending])
+        + _ENDINGS[sweep.ending]
+        + _assumption(sweep)
     )
+
+
+def _assumption(sweep: Sweep) -> str:
+    if not sweep.taken_as_durable:
+        return ""
+    others = f" and {counted(sweep.taken_as_durable - 1, 'other file')}" if sweep.taken_as_durable > 1 else ""
+    change = f"a change of {sweep.example_of_taken}{others} from before the record"
+    return f"; {change} was never synced and yet counted as durable, so try a `poweroff` too"
 
 
 CHECKS: Mapping[str, Check] = {

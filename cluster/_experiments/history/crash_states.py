@@ -66,6 +66,9 @@ class Sweep:
     findings: list[CrashFinding] = field(default_factory=list)
     removals: int | None = None
     """The record's renames and removals of files. It is None for a replay, and in the runs of earlier releases."""
+    taken_as_durable: int = 0
+    example_of_taken: str = ""
+    """The files from before the record whose data or names the program has never synced, and the path of one."""
 
     @property
     def tried(self) -> int:

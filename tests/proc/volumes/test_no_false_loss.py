@@ -145,6 +145,34 @@ def test_what_was_synced_stays_and_nothing_is_invented(tmp_path, seed, way):
     assert any(loss.bytes or loss.names for loss in losses)
 
 
+def test_a_record_names_what_it_takes_as_durable_although_it_was_never_synced(tmp_path):
+    answers = []
+    with Disk(tmp_path) as disk:
+
+        def append(name, *, syncs):
+            with open(os.path.join(disk.mount, name), "ab", buffering=0) as file:
+                file.write(b"x")
+                if syncs:
+                    os.fsync(file.fileno())
+
+        append("never", syncs=False)
+        append("in-flight", syncs=False)
+        folder = os.open(disk.mount, os.O_RDONLY)
+        os.fsync(folder)
+        os.close(folder)
+        append("only-its-data", syncs=True)
+        disk.servers.begin_record(str(tmp_path / "record"), POD, "", answers.append)
+        disk.until(lambda: answers)
+        append("in-flight", syncs=True)
+        append("in-flight", syncs=False)
+        append("recorded", syncs=False)
+        disk.servers.end_record(str(tmp_path / "record"), answers.append)
+        disk.until(lambda: answers == ["", ""])
+    record = Record(tmp_path / "record")
+    assert record.taken_as_durable(with_names=False) == ["/data/never"]
+    assert record.taken_as_durable(with_names=True) == ["/data/never", "/data/only-its-data"]
+
+
 def test_the_states_of_a_record_are_such_states_too(tmp_path, seed):
     rng, answers = Random(seed), []
     with Disk(tmp_path) as disk:

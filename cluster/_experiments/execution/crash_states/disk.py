@@ -14,7 +14,7 @@ from itertools import dropwhile, islice
 from pathlib import Path
 from typing import NamedTuple
 
-from cluster._world.proc.volumes.record import CHUNK, Call, Record
+from cluster._world.proc.volumes.record import CHUNK, Call, Record, shown_path
 from cluster._world.proc.volumes.undo_log import PAGE
 
 SYNCS = ("sync", "sync range", "sync all")
@@ -123,8 +123,7 @@ class Disk:
         return self._scratch / str(file.number)
 
     def shown_path(self, call: Call) -> str:
-        mount = self.volumes[call.volume].mount or f"volume {call.volume}:"
-        return f"{mount.rstrip('/')}/{call.path}".rstrip("/")
+        return shown_path(call.volume, self.volumes[call.volume].mount, call.path)
 
     def _peek(self) -> Call:
         if not self._ahead:

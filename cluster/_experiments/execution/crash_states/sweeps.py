@@ -135,6 +135,8 @@ class _Sweeper:
         plan, offset = Plan(record, rng), offset_of(self._context.log.now)
         sweep.calls, sweep.pairs = plan.calls, len(plan.pairs)
         sweep.removals = sum(count for pair, count in plan.pairs.items() if pair.kind in ("rename", "remove"))
+        taken = record.taken_as_durable(with_names=args["order"] != "ext4")
+        sweep.taken_as_durable, sweep.example_of_taken = len(taken), next(iter(taken), "")
         history = History([o for o in self._run.operations if o.workload in sweep.workloads])
         during = (o for o in history.operations if recording.since < o.end < recording.until)
         sweep.writes = sum(map(may_have_written, during))

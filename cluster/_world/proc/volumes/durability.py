@@ -25,6 +25,11 @@ class _GivenUp(NamedTuple):
     since: float
 
 
+class Unsynced(NamedTuple):
+    path: bytes
+    is_name: bool
+
+
 class Durability:
     """Keeps the unsynced changes of a disk. `scratch` is an empty folder outside of it, on the same file system."""
 
@@ -99,6 +104,13 @@ class Durability:
     def unsynced_paths(self) -> list[bytes]:
         """Returns the paths of the files and folders that have unsynced changes."""
         return [path for inode in self._unsynced() if (path := _name(inode))]
+
+    def unsynced_since(self, moment: float) -> list[Unsynced]:
+        """Returns the files and the names with a change from before that moment which is still not synced."""
+        found = [Unsynced(_name(inode), False) for inode, log in self._logs.items() if log.since < moment]
+        named = (each.inode for each in self.names.pending.values() if each.since < moment)
+        found += (Unsynced(_name(inode), True) for inode in named if inode)
+        return [each for each in found if each.path]
 
     def sync_except(self, is_left_out: Callable[[bytes], bool]) -> None:
         """Syncs each file and folder, except those whose paths are left out."""

@@ -18,7 +18,7 @@ from typing import Literal, NamedTuple
 
 import msgpack
 
-CALLS, DATA, BEGIN = "calls", "data", "begin"
+CALLS, DATA, BEGIN, UNSYNCED = "calls", "data", "begin", "unsynced"
 MOST_CALLS, MOST_BYTES = 200_000, 2 << 30
 """The limits of one disk's record. The bytes include the files from before it."""
 INTERRUPTED = "a power cut or the end of a file server has interrupted the record"
@@ -79,12 +79,23 @@ class Record:
                     self._data[call.volume] = disk / DATA
                 yield call
 
+    def taken_as_durable(self, *, with_names: bool) -> list[str]:
+        """Returns the paths of what was changed before the record, and was still not synced at its end."""
+        rows = [row for disk in self._disks for row in msgpack.unpackb((disk / UNSYNCED).read_bytes())]
+        return sorted({path for path, is_name in rows if with_names or not is_name})
+
     def read(self, call: Call, start: int, end: int) -> bytes:
         """Returns what a write has put between these offsets of its file."""
         if call.position == ZEROS:
             return bytes(end - start)
         with self._data[call.volume].open("rb", buffering=0) as file:
             return os.pread(file.fileno(), end - start, call.position + start - call.offset)
+
+
+def shown_path(volume: str, mount: str, inside: str) -> str:
+    """Returns the path of a file as its container sees it. A volume that is mounted only in parts has no `mount`."""
+    top = mount or f"volume {volume}:"
+    return f"{top.rstrip('/')}/{inside}".rstrip("/")
 
 
 def chunks_of(fd: int, offset: int = 0) -> Iterator[tuple[int, bytes]]:

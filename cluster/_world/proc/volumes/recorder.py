@@ -6,7 +6,7 @@ import itertools
 import os
 import stat
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 import msgpack
 
 from cluster._world.proc.volumes import record
+from cluster._world.proc.volumes.durability import Durability, Unsynced
 from cluster._world.proc.volumes.inodes import Entry, Inode
 from cluster._world.proc.volumes.mounted import as_text
 from cluster._world.proc.volumes.names import NameChange
@@ -33,7 +34,8 @@ class Recorder:
 
     def __init__(self, folder: str, volumes: Mapping[str, tuple[bytes, str]], first: int) -> None:
         self.problem = ""
-        self._volumes = volumes
+        self.since = time.monotonic()
+        self._folder, self._volumes = folder, volumes
         self._known: dict[int, _Known] = {}
         """The keys are the numbers of the real inodes."""
         self._numbers = itertools.count(first + 1)
@@ -42,7 +44,7 @@ class Recorder:
         self._packer, self._files = msgpack.Packer(), ExitStack()
         try:
             os.makedirs(folder)
-            Path(folder, record.BEGIN).write_text(repr(time.monotonic()))
+            Path(folder, record.BEGIN).write_text(repr(self.since))
             self._calls = self._files.enter_context(open(f"{folder}/{record.CALLS}", "wb"))
             self._data = self._files.enter_context(open(f"{folder}/{record.DATA}", "wb"))
             for name, (path, mount) in volumes.items():
@@ -54,10 +56,18 @@ class Recorder:
     def spoil(self, problem: str) -> None:
         self.problem = self.problem or problem
 
-    def end(self) -> str:
+    def end(self, unsynced: Iterable[Unsynced]) -> str:
+        """Returns the problem. `unsynced` has the changes of the whole disk from before the record."""
         self._add("end")
+        rows = [
+            (record.shown_path(name, mount, as_text(path[len(top) + 1 :])), is_name)
+            for path, is_name in unsynced
+            for name, (top, mount) in self._volumes.items()
+            if path.startswith(top + b"/")
+        ]
         try:
             self._files.close()
+            Path(self._folder, record.UNSYNCED).write_bytes(self._packer.pack(rows))
         except OSError as error:
             self.spoil(f"the record cannot be written: {error.strerror}")
         return self.problem
@@ -179,10 +189,10 @@ class Recorders:
         self._by_folder[folder] = Recorder(folder, volumes, first)
         return self._by_folder[folder].problem
 
-    def end(self, folder: str) -> str:
+    def end(self, folder: str, durability: Durability) -> str:
         """Returns why the record is not whole, or ""."""
         recorder = self._by_folder.pop(folder, None)
-        return record.INTERRUPTED if recorder is None else recorder.end()
+        return record.INTERRUPTED if recorder is None else recorder.end(durability.unsynced_since(recorder.since))
 
     def _active(self) -> Iterator[Recorder]:
         return (each for each in self._by_folder.values() if not each.problem)

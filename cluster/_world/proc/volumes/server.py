@@ -274,7 +274,7 @@ class Server:
 
     def _end_record(self, order: Message) -> None:
         with self._requests.lock:
-            problem = self._files.recorders.end(order["folder"])
+            problem = self._files.recorders.end(order["folder"], self._files.durability)
         self._send({"req": order["req"], "problem": problem})
 
     # ── the end ──────────────────────────────────────────────────────────────────────────────────────────────

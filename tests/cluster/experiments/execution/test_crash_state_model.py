@@ -302,7 +302,7 @@ def test_a_record_of_two_disks_begins_when_the_last_was_copied(tmp_path):
     first.on_file("write", inode, b"1", length=1, size=1)
     second = begin(1, "other")
     first.on_file("write", inode, b"2", length=1, size=1)
-    assert (first.end(), second.end()) == ("", "")
+    assert (first.end(()), second.end(())) == ("", "")
 
     record, folder = Record(tmp_path / "record"), StateFolder(tmp_path / "state")
     assert [(number, call.kind) for number, call in numbered_calls(record)] == [(1, "write"), (2, "end")]
