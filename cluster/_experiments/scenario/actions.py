@@ -434,7 +434,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
             "restart": FieldSpec("duration", "time until the power returns", 0.0),
             "untilReady": FieldSpec("flag", "with false, the next entry begins as soon as the power is back", True),
             "record": FieldSpec("duration", "record the calls for so long, and try their states after the run", 0.0),
-            "states": FieldSpec("integer", "the most states of a record to try", 1000, most=10**6),
+            "states": FieldSpec("integer", "the most states of a record to try", 1000, least=1, most=10**6),
             "search": FieldSpec("duration", "time after which no further state is begun", 300.0),
             "state": FieldSpec("text", "try only the state of this bundle, from the folder of the scenario's file", ""),
         },

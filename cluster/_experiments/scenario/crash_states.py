@@ -44,7 +44,9 @@ def problems(step: Step) -> Iterator[tuple[str, str]]:
                 yield f"`{name}` without `record`", "add the time for which to record, such as record: 5s"
         return
     kind = "state" if args.get("state") else "record"
-    unused = (*_OF_LIVE_CUTS, "record", "order", *_OF_RECORDS) if kind == "state" else _OF_LIVE_CUTS
+    unused = (*_OF_LIVE_CUTS, "order", *_OF_RECORDS) if kind == "state" else _OF_LIVE_CUTS
     for name in given:
-        if name in unused:
+        if (kind, name) == ("state", "record"):
+            yield "`record` has no use beside `state`", "leave it out, or write `states` for the number of states"
+        elif name in unused:
             yield f"`{name}` has no use beside `{kind}`", "leave it out"

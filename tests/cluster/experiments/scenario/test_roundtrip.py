@@ -57,6 +57,16 @@ def test_a_record_keeps_its_fields_and_gets_its_check_once() -> None:
     assert placeless(read(writer.dump(first), "f.yaml")) == placeless(first)
 
 
+@pytest.mark.parametrize(
+    ("field", "said"),
+    [("states: 0", "at least 1"), ("state: 60", "write `states`"), ("n: 2", "`n` has no use beside `record`")],
+)
+def test_a_record_refuses_what_it_could_not_follow(field: str, said: str) -> None:
+    entry = f"{{crashPoint: 'pod:db-0', record: 5s, {field}}}"
+    with pytest.raises(UsageError, match=said):
+        read(f"capstan: 1\nworlds: [proc]\ntimeline: [{entry}]\nchecks: [faults-hit]", "f.yaml")
+
+
 def test_a_duration_is_written_as_people_write_it() -> None:
     assert [units.format_duration(seconds) for seconds in (5.6, 0.25, 0.0005)] == ["5.6s", "250ms", "500us"]
 
