@@ -21,7 +21,8 @@ _NOUNS = {"create": "creation", "remove": "removal", "sync all": "sync of the wh
 @dataclass(frozen=True, slots=True)
 class CallFate:
     """One call of a record. A resize has the new size as its `offset`. `lost` has the ranges of a torn write.
-    `size_left` is what the cut has left of the file of a write that is not kept."""
+    `size_left` is what the cut has left of the file of a write that is not kept. `file_grew` says that the file has
+    grown over some of the lost bytes all the same."""
 
     number: int
     call: str
@@ -32,6 +33,7 @@ class CallFate:
     fate: Fate
     lost: tuple[Range, ...] = ()
     size_left: int | None = None
+    file_grew: bool = False
 
     @property
     def words(self) -> str:
@@ -72,7 +74,8 @@ def _fate(disk: Disk, state: State, change: Change, lost: tuple[Range, ...] | No
         return CallFate(*facts, "kept")
     is_whole = sum(end - start for start, end in lost) == call.length
     size = remains_of(disk.unsynced[call.file], state).size if call.kind == "write" else None
-    return CallFate(*facts, "lost", (), size) if is_whole else CallFate(*facts, "torn", lost, size)
+    file_grew = size is not None and any(max(start, call.size) < min(end, size) for start, end in lost)
+    return CallFate(*facts, "lost" if is_whole else "torn", () if is_whole else lost, size, file_grew)
 
 
 def cause_of(cuts: Sequence[Cut]) -> str:
@@ -85,12 +88,14 @@ def _when_and_what(cut: Cut) -> str:
     last, damaged = cut.calls[-1], [each for each in cut.calls if each.fate != "kept"]
     if not damaged:
         return f"after {last.words} and no call is lost"
+    # With a lost truncation beside it, those bytes could have their old contents instead.
+    zeros = ", which leaves zeros in the file" if cut.damaged == 1 and damaged[0].file_grew else ""
     if damaged == [last]:
-        return f"during {last.words} and loses {_part(last) if last.lost else 'all'} of it"
+        return f"during {last.words} and loses {_part(last) if last.lost else 'all'} of it{zeros}"
     named = [f"{_part(each)} of {each.words}" if each.lost else each.words for each in damaged[:_MOST_NAMED]]
     if cut.damaged > len(named):
         named.append(counted(cut.damaged - len(named), "more call"))
-    return f"after {last.words} and loses {' and '.join(named)}"
+    return f"after {last.words} and loses {' and '.join(named)}{zeros}"
 
 
 def _part(call: CallFate) -> str:

@@ -94,6 +94,31 @@ def test_a_cut_before_a_call_is_preferred_to_its_loss_whichever_has_its_turn_fir
     ]
 
 
+class Strict(Store):
+    """It fails if `db` has this text."""
+
+    def __init__(self, folder, fatal):
+        super().__init__(folder)
+        self.fatal = fatal
+
+    async def recover(self, place, history, within, *, is_judged):
+        return Attempt(harm=Harm("start", "bad", "bad") if self.files(place)["db"] == self.fatal else None)
+
+
+@pytest.mark.parametrize(
+    ("offset", "fatal", "end"),
+    [
+        (3, b"old\0\0\0", "all of it, which leaves zeros in the file"),
+        (3, b"old", "all of it"),
+        (0, b"old", "all of it"),
+    ],
+)
+def test_a_cause_says_if_a_lost_write_leaves_zeros(offset, fatal, end, tmp_path):
+    script = Script(tmp_path).create("db").write("db", 0, b"old").begin().write("db", offset, b"new")
+    [finding] = swept(script, Strict(tmp_path, fatal)).findings
+    assert finding.cause.endswith(end)
+
+
 class TwoChecks:
     """Stands for a pod that always starts, and for its judge. One check is always ok, and the other says `doubt`
     unless `db` is new."""
