@@ -41,7 +41,7 @@ def _judge(run: Run, options: Options) -> Finding:
     if failing := [each for each in sweeps if each.findings]:
         return _violation(failing, states, figures)
     for sweep in sweeps:
-        if why := sweep.problem or ("" if sweep.ending else "the run was interrupted"):
+        if why := _why_unfinished(sweep):
             tried = f" after {counted(sweep.tried, 'state')}" if sweep.tried else ""
             text = f"the states of pod {sweep.pod} cannot be judged{tried}: {why}"
             return Finding(CHECK, "unknown", text, states, figures=figures, missing="data")
@@ -55,12 +55,20 @@ def _violation(sweeps: list[Sweep], states: int, figures: Mapping[str, float]) -
     others = f"; and {counted(len(found) - 1, 'other cause')}" if len(found) > 1 else ""
     summary = f"{first.harm}, if {first.cause}; {where_possible(first)}{others}"
     because = [_line(sweep, finding, is_first=finding is first) for sweep, finding in found]
+    for sweep in sweeps:
+        if why := _why_unfinished(sweep):
+            because.append(f"the search for further causes in pod {sweep.pod} has ended early: {why}")
     return Finding(CHECK, "violated", summary, states, because, figures=figures)
+
+
+def _why_unfinished(sweep: Sweep) -> str:
+    return sweep.problem or ("" if sweep.ending else "the run was interrupted")
 
 
 def _line(sweep: Sweep, finding: CrashFinding, *, is_first: bool) -> str:
     if sweep.is_replay:
-        return f"the state of {finding.bundle} still does harm"
+        mend = "a mend that changes what the program writes, also in its recovery, needs a new record"
+        return f"the stored files of {finding.bundle} still do harm; {mend}"
     what = "" if is_first else f": {finding.harm}, if {finding.cause}; {where_possible(finding)}"
     return f"{finding.bundle} stands for {finding.states} of {counted(sweep.states, 'state')}{what}"
 

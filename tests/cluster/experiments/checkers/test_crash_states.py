@@ -4,7 +4,7 @@ from dataclasses import asdict
 
 import pytest
 
-from cluster._experiments.history.crash_states import FINALS, Sweep
+from cluster._experiments.history.crash_states import FINALS, CrashFinding, Sweep
 from tests.cluster.experiments.checkers.runs import run, run_check
 
 
@@ -21,3 +21,21 @@ def test_a_green_sweep_names_what_it_has_taken_as_durable(count, named):
     assert finding.outcome == "ok"
     assert named in finding.summary
     assert ("never synced" in finding.summary) == bool(count)
+
+
+FOUND = CrashFinding("it no longer starts", "the power fails early", ext4=True, tears_page=False, bundle="b")
+
+
+@pytest.mark.parametrize(
+    ("fields", "last_line"),
+    [
+        ({}, "b stands for 1 of 5 states"),
+        ({"ending": ""}, "has ended early: the run was interrupted"),
+        ({"ending": "", "problem": "the disk is full"}, "has ended early: the disk is full"),
+        ({"is_replay": True}, "also in its recovery, needs a new record"),
+    ],
+)
+def test_a_finding_says_how_far_it_can_be_trusted(fields, last_line):
+    finding = judged(findings=[FOUND], **fields)
+    assert finding.outcome == "violated"
+    assert finding.because[-1].endswith(last_line)
