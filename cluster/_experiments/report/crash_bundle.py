@@ -16,7 +16,13 @@ _FILES = {
     "output.log": "what the program and its client wrote when it was started on them",
     "history.jsonl": "each operation of the clients up to the cut, and the reads after it",
     "finding.json": "this report as data",
-    "replay.yaml": "`capstan run replay.yaml` tries this state again, given the image and the client that it names",
+    "replay.yaml": "`capstan run replay.yaml` tries this state again, given its image, and the client in its `folder`",
+}
+_FILES_OF_TWO_CUTS = {
+    "first-cut.tar.gz": "the files that the first power cut has left; start the program on these to see its recovery",
+    **_FILES,
+    "before.tar.gz": "the files just before the second cut, without what was only stored into a mapping",
+    "after.tar.gz": "the files that the second cut has left; start the program on these to see the harm",
 }
 _MODEL = (
     "No real power was cut. The calls were recorded below the program, and the files were built from them: what "
@@ -38,6 +44,10 @@ def _titles(data: Data) -> list[str]:
     if len(data["cuts"]) == 1:
         return ["The last calls before the power cut"]
     return ["The last calls before the first power cut", "The calls of the recovery before the second power cut"]
+
+
+def _files(data: Data) -> Mapping[str, str]:
+    return _FILES if len(data["cuts"]) == 1 else _FILES_OF_TWO_CUTS
 
 
 def _range(call: Data) -> str:
@@ -73,7 +83,7 @@ def bundle_text(data: Data) -> str:
     lines += [f"  {each}" for each in data["last_acknowledged"]]
     lines += ["", "The archives have a folder for each volume:"]
     lines += [f"  {each}" for each in _mounts(data)]
-    lines += ["", *(f"{name:<15}{meaning}" for name, meaning in _FILES.items())]
+    lines += ["", *(f"{name:<18}{meaning}" for name, meaning in _files(data).items())]
     return "".join(f"{printable(line).rstrip()}\n" for line in lines)
 
 
@@ -101,7 +111,7 @@ def _rows(cut: Data) -> list[dict[str, Any]]:
 
 def bundle_page(data: Data) -> str:
     cuts = [{"title": title, "rows": _rows(cut)} for title, cut in zip(_titles(data), data["cuts"], strict=True)]
-    values = {"harm": _sentence(data["harm"]), "lead": _lead(data), "model": _MODEL, "files": _FILES}
+    values = {"harm": _sentence(data["harm"]), "lead": _lead(data), "model": _MODEL, "files": _files(data)}
     values["mounts"] = _mounts(data)
     return templates.render(
         "crash_bundle.html.j2", {"data": data, "cuts": cuts[::-1], "css": templates.style(), **values}

@@ -108,6 +108,10 @@ def test_each_bug_is_found_with_its_cause(name, tmp_path):
     _, sweep = play(tmp_path, scenario(name), 1)
     first = sweep.findings[0]
     assert (harm in first.harm, cause in first.cause, first.ext4) == (True, True, is_of_ext4), sweep.findings
+    bundle = tmp_path / "run" / first.bundle
+    archives = {path.name for path in bundle.glob("*.tar.gz")}
+    assert ("first-cut.tar.gz" in archives) == (name == "rewrites")
+    assert all(each in (bundle / "README.txt").read_text() for each in archives)
 
 
 @pytest.mark.parametrize("name", BUGS)

@@ -2,6 +2,7 @@
 
 index.html, README.txt       what happened, with and without a browser
 before.tar.gz, after.tar.gz  the volumes as the program saw them before the cut, and as the cut has left them
+first-cut.tar.gz             of two cuts, what the first has left; the other archives are then of the second
 output.log                   what the containers and the client wrote in the recovery
 history.jsonl                the operations up to the cut, and the final reads
 finding.json                 all that the page shows, as data
@@ -46,6 +47,7 @@ BEFORE, AFTER, HISTORY, FINDING, REPLAY = (
     "finding.json",
     "replay.yaml",
 )
+FIRST_CUT = "first-cut.tar.gz"
 _LAST_WRITES = 10
 _REMEDY = "name a folder that a run has written below crash-states"
 

@@ -166,8 +166,11 @@ class _Sweeper:
             finding.bundle = finding.bundle or f"{BUNDLES}/{next(context.bundle_numbers)}"
             place, folder = Path(context.environment.place, finding.bundle), self._recording.folder / "bundle"
             files = StateFolder(folder)
-            for name, state in ((bundle.BEFORE, ()), (bundle.AFTER, found.case.state)):
-                files.write(disk, state)
+            archives = {bundle.BEFORE: found.case._replace(state=()), bundle.AFTER: found.case}
+            if found.case.first is not None:
+                archives[bundle.FIRST_CUT] = found.case.first
+            for name, case in archives.items():
+                files.write(case.disk, case.state)
                 bundle.pack(folder, place / name, is_private=bool(secrets))
             remove_tree(folder)
             output = {name: list(map(secrets.in_text, lines)) for name, lines in found.attempt.output.items()}
