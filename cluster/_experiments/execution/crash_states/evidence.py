@@ -75,7 +75,9 @@ def _fate(disk: Disk, state: State, change: Change, lost: tuple[Range, ...] | No
     is_whole = sum(end - start for start, end in lost) == call.length
     size = remains_of(disk.unsynced[call.file], state).size if call.kind == "write" else None
     file_grew = size is not None and any(max(start, call.size) < min(end, size) for start, end in lost)
-    return CallFate(*facts, "lost" if is_whole else "torn", () if is_whole else lost, size, file_grew)
+    if is_whole:
+        return CallFate(*facts, "lost", (), size, file_grew)
+    return CallFate(*facts, "torn", lost, size, file_grew)
 
 
 def cause_of(cuts: Sequence[Cut]) -> str:
