@@ -128,8 +128,9 @@ def grade_command(
     click.echo(f"Solutions run with your rights, this is no sandbox; {remedy}.", err=True)
     with judging as judge:
         grades = []
-        for grade in grade_class(lab, rows, judge, has_roster=bool(listed)):
-            _show(_with_changes(grade, earlier), is_alone=len(rows) == 1 and not listed)
+        for row, grade in zip(rows, grade_class(lab, rows, judge, has_roster=bool(listed)), strict=True):
+            if not row.is_teammate:
+                _show(_with_changes(grade, earlier), is_alone=len(rows) == 1 and not listed)
             grades.append(grade)
     _write_results([_with_changes(grade, earlier) for grade in grades], table, junit, gradescope)
     if way_back:

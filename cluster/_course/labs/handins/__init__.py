@@ -3,7 +3,8 @@
 tree        lists the files of a folder or an archive
 exports     divides them among the students
 roster      reads the list of the class
-matching    finds a hand-in's row in that list
+worksheet   finds the columns of that list if it is Moodle's
+matching    finds a hand-in's row in that list, or the rows of its team
 students    grades each hand-in under its student's name
 copies      remarks on hand-ins that equal a reference or each other
 gradebook   writes the list back with the marks

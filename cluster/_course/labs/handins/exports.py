@@ -82,7 +82,8 @@ def _export_in(files: Tree) -> dict[str, dict[Name, File]] | None:
     inside = files
     while inside and () not in inside:
         entries = _entries(inside)
-        students = [name for name in entries if _exported(name)]
+        # The folder of Moodle's default group, which has the students without a team, lacks a number.
+        students = [name for name in entries if _exported(name) or "_assignsubmission_" in name]
         if 2 * len(students) > sum(not name.lower().endswith((".csv", "..")) for name in entries):
             return None if "student.yaml" in entries else entries
         if len(entries) > 1:

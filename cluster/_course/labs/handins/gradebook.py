@@ -8,20 +8,20 @@ from __future__ import annotations
 import csv
 import io
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import NamedTuple
 
 from cluster._base.errors import UsageError
 from cluster._course.labs.definition import Lab
 from cluster._course.labs.grading import Grade
-from cluster._course.labs.handins.roster import POINTS_POSSIBLE, Roster, Student, Table
+from cluster._course.labs.handins.roster import POINTS_POSSIBLE, Roster, Student, Table, cell_at, normal_title
 from cluster._course.labs.process.client import one_line
 from cluster._course.labs.results import cell
 
 _ASSIGNMENT = re.compile(r"(?P<title>.*?) *\(\d+\)", re.DOTALL)
 """Canvas ends the title of an assignment with its number."""
-_GRADE_TITLES = ("grade", "bewertung", "note", "calificación", "valutazione", "cijfer", "nota")
-_MOST_TITLES = re.compile(r"maxim|best(wertung|e)|höchst|note max|.* (máxima|massima)")
+_NO = re.compile(r"no|non|não|nein?|nee?|nej|nem|nie|nu|ei|ez|hay.r|không|tidak|нет?|ні|όχι|否|いいえ|아니오")
+"""Matches a worksheet's answer to whether a grade can be changed."""
 _EXCUSED = "ex"
 
 
@@ -38,10 +38,10 @@ def column_for(lab: Lab, roster: Roster, wanted: str) -> Column:
     table = roster.table
     choices = _choices(roster)
     if wanted:
-        title = " ".join(wanted.casefold().replace("_", " ").split())
+        title = normal_title(wanted)
         found = [at for at in choices if title in (table.titles[at], _without_number(table.titles[at]))]
-    elif roster.platform == "Moodle":
-        found = [at for at in choices if table.titles[at] in _GRADE_TITLES]
+    elif table.worksheet:
+        found = table.worksheet.grade
     else:
         found = [at for at in choices if _names_lab(_without_number(table.titles[at]), lab)]
     if len(found) == 1:
@@ -77,10 +77,9 @@ def _most(roster: Roster, place: int) -> float | None:
     """Returns the highest mark of a platform's column. Raises UsageError if that is no number of points."""
     table = roster.table
     if roster.platform == "Canvas":
-        stated = [_at(row, place) for row in table.rows if row[0].strip().casefold() == POINTS_POSSIBLE]
-    elif roster.platform == "Moodle":
-        places = [at for at, title in enumerate(table.titles) if _MOST_TITLES.match(title) or title == "scale"]
-        stated = [_at(table.rows[0], at) for at in places]
+        stated = [cell_at(row, place) for row in table.rows if row[0].strip().casefold() == POINTS_POSSIBLE]
+    elif table.worksheet:
+        stated = [cell_at(table.rows[roster.students[0].row], at) for at in table.worksheet.maximum]
     else:
         return None
     if not stated or not stated[0]:
@@ -95,20 +94,16 @@ def _most(roster: Roster, place: int) -> float | None:
     return float(number)
 
 
-def _at(row: Sequence[str], place: int) -> str:
-    return row[place].strip() if place < len(row) else ""
-
-
 def present_mark(table: Table, column: Column, student: Student) -> str:
-    return _at(table.rows[student.row], column.place)
+    return cell_at(table.rows[student.row], column.place)
 
 
 def why_closed(table: Table, column: Column, student: Student) -> str:
     """Returns why the gradebook takes no mark for a student, or ""."""
     if present_mark(table, column, student).casefold() == _EXCUSED:
         return "the gradebook excuses the student"
-    locks = (at for at, title in enumerate(table.titles) if title == "grade can be changed")
-    is_locked = any(_at(table.rows[student.row], at).casefold() == "no" for at in locks)
+    locks = table.worksheet.changeable if table.worksheet else []
+    is_locked = any(_NO.fullmatch(cell_at(table.rows[student.row], at).casefold()) for at in locks)
     return "the worksheet says that the grade cannot be changed" if is_locked else ""
 
 

@@ -9,21 +9,22 @@ import unicodedata
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from itertools import islice
 from typing import Literal, NamedTuple
 
 from cluster._base.errors import UsageError
+from cluster._course.labs.handins.worksheet import IDENTIFIER, Worksheet, recognise
 
-_NAME = re.compile(r"student|(?!.*(first|last|user|login|group|sortable))(.* )?name")
+_NAME = re.compile(r"student|(?!.*(first|last|user|login|group|team|sortable))(.* )?name")
 _FIRST, _LAST = re.compile(r"(first|given) ?name"), re.compile(r"(last|family) ?name|surname")
 _ID = re.compile(r"id|identifier")
 _LOGIN = re.compile(r".*(login|mail|user ?name|user id|id number).*")
+_TEAM = re.compile(r"(team|group)( name)?|groupe|gruppe|grupp?o|groep")
 _NO_TITLE = re.compile(r"@|\(\d+\)$")
 """Matches an address, which may contain "mail", and the title of an assignment in Canvas."""
 _PARTICIPANT = re.compile(r"\D{3,}[ /]\D*(\d+)")
-"""Moodle writes "Participant 12" or "Teilnehmer/in12" for the 12 in the names of its export.
-
-A university's own number, such as "stud12", does not match."""
+"""Matches an identifier that was copied from Moodle into another table, and no university's own, such as "stud12"."""
 POINTS_POSSIBLE = "points possible"
 _NO_STUDENTS = (POINTS_POSSIBLE, "student, test", "test student")
 """Canvas adds these rows to its gradebook."""
@@ -36,13 +37,15 @@ Platform = Literal["Canvas", "Moodle", ""]
 class Student:
     """A row of a roster. `id` is the number that an export has for the student, and `logins` are the other names.
 
-    `row` is its place among the rows below the header. Without `is_named`, its `name` is only a login."""
+    `row` is its place among the rows below the header. Without `is_named`, its `name` is only a login or an identifier.
+    `teams` has its cells that may name a team."""
 
     name: str
     id: str
     logins: tuple[str, ...]
     row: int = 0
     is_named: bool = True
+    teams: tuple[str, ...] = ()
 
     @property
     def login(self) -> str:
@@ -59,24 +62,40 @@ class Columns(NamedTuple):
     logins: list[int]
 
 
-class Table(NamedTuple):
+@dataclass(frozen=True)
+class Table:
     """The cells of a file as they stand there, from its header on and without empty rows."""
 
     header: list[str]
     rows: list[list[str]]
 
-    @property
+    @cached_property
     def titles(self) -> list[str]:
-        return [" ".join(title.casefold().replace("_", " ").split()) for title in self.header]
+        return list(map(normal_title, self.header))
 
-    @property
+    @cached_property
+    def worksheet(self) -> Worksheet | None:
+        # A row with a single cell is a note that somebody has added.
+        rows = [row for row in self.rows if len(_cells(row, range(len(row)))) > 1]
+        return recognise(self.titles, [_column(rows, at) for at in range(len(self.header))])
+
+    @cached_property
+    def team_columns(self) -> list[int]:
+        titled = [at for at, title in enumerate(self.titles) if _TEAM.fullmatch(title)]
+        return titled or (self.worksheet.team if self.worksheet else [])
+
+    @cached_property
     def columns(self) -> Columns:
         titles = {at: title for at, title in enumerate(self.titles) if not _NO_TITLE.search(title)}
         patterns = (_NAME, _FIRST, _LAST, _ID, _LOGIN)
         found = Columns(*([at for at, title in titles.items() if each.fullmatch(title)] for each in patterns))
         # Of Canvas's columns, "SIS Login ID" is the one that students know.
         found.logins.sort(key=lambda at: titles[at].endswith(("user id", "number")))
-        return found
+        if not (sheet := self.worksheet):
+            return found
+        name = found.name if found.name or found.last else sheet.name
+        logins = list(dict.fromkeys([*found.logins, *sheet.addresses]))
+        return Columns(name, found.first, found.last, [sheet.identifier], logins)
 
     @property
     def platform(self) -> Platform:
@@ -84,12 +103,29 @@ class Table(NamedTuple):
         has_names = titles[:2] == ["student", "id"] or titles[:3] == ["lastname", "firstname", "id"]
         if has_names and "section" in titles:
             return "Canvas"
-        numbers = [number for row in self.rows for number in _cells(row, self.columns.id[:1])]
-        is_worded = all(map(_PARTICIPANT.fullmatch, numbers))
-        return "Moodle" if numbers and is_worded and len(titles) > 3 else ""
+        return "Moodle" if self.worksheet else ""
 
 
-def _key(name: str) -> str:
+def normal_title(title: str) -> str:
+    """Returns a title in lower case and with plain spaces, as titles are compared."""
+    return " ".join(unicodedata.normalize("NFKC", title).casefold().replace("_", " ").split())
+
+
+def cell_at(row: Sequence[str], place: int) -> str:
+    """Returns the text of a cell with plain spaces, or "" if the row ends before it."""
+    return " ".join(row[place].split()) if place < len(row) else ""
+
+
+def _column(rows: Sequence[Sequence[str]], place: int) -> list[str]:
+    return [cell_at(row, place) for row in rows]
+
+
+def _team_key(name: str) -> str:
+    """Returns what a file's name keeps of a team's name. Other signs count, since "1.1" and "11" are two teams."""
+    return re.sub(r"""amp;|[\s&<>"`|':\\/]""", "", normal_title(name))
+
+
+def name_key(name: str) -> str:
     """Returns the letters and digits of a name, which is all that an export keeps of it."""
     return "".join(c for c in unicodedata.normalize("NFKD", name.casefold()) if c.isalnum())
 
@@ -109,16 +145,23 @@ class Roster:
         self.students, self.table, self.platform = students, table, table.platform
         self._by_id: dict[str, list[Student]] = defaultdict(list)
         self._by_name: dict[str, list[Student]] = defaultdict(list)
+        self._teams: dict[str, dict[str, list[Student]]] = defaultdict(dict)
         for student in students:
+            for team in set(student.teams):
+                self._teams[_team_key(team)].setdefault(normal_title(team), []).append(student)
             self._by_id[student.id].append(student)
-            for key in set(map(_key, _spellings(student))):
+            for key in set(map(name_key, _spellings(student))):
                 self._by_name[key].append(student)
 
     def all_with_id(self, number: str) -> list[Student]:
         return self._by_id.get(number, []) if number else []
 
     def all_named(self, name: str) -> list[Student]:
-        return self._by_name.get(_key(name), []) if _key(name) else []
+        return self._by_name.get(name_key(name), []) if name_key(name) else []
+
+    def teams_named(self, name: str) -> list[list[Student]]:
+        """Returns the members of each team that an export would give this name."""
+        return list(self._teams.get(_team_key(name), {}).values())
 
     def label_of(self, student: Student) -> str:
         """Returns the student's name, with the login or number if another has that name too."""
@@ -138,22 +181,31 @@ def parse_roster(text: str, place: str) -> Roster:
         table = _table_in(re.sub(r"\Asep=.\r?\n", "", text))
     except csv.Error as error:
         raise UsageError(f"is no table: {error}", place=place, remedy="save it as CSV") from None
-    columns, students = table.columns, []
-    for at, row in enumerate(table.rows):
-        name, first, last, number, logins = (_cells(row, places) for places in columns)
-        own = name[0] if name else " ".join(first[:1] + last[:1])
-        full = own or "".join(logins[:1])
-        if full and not {full.casefold(), row[0].strip().casefold()} & set(_NO_STUDENTS):
-            students.append(Student(full, _plain_number("".join(number[:1])), tuple(logins), at, bool(own)))
+    students = [student for at in range(len(table.rows)) if (student := _student_in(table, at))]
     if not students:
         remedy = "give a CSV file whose header has a column `name`, `student`, `login` or `email`"
         raise UsageError("names no students", place=place, remedy=remedy)
     return Roster(students, table)
 
 
+def _student_in(table: Table, place: int) -> Student | None:
+    """Returns the student in a row, or None if the row is about something else."""
+    row = table.rows[place]
+    name, first, last, numbers, logins = (_cells(row, places) for places in table.columns)
+    own = name[0] if name else " ".join(first[:1] + last[:1])
+    full, number = own or "".join(logins[:1]), "".join(numbers[:1])
+    if table.worksheet:
+        if not (identifier := IDENTIFIER.fullmatch(number)):
+            return None
+        full, number = full or number, identifier["number"]
+    if not full or {full.casefold(), row[0].strip().casefold()} & set(_NO_STUDENTS):
+        return None
+    teams = tuple(_cells(row, table.team_columns))
+    return Student(full, _plain_number(number), tuple(logins), place, bool(own), teams)
+
+
 def _cells(row: Sequence[str], places: Sequence[int]) -> list[str]:
-    cells = (row[at].strip() for at in places if at < len(row))
-    return list(filter(None, cells))
+    return list(filter(None, (cell_at(row, at) for at in places)))
 
 
 def _plain_number(text: str) -> str:
@@ -166,14 +218,21 @@ def _table_in(text: str) -> Table:
     """Returns the table below the row that looks most like a header, under the delimiter that makes it do so."""
     candidates = []
     for delimiter in ",;\t":
-        for at, row in enumerate(islice(_rows(text, delimiter), _MOST_TITLE_ROWS + 1)):
+        top = list(islice(_rows(text, delimiter), _MOST_TITLE_ROWS + 2))
+        for at, row in enumerate(top[: _MOST_TITLE_ROWS + 1]):
             known, filled = sum(map(len, Table(row, []).columns)), sum(bool(cell.strip()) for cell in row)
-            candidates.append((known, filled, -at, delimiter))
+            candidates.append((_begins_worksheet(top[at:]), known, filled, -at, delimiter))
     if not candidates:
         return Table([], [])
-    _, _, before, delimiter = max(candidates, key=lambda each: each[:3])
+    _, _, _, before, delimiter = max(candidates, key=lambda candidate: candidate[:4])
     header, *rows = islice(_rows(text, delimiter), -before, None)
     return Table(header, rows)
+
+
+def _begins_worksheet(rows: list[list[str]]) -> bool:
+    """Returns whether the first row is the header of a worksheet, of whose titles we may know none."""
+    sheet = Table(rows[0], rows[1:2]).worksheet
+    return sheet is not None and not IDENTIFIER.fullmatch(cell_at(rows[0], sheet.identifier))
 
 
 def _rows(text: str, delimiter: str) -> Iterator[list[str]]:

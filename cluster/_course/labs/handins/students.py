@@ -30,6 +30,8 @@ class Row:
     match: Match = Match()
     notes: list[str] = field(default_factory=list)
     copies: list[str] = field(default_factory=list)
+    is_teammate: bool = False
+    """Whether it is a further member of the team in the row before it, whose hand-in and grade it shares."""
 
     @property
     def listed(self) -> Student | None:
@@ -43,11 +45,15 @@ class Row:
 
 
 def rows_of(lab: Lab, hand_ins: Sequence[HandIn], roster: Roster | None, student: str) -> list[Row]:
-    """Returns a row for each hand-in, and then one for each listed student without a hand-in.
+    """Returns a row for each hand-in or each member of its team, and then one for each student without a hand-in.
 
     `student`, unless it is "", overrides the name that a hand-in has."""
-    rows = [_row(lab, hand_in, roster, student) for hand_in in hand_ins]
-    names, students = Counter(row.student for row in rows), Counter(row.listed for row in rows)
+    rows = []
+    for hand_in in hand_ins:
+        row = _row(lab, hand_in, roster, student)
+        rows += [row, *_teammates(row)]
+    names = Counter(row.student for row in rows if not row.is_teammate)
+    students = Counter(row.listed for row in rows)
     for row in rows:
         if names[row.student] > 1:
             row.notes.append(f"{names[row.student]} folders name the student {row.student}")
@@ -69,9 +75,16 @@ def _row(lab: Lab, hand_in: HandIn, roster: Roster | None, student: str) -> Row:
         row.student, row.submission = row.listed.login, replace(submission, student=one_line(row.listed.login))
     elif row.match.other:
         row.student = row.listed.login
-    elif not roster.all_named(submission.student):
+    elif not row.match.team and not roster.all_named(submission.student):
         row.notes.append(f"the folder was started for {row.student}, a name that the roster does not have")
+    if row.match.team:
+        row.notes.append(f"it counts for {' and '.join(map(roster.label_of, row.match.team))}")
     return row
+
+
+def _teammates(row: Row) -> Iterator[Row]:
+    for member in row.match.team[1:]:
+        yield replace(row, match=Match(member, team=row.match.team), notes=list(row.notes), is_teammate=True)
 
 
 def require_matches(rows: Sequence[Row], roster: Roster, *, trusts_export: bool) -> None:
@@ -90,7 +103,7 @@ def require_matches(rows: Sequence[Row], roster: Roster, *, trusts_export: bool)
 
 def compare(lab: Lab, rows: Sequence[Row], roster: Roster | None) -> None:
     """Gives the rows their remarks on copies."""
-    handed_in = [(row, row.submission) for row in rows if row.submission]
+    handed_in = [(row, row.submission) for row in rows if row.submission and not row.is_teammate]
     authors = [row.label(roster) for row, _ in handed_in]
     remarks = remarks_on_copies(lab, authors, [submission for _, submission in handed_in])
     for (row, _), own in zip(handed_in, remarks, strict=True):
@@ -99,11 +112,11 @@ def compare(lab: Lab, rows: Sequence[Row], roster: Roster | None) -> None:
 
 def grade_class(lab: Lab, rows: Sequence[Row], judge: Judge, *, has_roster: bool) -> Iterator[Grade]:
     """Yields the grade of each row, in their order."""
-    waits = [_begin(lab, row, judge) for row in rows]
-    for row, wait in zip(rows, waits, strict=True):
-        grade = _judged(lab, row, wait)
-        grade.notes += map(one_line, row.notes)
-        grade.copies = row.copies
+    waits = iter([_begin(lab, row, judge) for row in rows if not row.is_teammate])
+    for row in rows:
+        if not row.is_teammate:
+            judged = replace(_judged(lab, row, next(waits)), copies=row.copies)
+        grade = replace(judged, notes=[*judged.notes, *map(one_line, row.notes)])
         if has_roster:
             grade.listed = (one_line(row.listed.name), one_line(row.listed.id)) if row.listed else ("", "")
         yield grade

@@ -10,6 +10,7 @@ from cluster._base.errors import UsageError
 from cluster._course.labs.definition import Lab
 from cluster._course.labs.grading import Grade
 from cluster._course.labs.handins import gradebook
+from cluster._course.labs.handins.exports import HandIn
 from cluster._course.labs.handins.feedback import feedback_zip
 from cluster._course.labs.handins.roster import Roster, Student
 from cluster._course.labs.handins.students import Row
@@ -40,11 +41,13 @@ class Upload:
         """Makes the folder, and returns lines that say what it has and what it lacks."""
         counts = Counter(row.listed for row in rows)
         marks: dict[Student, Grade] = {}
-        feedback, remarks = [], dict[str, list[str]]()
+        feedback: dict[str, tuple[HandIn, Grade]] = {}
+        remarks: dict[str, list[str]] = {}
         for row, grade in zip(rows, grades, strict=True):
             label = row.label(self._roster)
             if row.listed and row.hand_in and counts[row.listed] == 1 and not grade.postponed:
-                feedback.append((row.hand_in, grade))
+                # Moodle gives the one file of a team to all of its members.
+                feedback.setdefault(row.hand_in.place, (row.hand_in, grade))
             if why := self._why_no_mark(row, grade, counts[row.listed]):
                 remarks.setdefault(f"no mark, since {why}", []).append(label)
             elif row.listed:
@@ -53,7 +56,7 @@ class Upload:
                     remarks.setdefault("the mark replaces an earlier one", []).append(label)
         with new_folder(self._folder) as draft:
             (draft / GRADEBOOK).write_bytes(gradebook.filled(self._roster.table, self._column, marks).encode())
-            (draft / FEEDBACK).write_bytes(feedback_zip(feedback))
+            (draft / FEEDBACK).write_bytes(feedback_zip(feedback.values()))
         return [*self._contents(len(marks)), *(f"{remark}: {_listed(names)}" for remark, names in remarks.items())]
 
     def _why_no_mark(self, row: Row, grade: Grade, hand_ins: int) -> str:
@@ -76,7 +79,7 @@ class Upload:
         contents = f"{counted(marks, 'mark')} in the column {one_line(column.title)!r}{scale}"
         return [
             f"{self._folder / GRADEBOOK} has {contents}; upload it{for_marks}",
-            f"{self._folder / FEEDBACK} has a file for each student with a hand-in; upload it{for_feedback}",
+            f"{self._folder / FEEDBACK} has a file for each graded hand-in; upload it{for_feedback}",
         ]
 
 
