@@ -20,6 +20,7 @@ from dataclasses import dataclass
 from bench.rows import Options, Row, against, row
 from cluster._base import compiled
 from cluster._base.errors import UsageError
+from cluster._base.libraries import install_command
 
 SYSTEMS = ("store", "cluster", "federation")
 KEPT_OUT, TUNING = "kept-out", "tuning"
@@ -51,7 +52,7 @@ def _measure(system: str, words: Sequence[str], rounds: int, cap: float) -> dict
     environment = os.environ | {compiled.VARIABLE: compiled.PLAIN}
     done = subprocess.run(command, cwd=compiled.ROOT, env=environment, stdout=subprocess.PIPE, text=True, check=False)
     if done.returncode:
-        raise UsageError("the searches failed", place="bench hunt", remedy='they need `pip install ".[dev]"`')
+        raise UsageError("the searches failed", place="bench hunt", remedy=f"they need `{install_command(['test'])}`")
     answer = json.loads(done.stdout.splitlines()[-1])
     if "refused" in answer:
         raise UsageError(answer["refused"], place="--only", remedy=answer["remedy"])

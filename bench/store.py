@@ -25,6 +25,7 @@ from bench.store_loaders import System
 from bench.store_results import ETCD, TOOL, Results, rate, rows_of
 from bench.store_workload import KINDS
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.libraries import install_command
 from cluster._base.state_folder import BENCH_STORE, make_output_folder
 from cluster._entrances.admin.session import STATE
 from store.engines import ENGINES
@@ -168,7 +169,7 @@ class Comparison:
 
     async def _measure_pysyncobj(self, number: int, cells: Sequence[Cell]) -> None:
         if not pysyncobj.installed():
-            self.results.absent["PySyncObj"] = "missing: pip install 'capstan[bench]'"
+            self.results.absent["PySyncObj"] = f"missing: {install_command(['bench'])}"
             return
         for tuning in pysyncobj.TUNINGS:
             await self._turn(number, pysyncobj.PySyncObjCluster(self._folder, tuning), cells, self._seconds)

@@ -1,6 +1,7 @@
 """What every other wing may use. Nothing here imports another wing.
 
 errors, program                 the errors of the product, and the command lines that their remedies suggest
+libraries                       what Capstan and its extras need, and the commands that install it
 config                          what a cluster consists of
 addresses, address_plan         its addresses on loopback, and those of its pods on either pod network
 cluster_names, name_ranges      the names of a federation's hosts, and ranges of names such as `worker-0..9`

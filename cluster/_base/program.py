@@ -9,7 +9,6 @@ import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache
-from importlib.util import find_spec
 from itertools import pairwise, takewhile
 from pathlib import Path
 from urllib.parse import unquote
@@ -46,16 +45,6 @@ def command_line(*words: str | Path, folder: Path | None = None) -> str:
     """
     given = words if folder is None else ("-C", folder, *words)
     return " ".join([program(), *(shlex.quote(str(w.absolute()) if isinstance(w, Path) else w) for w in given)])
-
-
-def install_command(extras: Sequence[str]) -> str:
-    """Returns the command line that adds these extras to this installation.
-
-    pip and uv take a name that is installed already from the environment, and fetch only what its extras lack."""
-    wanted = f"capstan[{','.join(extras)}]"
-    if find_spec("pip") is None:  # uv makes environments without it, also on behalf of pipx
-        return shlex.join(("uv", "pip", "install", "--python", sys.executable, wanted))
-    return shlex.join((sys.executable, "-m", "pip", "install", wanted))
 
 
 def cluster_command(where: Path, *words: str | Path) -> str:

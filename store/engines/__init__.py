@@ -12,6 +12,7 @@ from importlib.machinery import ModuleSpec
 from types import TracebackType
 from typing import Any, Protocol
 
+from cluster._base import libraries
 from cluster._base.config import Etcd, Timing
 from cluster._base.errors import UsageError
 from cluster._world.host import Address
@@ -20,7 +21,7 @@ from store.client.client import Conflicts, MemberStatus, StoreClient
 from store.mvcc.values import Compare, Op, RangeResult, TxnResult, WatchBatch
 
 INSTALL_RAFTOS = (
-    "`pip install 'setuptools<81' wheel`, then `pip install --no-build-isolation --no-deps raftos==0.2.6` (its setup "
+    f"`{libraries.pip_command(*libraries.BUILD_TOOLS)}`, then `{libraries.pip_command(*libraries.RAFTOS)}` (its setup "
     "script needs an old setuptools, and its dependencies would replace newer packages)"
 )
 
@@ -224,7 +225,9 @@ class EtcdEngine:
         except ModuleNotFoundError as error:
             if error.name != "hpack":
                 raise
-            raise UsageError("engine etcd needs the package hpack", remedy="pip install 'capstan[etcd]'") from None
+            raise UsageError(
+                "engine etcd needs the package hpack", remedy=libraries.install_command(["etcd"])
+            ) from None
         return EtcdClient(rpc.host, self.etcd, prefer=prefer, timeout=timeout)
 
     async def maintain(self, store: Store) -> None:

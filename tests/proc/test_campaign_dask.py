@@ -30,7 +30,7 @@ MISSING = importlib.util.find_spec("distributed") is None
 pytestmark = [
     pytest.mark.proc,
     pytest.mark.filterwarnings("ignore"),  # Dask's own, of which there are many
-    pytest.mark.skipif(MISSING, reason="Dask is not installed: pip install 'capstan[dask]'"),
+    pytest.mark.skipif(MISSING, reason="Dask is not installed: pip install '.[dask]'"),
 ]
 
 

@@ -13,6 +13,7 @@ from typing import Any
 
 from cluster._base.config import Etcd
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.libraries import install_command
 from cluster._world.host import Host
 from store.mvcc.values import prefix_end
 
@@ -50,9 +51,7 @@ def etcd_of(flags: Mapping[str, Any]) -> Etcd | None:
         from store.engines.etcd.endpoints import endpoints
         from store.engines.etcd.transport import password_of, tls_context
     except ModuleNotFoundError as error:
-        raise UsageError(
-            f"engine etcd needs {error.name}", place="--store", remedy="pip install 'capstan[etcd]'"
-        ) from None
+        raise UsageError(f"engine etcd needs {error.name}", place="--store", remedy=install_command(["etcd"])) from None
     if not words and not any(rest.values()):
         return None
     found = Etcd(words, **rest, hosted=False)

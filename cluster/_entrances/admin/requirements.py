@@ -7,7 +7,8 @@ from pathlib import Path
 
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
-from cluster._base.program import command_line, install_command
+from cluster._base.libraries import install_command
+from cluster._base.program import command_line
 from cluster._base.state_search import find_images
 from cluster._containers.images.catalogue import CATALOGUE
 from cluster._containers.images.reference import Reference

@@ -17,6 +17,7 @@ from typing import Any
 import click
 
 from cluster._base.errors import UsageError
+from cluster._base.libraries import install_command
 from cluster._base.program import program
 from cluster._entrances.cli import output as out
 
@@ -56,7 +57,7 @@ def load_seeded_bugs() -> SeededBugs:
         if error.name != "pytest":
             raise
         raise UsageError(
-            "pytest plants the bugs, and is not installed", place="zoo", remedy='pip install ".[dev]"'
+            "pytest plants the bugs, and is not installed", place="zoo", remedy=install_command(["test"])
         ) from None
 
 

@@ -1,6 +1,6 @@
 """Tasks over a Dask cluster that is there already: how a campaign outgrows a machine.
 
-Needs the optional extra `capstan[dask]` here, and the same capstan on every worker. A chunk whose worker is lost goes
+Needs the optional extra `dask` here, and the same capstan on every worker. A chunk whose worker is lost goes
 to another one. What was given to worker after worker that died is suspected: it is run again, each seed alone, and
 only what loses its workers then is named (Dask blames whatever a dead worker had still to do). Every seed has exactly
 one result.
@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._base.program import install_command
+from cluster._base.libraries import install_command
 from cluster._experiments.campaign.job import Job, Task, TaskResult, TaskRunner
 from cluster._experiments.campaign.pool import Event, LostTask
 from cluster._experiments.execution.source import source as source  # workers are asked for it by this name

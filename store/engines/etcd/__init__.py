@@ -9,5 +9,5 @@
     client, watch, compaction    the interface of `StoreClient`; periodic compaction
 
 The members are hosts that `cluster._kubernetes.upstream` runs, or those of an etcd that the user runs. The engine needs
-the extra `etcd` (`pip install capstan[etcd]`) and real sockets.
+the extra `etcd` and real sockets.
 """

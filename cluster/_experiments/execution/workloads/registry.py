@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from cluster._base.errors import UsageError
-from cluster._base.program import install_command
+from cluster._base.libraries import install_command
 from cluster._experiments.execution.workloads import past
 from cluster._experiments.execution.workloads.append import APPEND
 from cluster._experiments.execution.workloads.client import WorkloadClient, WorkloadType

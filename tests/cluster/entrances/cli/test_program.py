@@ -11,7 +11,7 @@ import click
 import pytest
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._base.program import _installed_script, called_as, cluster_command, command_line, install_command, program
+from cluster._base.program import _installed_script, called_as, cluster_command, command_line, program
 from cluster._entrances.cli.main import cli, main
 
 ROOT = Path(__file__).resolve().parents[4]
@@ -64,18 +64,6 @@ def test_a_checkout_that_is_not_installed_names_its_launcher(origin, script, mon
     (script.parents[1] / "lib/capstan-1.dist-info/direct_url.json").write_text(json.dumps(origin))
     monkeypatch.setenv("PATH", str(script.parent))
     assert shlex.split(program()) == [sys.executable, str(ROOT / "launch.py")]
-
-
-def test_an_environment_without_pip_gets_its_extras_from_uv(monkeypatch):
-    monkeypatch.setitem(sys.modules, "pip", None)
-    assert shlex.split(install_command(["dask"])) == [
-        "uv",
-        "pip",
-        "install",
-        "--python",
-        sys.executable,
-        "capstan[dask]",
-    ]
 
 
 def test_command_lines_are_quoted_and_absolute(named, tmp_path, monkeypatch):

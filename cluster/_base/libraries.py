@@ -1,0 +1,70 @@
+"""The libraries that Capstan and its extras need, and the commands that add them to this installation.
+
+No command here names Capstan itself as a requirement, because `capstan` on PyPI is another project.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+import sys
+from collections.abc import Iterable, Iterator
+from importlib.machinery import PathFinder
+from pathlib import Path
+from typing import Any
+
+ROOT = Path(__file__).resolve().parents[2]
+BUILD_TOOLS = ("setuptools>=70.1,<81", "wheel")
+"""The setup script of raftos needs a setuptools that still has pkg_resources."""
+RAFTOS = ("--no-build-isolation", "--no-deps", "raftos==0.2.6")
+"""These are pip's arguments for raftos, whose own pins of 2016 would replace msgpack."""
+
+
+def clone_project() -> dict[str, Any] | None:
+    """Returns the table `project` of the clone's pyproject.toml, or None if this is an installed package."""
+    import tomllib
+
+    try:
+        project: dict[str, Any] = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8")).get("project", {})
+    except FileNotFoundError:
+        return None
+    # Some packages leave their own pyproject.toml in site-packages.
+    return project if project.get("name") == "capstan" else None
+
+
+def install_command(extras: Iterable[str]) -> str:
+    """Returns the command line that adds the libraries of these extras to this installation."""
+    wanted = dict.fromkeys(_requirements(extras, _extras()))
+    if Path(sys.prefix, "pipx_metadata.json").exists():
+        return shlex.join(("pipx", "inject", Path(sys.prefix).name, *wanted))
+    return pip_command(*wanted)
+
+
+def pip_command(*arguments: str) -> str:
+    """Returns the command line of `pip install` for the Python that is running."""
+    # uv makes environments without pip. The usual `find_spec` would wake a hook of setuptools, which can warn.
+    if PathFinder.find_spec("pip") is None:
+        return shlex.join(("uv", "pip", "install", "--python", sys.executable, *arguments))
+    return shlex.join((sys.executable, "-m", "pip", "install", *arguments))
+
+
+def _requirements(extras: Iterable[str], declared: dict[str, list[str]]) -> Iterator[str]:
+    for extra in extras:
+        for requirement in declared.get(extra, ()):
+            if included := re.fullmatch(r"capstan\[(.*)\]", requirement):
+                yield from _requirements(included[1].split(","), declared)
+            else:
+                yield requirement
+
+
+def _extras() -> dict[str, list[str]]:
+    if project := clone_project():
+        return dict(project["optional-dependencies"])
+    from importlib import metadata
+
+    extras: dict[str, list[str]] = {}
+    for distribution in metadata.distributions(name="capstan", path=[str(ROOT)]):
+        for line in distribution.requires or ():
+            if found := re.fullmatch(r"(.*?) *; extra == .(.*).", line):
+                extras.setdefault(found[2], []).append(found[1])
+    return extras
