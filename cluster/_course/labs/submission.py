@@ -20,6 +20,7 @@ from cluster._course.labs.handins.parameters import best_fit, in_constants
 from cluster._course.labs.handins.tree import File, Name, Tree, is_archive
 from cluster._course.labs.ours import imported, with_ours
 from cluster._course.labs.process.client import SolutionProcess, one_line
+from cluster._course.labs.process.signals import ATTEMPTS, KilledError
 from cluster._course.labs.rubrics import POINTS, RUBRICS
 from cluster._course.labs.simulation import Solution
 
@@ -223,10 +224,28 @@ def grade_submission(
     """Returns the grade of a folder. The search goes `search` times as far as the lab's does. By default it goes all
     the way, but a check with fewer seeds than the public ones is meant to be quick, and searches that much less.
 
-    Without a `rubric`, the folder keeps the one under which it was started."""
+    Without a `rubric`, the folder keeps the one under which it was started. If the solution is killed from outside,
+    its grading begins again, and is postponed in the end."""
     if search is None:
         search = 1 if hidden else min(1, len(seeds) / lab.public)
     lab = replace(lab, rubric=rubric or submission.rubric or lab.rubric)
+    for _ in range(ATTEMPTS):
+        try:
+            return _grade_once(lab, submission, student, seeds, hidden, wrap, search)
+        except KilledError as error:
+            grade = grading.ungraded(lab, student, f"in {ATTEMPTS} attempts {error}")
+    return replace(grade, folder=one_line(str(submission.folder), 4096), postponed=True)
+
+
+def _grade_once(
+    lab: Lab,
+    submission: Submission,
+    student: str,
+    seeds: Sequence[int],
+    hidden: bool,
+    wrap: Sequence[str],
+    search: float,
+) -> grading.Grade:
     parameters = submission.parameters(lab, student)
     problem = submission.problem(lab, parameters)
     notes = [*submission.notes, *(one_line(text) for text in submission.unreadable.values() if text != problem)]
@@ -254,7 +273,9 @@ def grade_submission(
     grade.notes += notes
     grade.rubric = lab.rubric
     if submission.rubric not in ("", grade.rubric):
-        grade.notes.append(f"the folder was started under the rubric {submission.rubric}, and graded under {rubric}")
+        grade.notes.append(
+            f"the folder was started under the rubric {submission.rubric}, and graded under {lab.rubric}"
+        )
     return grade
 
 

@@ -9,7 +9,7 @@ import tempfile
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +17,7 @@ from cluster._base.errors import UsageError
 from cluster._course.labs.definition import Check, Lab
 from cluster._course.labs.grading import Grade, Score, hidden_seeds, ungraded
 from cluster._course.labs.process.client import one_line
+from cluster._course.labs.process.signals import outside_signal
 from cluster._course.maelstrom.bars import DELAYED, bars_of
 from cluster._course.maelstrom.challenges import Challenge
 from cluster._course.maelstrom.judge import judge
@@ -29,7 +30,7 @@ from cluster._world.proc.remove_tree import remove_tree
 
 SEEDS, POINTS, BAR_POINTS = 3, 100, 20
 ATTEMPTS = 3
-"""A seed is played so often before a machine that falls behind real time ends the grading of a hand-in."""
+"""A seed is played so often before a machine that falls behind real time, or kills a node, ends a grading."""
 NODE_SECONDS, RUN_SECONDS, BUILD_SECONDS = 60.0, 900.0, 600.0
 """These limits are generous, since a busy machine must not cost points."""
 EXPLAINED = 12
@@ -91,7 +92,8 @@ def grade_challenge(
     except _PostponedError as error:
         scores = [Score(name, 0, check.points, "unknown", unknown=True) for name, check in lab.checks.items()]
         return Grade(lab, student, "", scores, one_line(str(error)), postponed=True)
-    return Grade(lab, student, "", sorted(scores, key=lambda score: list(lab.checks).index(score.name)))
+    scores.sort(key=lambda score: list(lab.checks).index(score.name))
+    return Grade(lab, student, "", scores, notes=program.notes)
 
 
 @contextmanager
@@ -165,6 +167,8 @@ def _run(argv: Sequence[str], folder: Path, log: Path, name: str) -> list[str]:
             time.sleep(0.02)
     finally:
         group.kill()
+    if sent := outside_signal(group.leader.returncode):
+        raise _PostponedError(f"{name} got {sent.name}; grade it again with memory to spare")
     if not group.leader.returncode:
         return []
     return [f"{name} {ending}", *(f"output: {line}".replace(str(folder), ".") for line in tail(log))]
@@ -180,6 +184,7 @@ class _Program:
     argv: Sequence[str]
     words: Sequence[str]
     build: Sequence[str]
+    notes: list[str] = field(default_factory=list)
 
     def scores(self, lab: Lab, part: int, seeds: Sequence[int]) -> list[Score]:
         """Returns the scores of one part. A check has to hold in every seed, and a bar counts only if the part does."""
@@ -207,7 +212,7 @@ class _Program:
         return scores
 
     def _play(self, settings: Settings) -> tuple[NodeRun, Verdict]:
-        """Returns a run whose verdict is the program's own. Raises _PostponedError if the machine is too slow."""
+        """Returns a run whose verdict is the program's own. Raises _PostponedError if there is none."""
         for _ in range(ATTEMPTS):
             folder = self.runs / "run"
             remove_tree(folder)
@@ -215,9 +220,16 @@ class _Program:
             played, verdict = judge(settings, folder, twice=False)
             if played.too_slow:
                 raise _PostponedError(verdict.reason)
+            if played.was_killed:
+                # No guard keeps such a program from killing itself to get another try, so the teacher is told.
+                self.notes.append(f"seed {settings.seed} was played again, since a node was killed")
+                continue
             delay = max((result.finding.figures.get(DELAYED, 0.0) for result in verdict.results), default=0.0)
             if not delay and (not played.behind or verdict.outcome != "unknown" or played.blamed):
                 return played, verdict
+        if played.was_killed:
+            remedy = "unless the program kills itself, grade it again with memory to spare"
+            raise _PostponedError(f"none of {ATTEMPTS} runs came to its end, and a node was killed; {remedy}")
         raise _PostponedError(
             f"the machine fell behind real time in {ATTEMPTS} runs, at last by {played.behind or delay:.2f} s with "
             f"{played.messages:,} messages between servers; grade it again with CPU to spare"

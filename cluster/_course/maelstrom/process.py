@@ -11,7 +11,8 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from cluster._course.maelstrom.protocol import NodeError, OvertimeError
+from cluster._course.labs.process.signals import outside_signal
+from cluster._course.maelstrom.protocol import KilledNodeError, NodeError, OvertimeError
 from cluster._world.proc.process_group import MAX_FILE_BYTES, ProcessGroup
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.supervisor.os_process import resident_bytes
@@ -94,12 +95,19 @@ class NodeProcess:
             raise OvertimeError
         self._inspect_files()
         if ending:
-            raise NodeError(self.name, f"{ending}; a node runs until its stdin ends")
+            kind = KilledNodeError if outside_signal(self._exit_status()) else NodeError
+            raise kind(self.name, f"{ending}; a node runs until its stdin ends")
         pids = self.group.pids()
         if len(pids) > MAX_PROCESSES:
             raise NodeError(self.name, f"has started more than {MAX_PROCESSES} processes")
         if sum(map(resident_bytes, pids)) > MAX_MEMORY:
             raise NodeError(self.name, f"uses more than {MAX_MEMORY >> 20} MB of memory")
+
+    def _exit_status(self) -> int:
+        """Returns the status of the ended process as `subprocess` has it, and leaves it to its group to reap it."""
+        found = os.waitid(os.P_PID, self.group.leader.pid, os.WEXITED | os.WNOWAIT)
+        assert found is not None
+        return found.si_status if found.si_code == os.CLD_EXITED else -found.si_status
 
     def _inspect_files(self) -> None:
         with suppress(OSError):  # it may remove files meanwhile

@@ -29,6 +29,10 @@ class NodeError(Exception):
         self.node = node
 
 
+class KilledNodeError(NodeError):
+    """A node was ended by a signal that neither a fault of the run nor a crash explains."""
+
+
 class MalformedError(NodeError):
     """A node has printed a line that breaks the protocol, which no slowness of the machine explains."""
 

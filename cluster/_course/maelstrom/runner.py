@@ -12,7 +12,7 @@ from cluster._course.maelstrom.client import Client
 from cluster._course.maelstrom.nemesis import require_true_clocks, timeline_of
 from cluster._course.maelstrom.post import Post
 from cluster._course.maelstrom.process import home_of, log_of
-from cluster._course.maelstrom.protocol import MalformedError, NodeError, OvertimeError
+from cluster._course.maelstrom.protocol import KilledNodeError, MalformedError, NodeError, OvertimeError
 from cluster._course.maelstrom.settings import Settings
 from cluster._course.maelstrom.workloads import WORKLOADS, EventualWorkload, ReadBack, Workload
 from cluster._course.maelstrom.world import NodeWorld
@@ -56,6 +56,8 @@ class NodeRun:
     stray: str = ""
     blamed: str = ""
     delays: tuple[float, ...] = ()
+    was_killed: bool = False
+    """Whether the run ended because a node was killed by something other than the run's faults."""
 
 
 def play(settings: Settings, folder: Path, replay: str = "") -> NodeRun:
@@ -109,7 +111,7 @@ def play(settings: Settings, folder: Path, replay: str = "") -> NodeRun:
         run = Run(meta, "", log.recorder.history(), tuple(strikes), tuple(log.timeline_events), records)
     delays = tuple(sorted(world.delays.values()))
     facts = (post.between_servers, tuple(stderr), requests, behind, too_slow, post.stray, blamed, delays)
-    return NodeRun(run, world.in_turns, world.has_initialized, *facts)
+    return NodeRun(run, world.in_turns, world.has_initialized, *facts, isinstance(failure, KilledNodeError))
 
 
 async def _phases(world: NodeWorld, timeline: Timeline, workload: Workload, post: Post) -> int:

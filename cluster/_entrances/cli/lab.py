@@ -207,7 +207,9 @@ def check_command(
     click.echo(explain.grade_text(grade, str(folder), EXPLAINED))
     if junit:
         replace_file(junit, results.junit([grade]).encode())
-    if classroom50:
+    if classroom50 and grade.postponed:
+        classroom50.unlink(missing_ok=True)  # the file has to have a score, and an earlier one must not stand for it
+    elif classroom50:
         replace_file(classroom50, results.classroom50(grade, identity, datetime.now(UTC)).encode())
     return exit_status.of_grade(grade)
 

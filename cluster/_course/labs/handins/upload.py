@@ -67,7 +67,7 @@ class Upload:
         if hand_ins > 1:
             return "there are several hand-ins"
         if grade.postponed:
-            return "the grader has failed"
+            return "the grader has failed, and has to run again"
         # This may as well be the wrong export or the wrong lab, so a person decides whether it is worth a zero.
         if grade.lab.trials and row.submission.problem(grade.lab, grade.lab.parameters_of(row.student)):
             return "the hand-in does not have exactly one readable solution"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 import re
+import resource
 import select
 import signal
 import subprocess
@@ -16,13 +17,17 @@ from typing import Any, Self
 
 from cluster._base.errors import UsageError
 from cluster._base.framing import FrameBuffer, encode_frame
+from cluster._course.labs.process.guards import GRACE_SECONDS
 from cluster._course.labs.process.modules import PREFIX
+from cluster._course.labs.process.signals import KilledError, outside_signal
 from cluster._course.labs.process.values import decode, encode
 
 SILENT_SECONDS = 50.0
 """The one limit in wall time, for a process that neither computes nor answers."""
 ANSWER_BYTES = 8 << 20
 STDERR_BYTES = 1 << 20
+_CPU_DRIFT = 0.85
+"""A process that the kernel kills at its limit of CPU may show only this share of it, since two clocks count."""
 
 
 class SolutionError(Exception):
@@ -39,6 +44,12 @@ class OutOfCpuError(SolutionError):
 def one_line(text: str, limit: int = 500) -> str:
     """Text that a solution had a part in, fit for a terminal and for XML."""
     return "".join(c if c.isprintable() else " " for c in text[:limit]).strip() + "..." * (len(text) > limit)
+
+
+def _cpu_of_children() -> float:
+    """Returns the seconds of CPU of all child processes that have been waited for."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
 
 
 class SolutionProcess:
@@ -69,6 +80,7 @@ class SolutionProcess:
         return process.returncode if process else 0
 
     def ask(self, *request: Any) -> Any:
+        """Returns the answer. Raises SolutionError if the solution is to blame for its lack, and else KilledError."""
         if self._process is None:
             self._start()
         self.printed = ""
@@ -127,29 +139,49 @@ class SolutionProcess:
                     raise self._ended(f"prints more than {STDERR_BYTES >> 20} MiB")
             elif readable:
                 if not (data := os.read(self._out, 1 << 16)):
-                    raise SolutionError(self._cause_of_end())
+                    raise self._cause_of_end()
                 if not begun and int.from_bytes(data[:4]) + 4 == len(data):  # nearly every answer comes in one piece
                     return data[4:]
                 begun = True
                 if frames := self._frames.feed(data):
                     return frames[0]
-            elif not writable and not self._is_starved():
-                raise self._ended(f"no answer in {SILENT_SECONDS:g} s: a solution never waits")
+            elif not writable:
+                self._judge_silence()
 
-    def _is_starved(self) -> bool:
-        """Returns whether the process waits for a CPU or a disk, which is not the solution's fault."""
+    def _judge_silence(self) -> None:
+        """Ends a silent process and raises the reason, unless it waits for a CPU or a disk."""
         assert self._process is not None
         try:
-            return Path(f"/proc/{self._process.pid}/stat").read_bytes().rpartition(b") ")[2][:1] in (b"R", b"D")
+            state = Path(f"/proc/{self._process.pid}/stat").read_bytes().rpartition(b") ")[2][:1]
         except OSError:
-            return False
+            state = b""
+        if state == b"T":
+            self.close()
+            raise KilledError(signal.SIGSTOP)
+        if state not in (b"R", b"D"):
+            raise self._ended(f"no answer in {SILENT_SECONDS:g} s: a solution never waits")
 
-    def _cause_of_end(self) -> str:
-        status, text = self.close(), self._stderr.decode(errors="replace").strip()
+    def _cause_of_end(self) -> SolutionError | KilledError:
+        """Returns why the process has closed the pipe for its answers."""
+        assert self._process is not None
+        cpu_before = _cpu_of_children()
+        try:
+            # It has to end by itself, or the SIGKILL of `close` would look like one from outside.
+            status = self._process.wait(SILENT_SECONDS)
+        except subprocess.TimeoutExpired:
+            return self._ended("has closed the pipe for its answers")
+        cpu, text = _cpu_of_children() - cpu_before, self._stderr.decode(errors="replace").strip()
+        self.close()
         if found := re.search(rf'File "{PREFIX}(.*)", line (\d+)', text):
             cause = "crashed Python" if "Fatal Python error" in text else "one call does not return: an endless loop?"
-            return f"{found[1]}:{found[2]}: {cause}"
-        return ": ".join([f"the process ended without an answer, status {status}", *text.splitlines()[-1:]])
+            return SolutionError(f"{found[1]}:{found[2]}: {cause}")
+        sent = outside_signal(status)
+        if sent == signal.SIGKILL and cpu >= _CPU_DRIFT * (self._seconds + GRACE_SECONDS):
+            return SolutionError(f"too slow: all runs together may take {self._seconds} s of CPU")
+        if sent:
+            return KilledError(sent)
+        ending = f"the process ended without an answer, status {status}"
+        return SolutionError(": ".join([ending, *text.splitlines()[-1:]]))
 
     def _ended(self, reason: str) -> SolutionError:
         self.close()

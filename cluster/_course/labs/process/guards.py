@@ -25,10 +25,13 @@ from types import FrameType
 from typing import Any, NoReturn
 
 from cluster._course.labs.process.modules import PREFIX
+from cluster._course.labs.process.signals import SHELL_OFFSET
 
 CALL_SECONDS = 2.0
 """Of CPU, so that a busy machine changes nothing."""
 TICK_SECONDS = 0.25
+GRACE_SECONDS = 5
+"""The kernel kills a process that goes on for so long after its CPU time is used up."""
 MEMORY_BYTES = 1 << 30
 PRINTED_CHARACTERS = 1 << 20
 
@@ -43,7 +46,7 @@ _OWN_PACKAGES = ("capstan", "cluster", "labs", "nodes", "store")
 _LIBRARY = tuple(f"{os.path.realpath(sysconfig.get_path(name))}{os.sep}" for name in ("stdlib", "platstdlib"))
 _EVENTS = {
     **dict.fromkeys(("os.fork", "os.forkpty", "os.exec", "os.posix_spawn", "os.system"), _PROCESS),
-    **dict.fromkeys(("subprocess.Popen", "os.kill", "os.killpg"), _PROCESS),
+    **dict.fromkeys(("subprocess.Popen", "os.kill", "os.killpg", "signal.pthread_kill"), _PROCESS),
     **dict.fromkeys(("os.mkdir", "os.remove", "os.rename", "os.rmdir", "os.link", "os.symlink"), _FILE),
     **dict.fromkeys(("os.truncate", "os.chmod", "os.chown", "os.utime", "sqlite3.connect"), _FILE),
     **dict.fromkeys(("socket.__new__", "socket.getaddrinfo", "socket.gethostbyname"), _SOCKET),
@@ -54,6 +57,7 @@ _EVENTS = {
 
 
 _read_clock = time.clock_gettime
+_set_limit = resource.setrlimit
 _PROFILING_CLOCK = -8
 """Linux's number for the CPU time of this process as the timer interrupt samples it."""
 
@@ -110,7 +114,7 @@ class Guards(io.TextIOBase):
     def install(self) -> None:
         for limit, value in (
             (resource.RLIMIT_AS, MEMORY_BYTES),
-            (resource.RLIMIT_CPU, self._seconds + 5),
+            (resource.RLIMIT_CPU, self._seconds + GRACE_SECONDS),
             (resource.RLIMIT_FSIZE, 0),
             (resource.RLIMIT_CORE, 0),
             (resource.RLIMIT_NPROC, 0),
@@ -119,6 +123,7 @@ class Guards(io.TextIOBase):
                 resource.setrlimit(limit, (value, value))
         self._guard_chance()
         self._guard_clocks()
+        self._guard_signals()
         self._forbid(time, "sleep", "`time.sleep` holds up all hosts: return, and ask to be called again later")
         for owner, name in ((threading.Thread, "start"), (_thread, "start_new_thread")):
             self._forbid(owner, name, "starts a thread, whose order does not repeat: do the work in the call")
@@ -156,7 +161,7 @@ class Guards(io.TextIOBase):
         original = getattr(owner, name)
 
         def guarded(*args: Any, **named: Any) -> Any:
-            if when(*args):
+            if when(*args, *named.values()):
                 self._refuse(reason)
             return original(*args, **named)
 
@@ -178,6 +183,20 @@ class Guards(io.TextIOBase):
         for name in ("now", "utcnow"):
             self._forbid(guarded, name, _CLOCK.format(f"datetime.{name}"))
 
+    def _guard_signals(self) -> None:
+        """A signal from outside costs no points, so a solution may neither cause one nor feign one."""
+        # Python would turn this signal into an exception in the solution's code.
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        for module in (signal, sys.modules["_signal"]):
+            for name in {"raise_signal", "pidfd_send_signal"} & vars(module).keys():
+                self._forbid(module, name, _PROCESS)
+        for module in (os, sys.modules["posix"]):
+            self._forbid(module, "_exit", "ends its process: return instead", lambda code: code % 256 > SHELL_OFFSET)
+        limit = "changes its limit of CPU time"
+        self._forbid(resource, "setrlimit", limit, lambda which, *_: which == resource.RLIMIT_CPU)
+        if hasattr(resource, "prlimit"):
+            self._forbid(resource, "prlimit", limit, lambda pid, which, *_: which == resource.RLIMIT_CPU)
+
     def _audit(self, event: str, args: tuple[Any, ...]) -> None:
         reason = _EVENTS.get(event)
         if event == "open":
@@ -193,7 +212,7 @@ class Guards(io.TextIOBase):
     def _extend_cpu_limit(self) -> None:
         """A loop in native code lets no tick run. It reaches this limit, and faulthandler prints its line."""
         used, hard = _charged_seconds(), resource.getrlimit(resource.RLIMIT_CPU)[1]
-        resource.setrlimit(resource.RLIMIT_CPU, (min(int(used + CALL_SECONDS) + 1, hard), hard))
+        _set_limit(resource.RLIMIT_CPU, (min(int(used + CALL_SECONDS) + 1, hard), hard))
 
     def _tick(self, number: int, frame: FrameType | None) -> None:
         self._ticks += 1
