@@ -68,6 +68,7 @@ _WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 @rubric_option
 @click.option("--upload", type=NEW, help="Make this folder, with the roster's marks and the feedback to upload.")
 @click.option("--column", default="", metavar="TITLE", help="With --upload: the roster's column for the marks.")
+@click.option("--out-of", type=float, metavar="POINTS", help="With --upload: the mark for full points.")
 @click.option("--trust-export", is_flag=True, help="With --upload: go on if a folder names another student.")
 @click.option("--jobs", type=click.IntRange(1, 256), help="Grade so many hand-ins at a time; by default one a core.")
 def grade_command(
@@ -89,6 +90,7 @@ def grade_command(
     column: str = "",
     trust_export: bool = False,
     jobs: int | None = None,
+    out_of: float | None = None,
 ) -> int:
     """Grade solutions under hidden seeds, drawn from the key and each student's name.
 
@@ -103,6 +105,7 @@ def grade_command(
         raise UsageError("--rubric and --jobs are for labs", remedy="leave them out with --challenge")
     if not roster if upload else column or trust_export:
         raise UsageError("--upload goes with --roster, and --column and --trust-export go with both")
+    _require_scale(out_of, upload)
     wrapper = wrapper_words(wrap) if challenge else split_words(wrap, "--wrap")
     command, builder = split_words(start, "--run"), split_words(build, "--build")
     earlier = results.EarlierTable(read_text(again), str(again)) if again else None
@@ -115,7 +118,7 @@ def grade_command(
     rows = rows_of(lab, hand_ins, listed, student)
     if listed:
         require_matches(rows, listed, trusts_export=trust_export or not upload)
-    way_back = Upload(upload, lab, listed, column) if upload and listed else None
+    way_back = _prepare_upload(upload, lab, listed, column, out_of) if upload and listed else None
 
     judging: AbstractContextManager[Judge]
     if challenge:
@@ -136,6 +139,23 @@ def grade_command(
     if way_back:
         click.echo("\n".join(["", *way_back.write(rows, grades)]))
     return max(map(exit_status.of_grade, grades))
+
+
+def _require_scale(out_of: float | None, upload: Path | None) -> None:
+    if out_of is None:
+        return
+    if not upload:
+        raise UsageError("--out-of goes with --upload")
+    if not 0 < out_of < 1e9:
+        raise UsageError(f"{out_of:g} is no highest mark", place="--out-of", remedy="give a number such as 20")
+
+
+def _prepare_upload(folder: Path, lab: Lab, roster: Roster, column: str, out_of: float | None) -> Upload:
+    upload = Upload(folder, lab, roster, column, out_of)
+    # A class takes long to grade, so the teacher gets the chance to stop now.
+    for warning in upload.warnings:
+        click.echo(warning, err=True)
+    return upload
 
 
 def _warn_of_rubrics(lab: Lab, rows: Sequence[Row], chosen: str | None) -> None:

@@ -9,5 +9,6 @@ students    grades each hand-in under its student's name
 copies      remarks on hand-ins that equal a reference or each other
 gradebook   writes the list back with the marks
 feedback    packs a file for each student
-upload      the folder with these two
+pdf         sets the feedback on a PDF as a PDF
+upload      the folder with the marks and the feedback
 """

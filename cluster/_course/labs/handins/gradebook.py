@@ -14,27 +14,27 @@ from typing import NamedTuple
 from cluster._base.errors import UsageError
 from cluster._course.labs.definition import Lab
 from cluster._course.labs.grading import Grade
-from cluster._course.labs.handins.roster import POINTS_POSSIBLE, Roster, Student, Table, cell_at, normal_title
+from cluster._course.labs.handins.roster import ASSIGNMENT, Roster, Student, Table, cell_at, normal_title
 from cluster._course.labs.process.client import one_line
 from cluster._course.labs.results import cell
 
-_ASSIGNMENT = re.compile(r"(?P<title>.*?) *\(\d+\)", re.DOTALL)
-"""Canvas ends the title of an assignment with its number."""
 _NO = re.compile(r"no|non|não|nein?|nee?|nej|nem|nie|nu|ei|ez|hay.r|không|tidak|нет?|ні|όχι|否|いいえ|아니오")
 """Matches a worksheet's answer to whether a grade can be changed."""
 _EXCUSED = "ex"
 
 
 class Column(NamedTuple):
-    """The column that gets the marks. `most` is what its platform gives for full points, if the roster says that."""
+    """The column that gets the marks. `most` is the mark for full points, if the roster or the teacher says it."""
 
     place: int
     title: str
     most: float | None = None
 
 
-def column_for(lab: Lab, roster: Roster, wanted: str) -> Column:
-    """Returns the column with the title `wanted`, or for "" the one that is plainly this lab's. Raises UsageError."""
+def column_for(lab: Lab, roster: Roster, wanted: str, out_of: float | None = None) -> Column:
+    """Returns the column with the title `wanted`, or for "" the one that is plainly this lab's. Raises UsageError.
+
+    `out_of` takes the place of the roster's highest mark."""
     table = roster.table
     choices = _choices(roster)
     if wanted:
@@ -45,24 +45,24 @@ def column_for(lab: Lab, roster: Roster, wanted: str) -> Column:
     else:
         found = [at for at in choices if _names_lab(_without_number(table.titles[at]), lab)]
     if len(found) == 1:
-        return Column(found[0], table.header[found[0]].strip(), _most(roster, found[0]))
+        return Column(found[0], table.header[found[0]].strip(), out_of or _most(roster, found[0]))
     if found or roster.platform:
         titles = ", ".join(repr(one_line(table.header[at], 60)) for at in found or choices) or "none"
         problem = f"{'several columns fit' if found else 'no column fits'} {wanted or f'lab {lab.name}'}"
         raise UsageError(problem, place="--roster", remedy=f"name one with --column; it has {titles}")
-    return Column(max(map(len, [table.header, *table.rows])), wanted or f"lab {lab.name}")
+    return Column(max(map(len, [table.header, *table.rows])), wanted or f"lab {lab.name}", out_of)
 
 
 def _choices(roster: Roster) -> list[int]:
     table = roster.table
     if roster.platform == "Canvas":
-        return [at for at, title in enumerate(table.titles) if _ASSIGNMENT.fullmatch(title)]
+        return [at for at, title in enumerate(table.titles) if ASSIGNMENT.fullmatch(title)]
     identifying = {at for places in table.columns for at in places}
     return [at for at, title in enumerate(table.titles) if title and at not in identifying]
 
 
 def _without_number(title: str) -> str:
-    found = _ASSIGNMENT.fullmatch(title)
+    found = ASSIGNMENT.fullmatch(title)
     return found["title"] if found else title
 
 
@@ -73,25 +73,51 @@ def _names_lab(title: str, lab: Lab) -> bool:
     return bool(re.search(rf"\b({name}{numbered})(?!\w|\.\d)", title))
 
 
-def _most(roster: Roster, place: int) -> float | None:
-    """Returns the highest mark of a platform's column. Raises UsageError if that is no number of points."""
+def _stated_maxima(roster: Roster, place: int) -> list[str]:
+    """Returns the different texts that the roster has for the highest mark of a column."""
     table = roster.table
-    if roster.platform == "Canvas":
-        stated = [cell_at(row, place) for row in table.rows if row[0].strip().casefold() == POINTS_POSSIBLE]
-    elif table.worksheet:
-        stated = [cell_at(table.rows[roster.students[0].row], at) for at in table.worksheet.maximum]
-    else:
-        return None
-    if not stated or not stated[0]:
+    cells = [cell_at(row, place) for row in table.points_rows]
+    for at in table.worksheet.maximum if table.worksheet else ():
+        cells += [cell_at(table.rows[student.row], at) for student in roster.students]
+    return list(dict.fromkeys(filter(None, cells)))
+
+
+def _points(text: str, roster: Roster) -> float | None:
+    """Returns the number of points in a cell, or None if it has none, or one that can be read in two ways."""
+    # "1,000" may be one or a thousand, except in Moodle, which never groups digits.
+    if re.fullmatch(r"[1-9]\d{0,2}[.,]\d{3}", text) and roster.platform != "Moodle":
         return None
     # The last separator is the decimal one, whichever language the platform has.
-    number = re.sub(r"[.,](?=.*[.,])", "", stated[0]).replace(",", ".")
-    if not re.fullmatch(r"\d{1,9}(\.\d{1,9})?", number) or not float(number):
-        problem = f"the highest mark of {one_line(table.header[place], 60)!r} is {one_line(stated[0], 60)!r}"
-        raise UsageError(
-            problem, place="--roster", remedy="give the assignment a number of points, and export it again"
-        )
-    return float(number)
+    number = re.sub(r"[.,' ](?=\d{3}[.,])", "", text).replace(",", ".")
+    return float(number) if re.fullmatch(r"\d{1,9}(\.\d{1,9})?", number) else None
+
+
+def _most(roster: Roster, place: int) -> float | None:
+    """Returns the highest mark of a column, if the roster has it. Raises UsageError if it is not one number."""
+    if not (stated := _stated_maxima(roster, place)):
+        return None
+    numbers = {_points(text, roster) for text in stated}
+    if len(numbers) == 1 and all(numbers):
+        return numbers.pop()
+    shown = " or ".join(repr(one_line(text, 60)) for text in stated[:3])
+    problem = f"the highest mark of {one_line(roster.table.header[place], 60)!r} is {shown}"
+    remedy = "give the assignment a number of points and export it again, or state them with --out-of"
+    raise UsageError(problem, place="--roster", remedy=remedy)
+
+
+def doubts(roster: Roster, column: Column) -> list[str]:
+    """Returns a sentence for each reason why the column or its scale may be wrong."""
+    table, found = roster.table, []
+    if column.place >= len(table.header):
+        found.append("The roster was not recognised as Canvas's or Moodle's, so the marks are in a new column.")
+    if table.worksheet and table.worksheet.grade and column.place not in table.worksheet.grade:
+        found.append(f"Moodle reads marks only from the column {one_line(table.header[table.worksheet.grade[0]])!r}.")
+    if column.most is None:
+        found.append("The roster states no highest mark, so the marks are not scaled. --out-of POINTS scales them.")
+    others = [text for text in _stated_maxima(roster, column.place) if _points(text, roster) != column.most]
+    if others:
+        found.append(f"The roster's highest mark is {one_line(others[0], 60)!r}, and --out-of has taken its place.")
+    return found
 
 
 def present_mark(table: Table, column: Column, student: Student) -> str:

@@ -25,9 +25,11 @@ _NO_TITLE = re.compile(r"@|\(\d+\)$")
 """Matches an address, which may contain "mail", and the title of an assignment in Canvas."""
 _PARTICIPANT = re.compile(r"\D{3,}[ /]\D*(\d+)")
 """Matches an identifier that was copied from Moodle into another table, and no university's own, such as "stud12"."""
-POINTS_POSSIBLE = "points possible"
-_NO_STUDENTS = (POINTS_POSSIBLE, "student, test", "test student")
-"""Canvas adds these rows to its gradebook."""
+ASSIGNMENT = re.compile(r"(?P<title>.*?) *\(\d+\)", re.DOTALL)
+"""Canvas ends the title of an assignment with its number."""
+_POINTS_LABEL = re.compile(r"(points possible|possible points|max(imum|\.)? points|out of):?")
+_TEST_STUDENT = ("student, test", "test student")
+"""Canvas adds this row to its gradebook."""
 _MOST_TITLE_ROWS = 10
 
 Platform = Literal["Canvas", "Moodle", ""]
@@ -97,11 +99,20 @@ class Table:
         logins = list(dict.fromkeys([*found.logins, *sheet.addresses]))
         return Columns(name, found.first, found.last, [sheet.identifier], logins)
 
-    @property
+    @cached_property
+    def points_rows(self) -> list[list[str]]:
+        """The rows that have each column's highest mark in the place of a student's marks."""
+        return [row for row in self.rows if any(map(_POINTS_LABEL.fullmatch, map(normal_title, row)))]
+
+    @cached_property
     def platform(self) -> Platform:
         titles = self.titles
         has_names = titles[:2] == ["student", "id"] or titles[:3] == ["lastname", "firstname", "id"]
         if has_names and "section" in titles:
+            return "Canvas"
+        # A teacher may have moved or deleted columns.
+        has_traces = "sis login id" in titles or "sis user id" in titles or bool(self.points_rows)
+        if has_traces and "id" in titles and any(map(ASSIGNMENT.fullmatch, titles)):
             return "Canvas"
         return "Moodle" if self.worksheet else ""
 
@@ -198,7 +209,7 @@ def _student_in(table: Table, place: int) -> Student | None:
         if not (identifier := IDENTIFIER.fullmatch(number)):
             return None
         full, number = full or number, identifier["number"]
-    if not full or {full.casefold(), row[0].strip().casefold()} & set(_NO_STUDENTS):
+    if not full or full.casefold() in _TEST_STUDENT or row in table.points_rows:
         return None
     teams = tuple(_cells(row, table.team_columns))
     return Student(full, _plain_number(number), tuple(logins), place, bool(own), teams)

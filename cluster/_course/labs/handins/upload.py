@@ -11,7 +11,7 @@ from cluster._course.labs.definition import Lab
 from cluster._course.labs.grading import Grade
 from cluster._course.labs.handins import gradebook
 from cluster._course.labs.handins.exports import HandIn
-from cluster._course.labs.handins.feedback import feedback_zip
+from cluster._course.labs.handins.feedback import feedback_zip, is_deliverable
 from cluster._course.labs.handins.roster import Roster, Student
 from cluster._course.labs.handins.students import Row
 from cluster._course.labs.handout import new_folder, require_new
@@ -24,18 +24,20 @@ _WAYS = {
     "Moodle": (" with Moodle's Upload grading worksheet", " with Upload multiple feedback files in a zip"),
     "": ("", ""),
 }
+_UNDELIVERABLE = "send the feedback yourself, since no text file, archive or PDF was handed in"
 _MOST_NAMED = 10
 
 
 class Upload:
     """Making one raises UsageError if it could not be written, so that this is known before the grading."""
 
-    def __init__(self, folder: Path, lab: Lab, roster: Roster, column: str) -> None:
+    def __init__(self, folder: Path, lab: Lab, roster: Roster, column: str, out_of: float | None = None) -> None:
         require_new(folder)
         if not folder.parent.is_dir():
             raise UsageError("its folder does not exist", place=str(folder))
         self._folder, self._roster = folder, roster
-        self._column = gradebook.column_for(lab, roster, column)
+        self._column = gradebook.column_for(lab, roster, column, out_of)
+        self.warnings = [f"Warning: {doubt}" for doubt in gradebook.doubts(roster, self._column)]
 
     def write(self, rows: Sequence[Row], grades: Sequence[Grade]) -> list[str]:
         """Makes the folder, and returns lines that say what it has and what it lacks."""
@@ -48,6 +50,8 @@ class Upload:
             if row.listed and row.hand_in and counts[row.listed] == 1 and not grade.postponed:
                 # Moodle gives the one file of a team to all of its members.
                 feedback.setdefault(row.hand_in.place, (row.hand_in, grade))
+                if not is_deliverable(row.hand_in):
+                    remarks.setdefault(_UNDELIVERABLE, []).append(label)
             if why := self._why_no_mark(row, grade, counts[row.listed]):
                 remarks.setdefault(f"no mark, since {why}", []).append(label)
             elif row.listed:
@@ -57,7 +61,8 @@ class Upload:
         with new_folder(self._folder) as draft:
             (draft / GRADEBOOK).write_bytes(gradebook.filled(self._roster.table, self._column, marks).encode())
             (draft / FEEDBACK).write_bytes(feedback_zip(feedback.values()))
-        return [*self._contents(len(marks)), *(f"{remark}: {_listed(names)}" for remark, names in remarks.items())]
+        named = [f"{remark}: {_listed(names)}" for remark, names in remarks.items()]
+        return [*self._contents(len(marks), grades[0].most), *named, *self.warnings]
 
     def _why_no_mark(self, row: Row, grade: Grade, hand_ins: int) -> str:
         if row.listed is None:
@@ -73,12 +78,13 @@ class Upload:
             return "the hand-in does not have exactly one readable solution"
         return gradebook.why_closed(self._roster.table, self._column, row.listed)
 
-    def _contents(self, marks: int) -> list[str]:
+    def _contents(self, marks: int, full_points: int) -> list[str]:
         column, (for_marks, for_feedback) = self._column, _WAYS[self._roster.platform]
-        scale = f", out of {column.most:g}" if column.most else ""
-        contents = f"{counted(marks, 'mark')} in the column {one_line(column.title)!r}{scale}"
+        scale = column.most or full_points
+        contents = f"{counted(marks, 'mark')} in the column {one_line(column.title)!r}, out of {scale:g}"
+        advice = "read the warning below before you upload it" if self.warnings else "upload it"
         return [
-            f"{self._folder / GRADEBOOK} has {contents}; upload it{for_marks}",
+            f"{self._folder / GRADEBOOK} has {contents}; {advice}{for_marks}",
             f"{self._folder / FEEDBACK} has a file for each graded hand-in; upload it{for_feedback}",
         ]
 
