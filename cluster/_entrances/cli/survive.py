@@ -119,6 +119,8 @@ def describe(survival: Survival, *, details: bool = False) -> str:
         is_here = Path(diff.root) == Path.cwd().resolve()
         words = ["apply", path(diff.file)] if is_here else ["-C", diff.root, "apply", str(survival.folder / diff.file)]
         ending.append(("Mend", shlex.join(["git", *words])))
+        if diff.file in survival.files_with_secrets:
+            ending.append(("Note", "The diff shows a secret value, because git needs that line to apply it."))
     if not details:
         return screen.text(survival, ending, width)
     return "\n".join([layout.text(survival, path, command, width), "", *(f"{label}: {text}" for label, text in ending)])

@@ -10,6 +10,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.workloads.secret_headers import secret_values
+from cluster._experiments.history.credentials import credentials_in
 from cluster._experiments.history.secret_values import Secrets
 from cluster._experiments.scenario.model import Condition, Scenario
 from cluster._experiments.scenario.semantics import walk_steps
@@ -27,6 +28,8 @@ def of_scenario(scenario: Scenario) -> Secrets:
     for step in steps:
         asked += [part for part in (step.when, step.until, step.args.get("condition")) if isinstance(part, Condition)]
     tokens = [value for workload in scenario.workloads for value in secret_values(workload)]
+    for workload in scenario.workloads:
+        tokens += [credential.value for credential in credentials_in(str(workload.options.get("path", "")))]
     return Secrets(
         [{"kind": "Secret", "stringData": {"token": token}} for token in tokens],
         shape.objects,

@@ -2,7 +2,7 @@
 
 A value is masked in two ways. In a scenario it is masked by its place: under a Secret's `data` or `stringData`, in a
 patch of a Secret, in a condition on one, or among a chart's `values`. In free text, such as a log or an error, it is
-masked wherever it stands, plain or in base64.
+masked wherever it stands, plain, in base64 or as a part of an address.
 
 A run is masked once, when it is built or loaded (`Secrets.in_run`). Checks, reports and summaries see only that run,
 so none of them has to take care. A scenario is written with `mode_for`, because a replay needs its values.
@@ -13,10 +13,12 @@ from __future__ import annotations
 import base64
 import json
 import re
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any, TypeVar
+from itertools import pairwise
+from typing import Any, NamedTuple, TypeVar
+from urllib.parse import quote, quote_plus
 
 import yaml
 
@@ -24,6 +26,8 @@ from cluster._base.documents import reader
 from cluster._base.documents.composer import Rules
 from cluster._base.documents.dumper import Dumper
 from cluster._base.errors import UsageError
+from cluster._experiments.history.credentials import credentials_in, is_credential, is_literal
+from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import (
     EVENT_SPOOLING,
     ContainerLog,
@@ -37,6 +41,8 @@ MASK = "***"
 PRIVATE, ORDINARY = 0o600, 0o644
 MIN_LENGTH = 6
 """A shorter value is masked only by its place. In free text, masking `1` or `true` would garble every other line."""
+_MIN_WHOLE_LENGTH = 3
+"""A shorter value of a Secret equals a count of replicas too often to tell anything."""
 _OWN_NAMES = ("default", "kube-system", "master", "worker")
 _AS_WRITTEN = Rules(as_written=True)
 _SECRET = r"secrets?(?:\.[\w.]*)?/"
@@ -51,6 +57,14 @@ _PROSE = ("reason", "problem", "summary", "because")
 """The fields of a verdict and of a run's final state that have sentences."""
 
 _Observed = TypeVar("_Observed", Run, MemberRecord)
+
+
+class _Scalar(NamedTuple):
+    """A value that begins in this `line` of a file. A key has only its line."""
+
+    line: int
+    value: str = ""
+    is_masked: bool = False
 
 
 class Secrets:
@@ -104,7 +118,7 @@ class Secrets:
             self._in_observed(run),
             meta=replace(meta, has_secrets=True, problem=text(meta.problem), problem_kind=text(meta.problem_kind)),
             masked_scenario=run.masked_scenario or self._in_scenario(run.scenario),
-            operations=tuple(replace(op, error=text(op.error)) if op.error else op for op in run.operations),
+            operations=tuple(map(self._in_operation, run.operations)),
             strikes=tuple(replace(fault, error=text(fault.error), effect=text(fault.effect)) for fault in run.strikes),
             moments=tuple(map(self._in_moment, run.moments)),
             members={name: self._in_observed(member) for name, member in run.members.items()},
@@ -117,6 +131,11 @@ class Secrets:
             return self.in_text(text)
         # The text is written anew, because quotes, folded lines and comments may all hide a value from a search.
         return str(yaml.dump_all(masked, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=110))
+
+    def _in_operation(self, operation: Operation) -> Operation:
+        if operation.kind == "read" and isinstance(operation.value, str):  # it is a request, which no check compares
+            operation = replace(operation, value=self.in_text(operation.value))
+        return replace(operation, error=self.in_text(operation.error)) if operation.error else operation
 
     def _in_moment(self, moment: TimelineEvent) -> TimelineEvent:
         asked = moment.condition
@@ -235,6 +254,92 @@ class Secrets:
             self._names.update((data["image"], str(data["name"])))
 
 
+class SecretsAndCredentials(Secrets):
+    """The filter for a user's own files and options, where a password also stands outside of any Secret: among the
+    values of a chart, in a `secretGenerator`, in a variable or in an address. The value `placeholder` is no secret."""
+
+    def __init__(self, placeholder: str = "") -> None:
+        self._placeholder = placeholder
+        super().__init__()
+
+    def add_values(self, values: Iterable[str]) -> None:
+        for value in values:
+            self._learn(value, is_encoded=False)
+        self.add()
+
+    def add_names(self, names: Iterable[str]) -> None:
+        """Learns names that stay readable even if a Secret has a part of one as its value."""
+        self._names.update(names)
+        self.add()
+
+    def add_file(self, text: str) -> None:
+        """Learns the values in the text of a file, also if that does not parse."""
+        if documents := [data for _, data in _parsed(text)]:
+            self.add(documents)
+        else:
+            # An error quotes a password that begins like an alias or a tag without its first character.
+            self.add_values(credential.value.lstrip("*&!") for credential in credentials_in(text))
+
+    def is_ingredient(self, value: str) -> bool:
+        """Returns whether a secret value is this one or contains it, as when a chart builds an address from parts."""
+        if len(value) < _MIN_WHOLE_LENGTH or not is_literal(value) or value in " ".join(self._names):
+            return False
+        if len(value) < MIN_LENGTH:
+            return value in self._values
+        return any(value in secret for secret in self._values)
+
+    def lines_in(self, text: str, *, is_source: bool = False) -> set[int]:
+        """Returns the numbers, from 0, of the lines of a file that show a value. If the file `is_source` of the
+        objects, its comments and the ingredients of values count too."""
+        lines = text.split("\n")
+        found = {number for number, line in enumerate(lines) if self.in_text(line) != line}
+        starts, secret_starts = {len(lines)}, set()
+        for document, data in _parsed(text):
+            for scalar in _scalars(document, data, self.in_data(data)):
+                starts.add(scalar.line)
+                if scalar.is_masked or (is_source and self.is_ingredient(scalar.value)):
+                    secret_starts.add(scalar.line)
+        # A value may be folded, so it reaches as far as the next key or value.
+        for start, end in pairwise(sorted(starts)):
+            if start in secret_starts:
+                found.update(range(start, end))
+        if is_source:
+            found.update(number for number, line in enumerate(lines) if any(credentials_in(line.partition("#")[2])))
+        return found
+
+    def _by_place(self, data: Any) -> Any:
+        copy = super()._by_place(data)
+        if not isinstance(data, Mapping):
+            return copy
+        if data.get("kind") == "Secret" and isinstance(data.get("data"), Mapping):
+            self._hide(data["data"], is_encoded=True)  # the copy has lost those that were masked by their names
+        for key, value in data.items():
+            name = data.get("name") if key == "value" else key  # as in a variable of a container
+            if is_credential(str(name), value):
+                copy[key] = self._hide(value, is_encoded=False)
+        if isinstance(data.get("secretGenerator"), list):
+            copy["secretGenerator"] = [self._as_generator(generator) for generator in data["secretGenerator"]]
+        return copy
+
+    def _by_place_in_text(self, text: str) -> str:
+        # The text itself stays, or else a Secret that holds it would be learnt with a mask in it.
+        for credential in credentials_in(text):
+            is_short = len(credential.value) < MIN_LENGTH
+            self._learn(credential.phrase if is_short else credential.value, is_encoded=False)
+        return super()._by_place_in_text(text)
+
+    def _as_generator(self, generator: Any) -> Any:
+        if not isinstance(generator, Mapping) or not isinstance(generator.get("literals"), list):
+            return generator
+        values = [str(literal).split("=", 1)[-1] for literal in generator["literals"]]
+        return {**generator, "literals": [self._hide(value, is_encoded=False) for value in values]}
+
+    def _hide(self, value: Any, *, is_encoded: bool) -> Any:
+        if value in ("", self._placeholder):
+            return value
+        return super()._hide(value, is_encoded=is_encoded)
+
+
 def mode_for(scenario: str) -> int:
     """Returns the mode with which to create a file that has the text of this scenario."""
     return PRIVATE if Secrets.of_text(scenario) else ORDINARY
@@ -244,7 +349,32 @@ def _forms(value: str) -> Iterator[str]:
     """Yields the ways in which a text may have the value."""
     yield value
     yield json.dumps(value)[1:-1]
+    yield repr(value)[1:-1]
+    yield quote(value, errors="replace")
+    yield quote(value, safe="", errors="replace")
+    yield quote_plus(value, errors="replace")
     yield base64.b64encode(value.encode(errors="replace")).decode()
+
+
+def _parsed(text: str) -> list[tuple[yaml.Node, Any]]:
+    """Returns each document of a user's file as a node and as data, or nothing if the text is not YAML."""
+    try:
+        return [(node, reader.value_of(node, "")) for node in reader.parse(text.removeprefix("\ufeff"), "").documents]
+    except UsageError:
+        return []
+
+
+def _scalars(node: yaml.Node, data: Any, masked: Any) -> Iterator[_Scalar]:
+    """Yields the keys and values below a node, of which `data` and `masked` are the plain and the masked data."""
+    if isinstance(node, yaml.MappingNode) and isinstance(masked, dict):
+        for key, value in node.value:
+            yield _Scalar(key.start_mark.line)
+            yield from _scalars(value, data[key.value], masked[key.value])
+    elif isinstance(node, yaml.SequenceNode) and isinstance(masked, list):
+        for item in zip(node.value, data, masked, strict=True):
+            yield from _scalars(*item)
+    else:
+        yield _Scalar(node.start_mark.line, str(data), data != masked)
 
 
 def _documents(text: str) -> Sequence[Any]:

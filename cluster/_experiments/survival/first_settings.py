@@ -22,8 +22,10 @@ def text(
     assumed: Mapping[str, Any],
     entrances: Sequence[str] = (),
     skipped: Sequence[str] = (),
+    withheld: Sequence[str] = (),
 ) -> str:
     """`stated` has the fields for the options that the user gave, and `assumed` the cluster's that they did not.
+    `withheld` has the options that are left out for their secret values, which are masked there.
 
     What a line states is no assumption any more, so each guess is a comment until the user has checked it."""
     lines = [
@@ -32,8 +34,12 @@ def text(
         f"{settings.VERSION}: {settings.FORMAT}",
         *(f"{name}: {json.dumps(value)}" for name, value in stated.items() if name != "cluster"),
     ]
-    if stated.keys() & {"judge", "urls"}:
+    if stated.keys() & {"judge", "urls", "set"}:
         lines.append("# The lines above are as you typed them. Take any token out of them before you share this file.")
+    for option in withheld:
+        lines.append(
+            f"# Give this option each time, since it holds a secret value: {' '.join(printable(option).split())}"
+        )
     if survival.world == "sim" and "startTime" not in stated:
         lines.append(f"# startTime: {STARTUP:g}s")
     lines += ["", "cluster:", *(f"  {name}: {json.dumps(value)}" for name, value in stated.get("cluster", {}).items())]

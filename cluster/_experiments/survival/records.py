@@ -60,6 +60,7 @@ def to_data(survival: Survival) -> dict[str, Any]:
         "leftDown": list(survival.left_down),
         "workloads": dict(survival.workloads),
         "files": dict(survival.files),
+        "filesWithSecrets": list(survival.files_with_secrets),
         "notes": list(survival.notes),
         "remarks": list(wording.remarks(survival)),
     }

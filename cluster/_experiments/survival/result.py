@@ -211,7 +211,9 @@ class Survival:
     patches.
 
     `roles` says what each Service is to the application, and `threats` what takes its entrances down. With a `gate`,
-    that decides the `status`. `limits` has the seconds for each Service that has another `within`."""
+    that decides the `status`. `limits` has the seconds for each Service that has another `within`.
+
+    Secret values are masked in all its texts. The `files_with_secrets` in its folder need one, and hold it."""
 
     world: str
     within: float
@@ -235,6 +237,7 @@ class Survival:
     gate: Gate | None = field(default=None, repr=False)
     diff: Diff | None = field(default=None, repr=False)
     limits: Mapping[str, float] = field(default_factory=dict, repr=False)
+    files_with_secrets: tuple[str, ...] = field(default=(), repr=False)
 
     @property
     def assumes(self) -> set[str]:

@@ -21,9 +21,11 @@ job            one trial in a worker, with parcels to pack what it observed
 cache          keeps what simulated trials observed
 editor         drafts one diff of the user's files, and reads the application from it again
 drafts         the user's files as that diff would leave them, with yaml_edits to change a text
+hunks          the hunks of that diff, without secret lines as their context
 mend_files     puts patches into plain manifests
 mend_overlay   puts patches into a kustomize folder
 mend_chart     turns patches into values of a chart, with chart_values to list these
+output_filter  keeps secret values out of the answer, the errors and the files
 answer_files   writes the answer into its folder
 request        the whole job, from the user's arguments to the files of the answer
 answer         what that job returns, with its HTML for a notebook

@@ -7,9 +7,9 @@ import os
 from pathlib import Path
 from urllib.parse import quote
 
+from cluster._base.durable import replace_file
 from cluster._entrances.admin.survive import kustomizations
 from cluster._entrances.admin.survive.settings_files import ANSWER
-from cluster._entrances.admin.survive.workshop import Workshop
 from cluster._experiments.survival import layout, page, records, sarif
 from cluster._experiments.survival.result import Survival
 
@@ -17,13 +17,17 @@ JSON, JUNIT, MARKDOWN, PAGE, SARIF = ANSWER, "junit.xml", "summary.md", "survive
 _PUBLIC = 0o644
 
 
-def write(survival: Survival, workshop: Workshop) -> None:
-    """None of these files holds a Secret. The JSON comes last, since it marks the folder as a whole answer."""
-    workshop.keep(JUNIT, records.junit(survival), _PUBLIC)
-    workshop.keep(MARKDOWN, layout.markdown(survival), _PUBLIC)
-    workshop.keep(PAGE, page.render(survival), _PUBLIC)
-    workshop.keep(SARIF, json.dumps(sarif.to_sarif(survival, _locate), indent=1) + "\n", _PUBLIC)
-    workshop.keep(JSON, json.dumps(records.to_data(survival), indent=1) + "\n", _PUBLIC)
+def write(survival: Survival) -> None:
+    """Writes an answer that has passed the filter. The JSON comes last, since it marks the answer as finished."""
+    texts = {
+        JUNIT: records.junit(survival),
+        MARKDOWN: layout.markdown(survival),
+        PAGE: page.render(survival),
+        SARIF: json.dumps(sarif.to_sarif(survival, _locate), indent=1) + "\n",
+        JSON: json.dumps(records.to_data(survival), indent=1) + "\n",
+    }
+    for name, text in texts.items():
+        replace_file(survival.folder / name, text.encode(), _PUBLIC, sync=False)
 
 
 def _locate(place: str) -> tuple[str, int] | None:

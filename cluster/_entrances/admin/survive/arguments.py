@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import os
+import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields, replace
 from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._base.units import format_duration, parse_duration
+from cluster._entrances.admin.notices import notice
+from cluster._entrances.admin.survive.output_filter import OutputFilter, assignments_in
 from cluster._entrances.admin.survive.sources import Sources
 from cluster._experiments.scenario.components import check_pod_network
 from cluster._experiments.scenario.http_options import VARIABLE
@@ -81,12 +84,12 @@ class Arguments:
         if self.dask:
             raise UsageError("a running cluster is on this machine", place="--cluster", remedy="leave out --dask")
 
-    def sources(self, stated: Settings) -> Sources:
+    def sources(self, stated: Settings, output: OutputFilter) -> Sources:
         given = stated.given
         values = [os.fspath(file) for file in self.values] or given.get("values", ())
         namespace = self.namespace or given.get("namespace", "default")
         of_helm = values, (*given.get("set", ()), *self.settings), self.release or given.get("release", "")
-        return Sources(self.paths or given.get("paths", ()), namespace, *of_helm)
+        return Sources(self.paths or given.get("paths", ()), namespace, *of_helm, output=output)
 
     def options(self, stated: Settings) -> Options:
         given, usual = stated.given, Options()
@@ -115,25 +118,46 @@ class Arguments:
             places=stated.places,
         )
 
-    def write_first_settings(self, survival: Survival, application: Application) -> None:
+    def write_first_settings(self, survival: Survival, application: Application, output: OutputFilter) -> None:
         """Writes `survive.yaml` into the current folder, with these options and with what the answer has assumed."""
         assumed = {}
         if not self.on and not application.objects("Node"):
             topology = topology_of(application, survival.world, self.zones, self.nodes)
             assumed = {"zones": len(topology.zones), "nodes": len(topology.nodes)}
-        stated = self._as_fields()
+        public, withheld = self._without_secrets(output)
+        stated = self._as_fields(public)
         assumed = {name: count for name, count in assumed.items() if name not in stated.get("cluster", {})}
+        text = first_settings.text(survival, stated, assumed, self.entrances, self.skip, withheld)
         with open(settings.NAME, "x", encoding="utf-8") as file:
-            file.write(first_settings.text(survival, stated, assumed, self.entrances, self.skip))
+            file.write(text)
+        for option in withheld:
+            notice(f"{settings.NAME} lacks {option}, which holds a secret value. Give that option each time.")
 
-    def _as_fields(self) -> dict[str, Any]:
+    def _without_secrets(self, output: OutputFilter) -> tuple[dict[str, list[str]], list[str]]:
+        """Returns the values of --set, --url and --judge that a shared file may have, and the others with a mask."""
+        public: dict[str, list[str]] = {}
+        withheld = []
+        for option, values, mask in (
+            ("--set", assignments_in(self.settings), output.assignment),
+            ("--url", self.urls, output.secrets.in_text),
+        ):
+            public[option] = [value for value in values if mask(value) == value]
+            withheld += [shlex.join([option, mask(value)]) for value in values if mask(value) != value]
+        command = " ".join(self.judge)
+        if output.secrets.in_text(command) == command:
+            public["--judge"] = list(self.judge)
+        else:
+            withheld.append("--judge")
+        return public, withheld
+
+    def _as_fields(self, public: Mapping[str, list[str]]) -> dict[str, Any]:
         times = {name: format_duration(seconds) for name, seconds in _start_times(self.start_times).items()}
         found = {
             "paths": [path for path in self.paths if path != "-"],
             "namespace": self.namespace,
             "release": self.release,
             "values": [os.fspath(file) for file in self.values],
-            "set": list(self.settings),
+            "set": public["--set"],
             "world": self.world,
             "faults": list(self.faults),
             "seed": self.seed,
@@ -141,9 +165,9 @@ class Arguments:
             "timeout": self.timeout,
             "strict": self.strict,
             "failOn": self.fail_on,
-            "urls": list(self.urls),
+            "urls": public["--url"],
             "outside": list(self.outside),
-            "judge": {"command": list(self.judge)} if self.judge else None,
+            "judge": _given({"command": public.get("--judge")}),
             "startTime": times.pop("", None),
             "workloads": {name: {"startTime": time} for name, time in times.items()},
             "cluster": _given({"zones": self.zones, "nodes": self.nodes, "podNetwork": self.pod_network}),

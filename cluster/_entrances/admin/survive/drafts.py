@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
 import os
 import re
 from collections.abc import Callable, Iterable, Iterator
@@ -12,7 +11,8 @@ from typing import Any
 import yaml
 
 from cluster._base.errors import UsageError
-from cluster._entrances.admin.survive import yaml_edits
+from cluster._entrances.admin.survive import hunks, yaml_edits
+from cluster._experiments.history.secret_values import SecretsAndCredentials
 
 
 class Unfit(Exception):
@@ -56,20 +56,26 @@ class Files:
             copy.parent.mkdir(parents=True, exist_ok=True)
             copy.write_bytes(self.text(file).encode() if self.touches([file]) else file.read_bytes())
 
-    def diff(self) -> tuple[str, Path]:
+    def diff(self, secrets: SecretsAndCredentials) -> tuple[str, Path]:
         """Returns a unified diff, and the folder in which to apply it: the current one, if all files are below it."""
         here = real_path(Path.cwd())
         root = here
         if not all(file.is_relative_to(here) for file in self.changed):
             root = Path(os.path.commonpath([file.parent for file in self.changed]))
-        return "".join(line for file in sorted(self.changed) for line in self._diff_of(file, root)), root
+        return "".join(line for file in sorted(self.changed) for line in self._diff_of(file, root, secrets)), root
 
-    def _diff_of(self, file: Path, root: Path) -> Iterator[str]:
+    def _diff_of(self, file: Path, root: Path, secrets: SecretsAndCredentials) -> Iterator[str]:
         # Without git's own header line, git takes the paths from the current folder, and not from the repository's top.
         old, new = (_quoted(f"{side}/{file.relative_to(root)}") for side in "ab")
-        before, after = (re.findall(r"[^\n]*\n|[^\n]+", text) for text in (_original(file), self.changed[file]))
-        for line in difflib.unified_diff(before, after, old if file.exists() else "/dev/null", new):
-            yield line if line.endswith("\n") else f"{line}\n\\ No newline at end of file\n"
+        before = _original(file)
+        secrets.add_file(before)  # it may have a value that another file overrides, and so no object has
+        found = hunks.hunks_of(before, self.changed[file], secrets.lines_in(before, is_source=True))
+        if found:
+            yield f"--- {old if file.exists() else '/dev/null'}\n+++ {new}\n"
+        for hunk in found:
+            # A short value is known only by its place in the file. In the diff, the filter knows it by its line.
+            secrets.add_values(line.text.strip() for line in hunk if line.is_secret)
+            yield hunks.text_of(hunk)
 
 
 def real_path(file: Path) -> Path:

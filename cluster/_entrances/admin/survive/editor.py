@@ -80,7 +80,7 @@ class Editor:
                 own = [wish._replace(patches=tuple(self._patches_in(source, wish))) for wish in own]
                 if isinstance(form, Chart):
                     unreached |= _unreached(form, own)
-                    values |= form.mend(files)
+                    values |= form.mend(files, self._sources.output.secrets)
                 else:
                     form.mend(files, *self._sorted_out(own))
         if unreached:
@@ -92,7 +92,7 @@ class Editor:
                 if form.is_touched(files):
                     rendered[source] = form.read(files)
         application = self._read(rendered, wishes)
-        diff, root = files.diff()
+        diff, root = files.diff(self._sources.output.secrets)
         return Draft(diff, str(root), application, {}, values)
 
     def _wishes_by_source(self, wishes: Sequence[Wish]) -> dict[str, list[Wish]]:

@@ -20,6 +20,7 @@ from cluster._entrances.admin.survive import chart_values, yaml_edits
 from cluster._entrances.admin.survive.chart_values import VALUES, Key
 from cluster._entrances.admin.survive.charts import DEFAULT_RELEASE, Helm
 from cluster._entrances.admin.survive.drafts import Files, Unfit
+from cluster._experiments.history.secret_values import SecretsAndCredentials
 from cluster._experiments.survival.application import BUDGET, Manifest, Ref
 from cluster._experiments.survival.mending import Value, Wish, essence
 from cluster._kubernetes.api import patch
@@ -65,8 +66,7 @@ class Chart:
         self._refuse_pipes()
         known = chart_values.known_values(self._chart)
         for file in self._given_files:
-            for node in reader.parse(reader.read_text(file), str(file)).documents:
-                known |= dict(chart_values.keys_in(reader.value_of(node, str(file))))
+            known |= _keys_of(file)
         return known
 
     @property
@@ -95,25 +95,35 @@ class Chart:
             self._keys.pop(wish.id, None)
             raise
 
-    def mend(self, files: Files) -> dict[str, Value]:
-        """Writes the values into the draft. Returns the value of each wish."""
+    def mend(self, files: Files, secrets: SecretsAndCredentials) -> dict[str, Value]:
+        """Writes each value into the draft of the file that sets it now. Returns the value of each wish."""
         if not self._values:
             return {}
-        given = self._given_files
-        is_own = not given and self._chart.is_dir()
-        file = given[-1] if given else self._chart / VALUES
-        if not given and not is_own:
-            file = files.new_file(self._chart.parent, "survive-values", ".yaml")
-            files.write(file, f"# Install the chart with --values {file.name}\n")
-            self._further = [file]
-        places = {id: Value(".".join(key), self._place_of(key, file)) for id, key in self._keys.items()}
-        files.rewrite(file, self._as_defaults if is_own else lambda old: _laid_over(old, self._values))
-        return places
+        given = {file: _keys_of(file) for file in reversed(self._given_files)}
+        usual = _file_for_new_values(given, secrets) or self._file_of_defaults(files)
+        by_file: dict[Path, Object] = {}
+        for key, value in _leaves(dict(chart_values.keys_in(self._values))).items():
+            file = _file_that_sets(key, given) or usual
+            by_file[file] = _laid_over(by_file.get(file), _nested(key, value))
+        for file, values in by_file.items():
+            if not file.exists() and not self._chart.is_dir():
+                files.write(file, f"# Install the chart with --values {file.name}\n")
+                self._further = [file]
+            if file in given or file in self._further:
+                files.rewrite(file, partial(_laid_over, new=values))
+            else:
+                files.rewrite(file, partial(self._as_defaults, values))
+        return {id: Value(".".join(key), self._place_of(key, usual)) for id, key in self._keys.items()}
 
-    def _as_defaults(self, old: Any) -> Any:
+    def _file_of_defaults(self, files: Files) -> Path:
+        if self._chart.is_dir():
+            return self._chart / VALUES
+        return files.new_file(self._chart.parent, "survive-values", ".yaml")
+
+    def _as_defaults(self, values: Object, old: Any) -> Any:
         """A null removes a default. Among a chart's own, helm ignores one for a subchart, so that value is emptied."""
-        new = patch.merge(old, self._values)
-        removed = [key for key, value in chart_values.keys_in(self._values) if value is None]
+        new = patch.merge(old, values)
+        removed = [key for key, value in chart_values.keys_in(values) if value is None]
         inherited = chart_values.defaults_of_subcharts(self._chart) if removed else set()
         for key in filter(inherited.__contains__, removed):
             new = _laid_over(new, _nested(key, ""))
@@ -288,6 +298,41 @@ class Chart:
         self._values, self._objects = _laid_over(self._values, _nested(key, value)), objects
         self._steps = [*self._steps, (key, objects)]
         self._keys.setdefault(wish.id, key)
+
+
+def _keys_of(file: Path) -> dict[Key, Any]:
+    keys: dict[Key, Any] = {}
+    for node in reader.parse(reader.read_text(file), str(file)).documents:
+        keys.update(chart_values.keys_in(reader.value_of(node, str(file))))
+    return keys
+
+
+def _leaves(keys: Mapping[Key, Any]) -> dict[Key, Any]:
+    return {key: value for key, value in keys.items() if not dict_or_empty(value)}
+
+
+def _file_that_sets(key: Key, given: Mapping[Path, Mapping[Key, Any]]) -> Path | None:
+    """Returns the file that decides a value. Each file of `given` overrides those after it."""
+    for file, keys in given.items():
+        if key in keys:
+            return file
+        if any(key[: len(above)] == above for above in _leaves(keys)):
+            return file  # a null further up would remove the value from any other file
+    return None
+
+
+def _file_for_new_values(given: Mapping[Path, Mapping[Key, Any]], secrets: SecretsAndCredentials) -> Path | None:
+    """Returns the first file without secrets, or else the first that has other values too. A file of secrets is
+    seldom in the repository, so a value would be lost there."""
+    mixed = []
+    for file, keys in given.items():
+        values = _leaves(keys).values()
+        secret = [value for value in values if secrets.is_ingredient(str(value))]
+        if not secret:
+            return file
+        if len(secret) < len(values):
+            mixed.append(file)
+    return mixed[0] if mixed else None
 
 
 def _budgets(objects: Objects, workload: Ref) -> dict[Ref, Object]:

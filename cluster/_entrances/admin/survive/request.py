@@ -19,6 +19,7 @@ from cluster._entrances.admin.survive import answer_files, arguments
 from cluster._entrances.admin.survive.answer import Survival
 from cluster._entrances.admin.survive.arguments import Arguments
 from cluster._entrances.admin.survive.editor import Editor
+from cluster._entrances.admin.survive.output_filter import OutputFilter
 from cluster._entrances.admin.survive.settings_files import find_settings, read_baseline
 from cluster._entrances.admin.survive.sources import Sources
 from cluster._entrances.admin.survive.workshop import Means, Workshop
@@ -103,31 +104,39 @@ def survive(
         outside=outside,
         dask=dask,
     )
-    given.check()
-    if init:
-        arguments.check_first_settings()
-    stated = find_settings(os.fspath(config) or ("none" if init else ""), given.paths)
-    earlier = read_baseline(os.fspath(baseline)) if baseline else None
-    sources, options, home = given.sources(stated), given.options(stated), Path(directory).absolute()
-    found = _in_cluster(given, sources, options, home) if on else _in_files(sources, options, home)
-    options = _for_its_world(found.options, sources.notes, dask)
-    check(found.application, options, earlier)
-    variables = arguments.variables_for(options, stated)
-    means = Means(home, options.world == "proc", found.cluster, jobs, dask, variables)
-    with closing(Workshop(means, None if out is None else Path(out), on_progress, cancel)) as workshop:
-        editor = None if on else Editor(sources, found.application)
-        survival = study(found.application, options, workshop, found.stage, earlier, editor)
-    notes = [*sources.notes, *survival.notes]
-    if stated.place:
-        notes.insert(0, f"What the options left open was read from {stated.place}.")
-    if workshop.spoiled:
-        spoiled = counted(workshop.spoiled, "run")
-        notes.append(f"This machine was overloaded in {spoiled}, which did not count; {load.REMEDY}.")
-    survival = replace(survival, folder=workshop.folder, notes=tuple(notes), files=dict(sources.files))
-    answer_files.write(survival, workshop)
-    if init:
-        given.write_first_settings(survival, found.application)
+    output = OutputFilter()
+    with output.masking_errors():
+        output.secrets.add(given.paths, given.values, given.outside, dask)  # each may be an address with a password
+        given.check()
+        if init:
+            arguments.check_first_settings()
+        stated = find_settings(os.fspath(config) or ("none" if init else ""), given.paths, output)
+        earlier = read_baseline(os.fspath(baseline)) if baseline else None
+        sources, options, home = given.sources(stated, output), given.options(stated), Path(directory).absolute()
+        output.learn_options(options, sources.settings)
+        found = _in_cluster(given, sources, options, home) if on else _in_files(sources, options, home)
+        options = _for_its_world(found.options, sources.notes, dask)
+        check(found.application, options, earlier)
+        variables = arguments.variables_for(options, stated)
+        output.secrets.add_values([*stated.variables.values(), *variables.values()])
+        means = Means(home, options.world == "proc", found.cluster, jobs, dask, variables)
+        with closing(Workshop(means, None if out is None else Path(out), output, on_progress, cancel)) as workshop:
+            editor = None if on else Editor(sources, found.application)
+            survival = study(found.application, options, workshop, found.stage, earlier, editor)
+        notes = _all_notes([*sources.notes, *survival.notes], stated.place, workshop.spoiled)
+        survival = output.answer(replace(survival, folder=workshop.folder, notes=notes, files=dict(sources.files)))
+        answer_files.write(survival)
+        if init:
+            given.write_first_settings(survival, found.application, output)
     return Survival.of(survival)
+
+
+def _all_notes(notes: list[str], settings_file: str, spoiled: int) -> tuple[str, ...]:
+    if settings_file:
+        notes.insert(0, f"What the options left open was read from {settings_file}.")
+    if spoiled:
+        notes.append(f"This machine was overloaded in {counted(spoiled, 'run')}, which did not count; {load.REMEDY}.")
+    return tuple(notes)
 
 
 @dataclass(frozen=True, slots=True)
@@ -169,6 +178,7 @@ def _in_cluster(given: Arguments, sources: Sources, options: Options, home: Path
     options = replace(options, pod_network=spec.pod_network, zones=0, nodes=0, start_times={})
     with closing(ThreadLoop()) as loop:
         manifests, stage = loop.run(standing.read_cluster(where, given.namespace, sources.notes))
+    sources.output.secrets.add([manifest.object for manifest in manifests])
     application = Application(manifests)
     skipped = (*options.skipped, *standing.services_of_others(application))
     options = replace(options, world="proc", skipped=skipped, stamp=str(time.time_ns()))

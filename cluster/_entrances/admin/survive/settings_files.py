@@ -10,6 +10,7 @@ from pathlib import Path
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
+from cluster._entrances.admin.survive.output_filter import OutputFilter
 from cluster._experiments.survival import baseline, settings
 from cluster._experiments.survival.baseline import Baseline
 from cluster._experiments.survival.settings import Settings
@@ -19,16 +20,21 @@ _OF_ANOTHER_KIND = re.compile(r"""^["']?(apiVersion|capstan|jobs|stages|tasks|st
 """A manifest, a scenario or a workflow may well have the same name."""
 
 
-def find_settings(given: str, paths: Sequence[str]) -> Settings:
+def find_settings(given: str, paths: Sequence[str], output: OutputFilter) -> Settings:
     """Returns what the file `given` states. Without one, that of the first path's folder counts, or else that of the
     nearest folder above it, up to the current one."""
     if given:
-        return Settings() if given == NONE else settings.read(read_text(Path(given)), Path(given))
+        return Settings() if given == NONE else _read(read_text(Path(given)), Path(given), output)
     for folder in _folders_to_search(paths):
         file = folder / settings.NAME
         if file.is_file() and not _OF_ANOTHER_KIND.search(text := read_text(file)):
-            return settings.read(text, file)
+            return _read(text, file, output)
     return Settings()
+
+
+def _read(text: str, file: Path, output: OutputFilter) -> Settings:
+    output.secrets.add_file(text)  # first, since an error may quote the file
+    return settings.read(text, file)
 
 
 def _folders_to_search(paths: Sequence[str]) -> list[Path]:

@@ -20,6 +20,7 @@ from cluster._entrances.admin.survive.left_out import Account
 from cluster._entrances.admin.survive.left_out import InputFile as InputFile
 from cluster._entrances.admin.survive.likeness import Identity, identity_of
 from cluster._entrances.admin.survive.manifest_files import Reading, read_named
+from cluster._entrances.admin.survive.output_filter import OutputFilter
 from cluster._experiments.survival.application import Manifest
 from cluster._experiments.survival.phrases import listed
 from cluster._experiments.survival.refusals import refuse_all
@@ -51,6 +52,8 @@ class Sources:
     """All objects as their sources have them, with every copy."""
     charts: dict[str, Helm] = field(default_factory=dict)
     """How each source that is a chart was rendered."""
+    output: OutputFilter = field(default_factory=OutputFilter)
+    """The filter that learns the secret values in what is read."""
 
     def read(self) -> list[Manifest]:
         """Returns the application's objects, of any kind. Raises one UsageError that lists all that is refused."""
@@ -60,11 +63,14 @@ class Sources:
             reader.add(path)
         reader.check_use_of_helm()
         account = reader.account
-        refuse_all(account.refusals)
         self.manifests[:] = [manifest for reading in reader.readings for manifest in reading.manifests]
+        self.files[:] = account.files()
+        self._learn_secrets(is_refused=bool(account.refusals))
+        for file, warnings in reader.warnings.items():
+            manifests.warn(list(map(self.output.error, warnings)), str(file))
+        refuse_all(account.refusals)
         found, remarks = as_installed(self.manifests)
         self.notes.extend([*account.notes(), *remarks])
-        self.files[:] = account.files()
         if not found:
             remedy = " ".join(self.notes).rstrip(".") or "name manifests, a kustomize folder or a Helm chart"
             raise UsageError("there is no manifest", place=", ".join(self.paths), remedy=remedy)
@@ -72,6 +78,17 @@ class Sources:
         hooks = _without_copies(hook for reading in reader.readings for hook in reading.deleted_hooks)
         self.deleted_hooks[:] = [hook for hook in hooks if identity_of(hook.object) not in present]
         return found
+
+    def _learn_secrets(self, *, is_refused: bool) -> None:
+        paths = [file.path for file in self.files]
+        values = [name for name in ",".join(self.values).split(",") if name]
+        self.output.secrets.add_names(filter(os.path.exists, [*self.paths, *paths, *values]))
+        objects = [manifest.object for manifest in self.manifests]
+        # The descriptions in a definition speak of tokens, and hold none.
+        self.output.secrets.add([obj for obj in objects if obj["kind"] != DEFINITION])
+        self.output.learn_files(values)
+        if is_refused:  # an error may quote a file that gave no objects
+            self.output.learn_files([*self.paths, *paths])
 
     def _check_options(self) -> None:
         if wrong := formats.dns_label(self.namespace):  # else every file would seem broken
@@ -96,6 +113,7 @@ class _Reader:
     def __init__(self, sources: Sources) -> None:
         self.account = Account()
         self.readings: list[Reading] = []
+        self.warnings: dict[Path, list[UsageError]] = {}
         self._sources = sources
         release = sources.release or charts.DEFAULT_RELEASE
         self._helm = Helm(release, sources.namespace, sources.values, sources.settings)
@@ -154,7 +172,7 @@ class _Reader:
                 self._offer_options(piece.path)
 
     def _take(self, path: Path, reading: Reading) -> None:
-        manifests.warn(reading.warnings, str(path))
+        self.warnings[path] = reading.warnings
         self.account.was_read(path)
         self.account.refusals += reading.errors
         self.readings.append(reading)

@@ -18,9 +18,11 @@ from cluster._entrances.admin.real_hunt.player import Order, Player
 from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.survive import job, parcels
 from cluster._entrances.admin.survive.cache import Cache
+from cluster._entrances.admin.survive.output_filter import OutputFilter
 from cluster._experiments.campaign.job import Job
 from cluster._experiments.campaign.pool import PATIENCE, WorkerPool
 from cluster._experiments.campaign.result import Result
+from cluster._experiments.history.secret_values import PRIVATE
 from cluster._experiments.survival.bench import Step
 from cluster._experiments.survival.observation import Observation
 from cluster._experiments.survival.trials import Trial, to_yaml
@@ -52,6 +54,7 @@ class Workshop:
         self,
         means: Means,
         out: Path | None,
+        output: OutputFilter,
         on_progress: Callable[[Step], None] | None,
         cancel: threading.Event | None,
     ) -> None:
@@ -59,6 +62,7 @@ class Workshop:
             raise UsageError("it exists already, and is not an empty folder", place=str(out), remedy="name a new one")
         self._means = means
         self._out = out
+        self._output = output
         self._on_progress = on_progress
         self._cancel = cancel or threading.Event()
         self._cache = Cache(means.home, is_on=not means.is_real)
@@ -79,9 +83,9 @@ class Workshop:
         """The runs that an overloaded machine has spoiled."""
         return self._player.spoiled if self._player else 0
 
-    def keep(self, name: str, text: str, mode: int = 0o600) -> str:
-        """Writes a file, by default for its owner alone, since it may hold the application's Secrets."""
-        replace_file(self.folder / name, text.encode(), mode, sync=False)
+    def keep(self, name: str, text: str) -> str:
+        """Writes a file for its owner alone, since it may hold a secret that the filter does not know as one."""
+        replace_file(self.folder / name, self._output.file(name, text).encode(), PRIVATE, sync=False)
         self._texts[name] = text
         return str(self.folder / name)
 
@@ -95,7 +99,7 @@ class Workshop:
 
     def report(self, step: Step) -> None:
         if self._on_progress is not None:
-            self._on_progress(step)
+            self._on_progress(self._output.step(step))
 
     def close(self) -> None:
         """Ends the trials that are under way. No cluster of theirs is left, and no fault in the user's."""

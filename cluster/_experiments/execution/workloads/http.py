@@ -47,7 +47,7 @@ async def get(workload_client: WorkloadClient, client: Any, service: str) -> Ope
         answer = await target.network.exchange(workload_client.site, address, request, keeper)
     if answer.guessed_by and _HAS_GUESSED not in workload_client.shared:
         workload_client.shared[_HAS_GUESSED] = True
-        text = f"the built-in {answer.guessed_by} answered {request.path}, a path that the real image lacks"
+        text = f"the built-in {answer.guessed_by} answered {request.page}, a path that the real image lacks"
         workload_client.rpc.host.note("guess", {"image": answer.guessed_by, "text": text})
     if answer.status not in request.statuses:
         raise wrong_answer(answer.status, FAILURES.get(answer.status, "InternalError"))

@@ -79,6 +79,11 @@ class HttpRequest:
     grpc_service: str | None = None
     """The name whose health gRPC's check asks for, which is "" for the whole server. None means HTTP/1."""
 
+    @property
+    def page(self) -> str:
+        """The path for a note in the journal, which is never masked. It lacks the query, where a token may stand."""
+        return self.path.partition("?")[0]
+
     @classmethod
     def of(cls, options: Mapping[str, Any], secret_headers: Mapping[str, str] | None = None) -> HttpRequest:
         headers = {**(options.get("headers") or {}), **(secret_headers or {})}

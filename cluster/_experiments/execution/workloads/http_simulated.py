@@ -129,7 +129,7 @@ class SimulatedNetwork:
             raise failure(NOT_HTTP)
         if answers and request.is_plain:
             return HttpAnswer(200)
-        self._guess(uid, name, f"answers {request.method} {request.path} as the workload expects")
+        self._guess(uid, name, f"answers {request.method} {request.page} as the workload expects")
         return HttpAnswer(min(request.statuses))
 
     async def probe(self, site: str, address: tuple[str, int]) -> None:

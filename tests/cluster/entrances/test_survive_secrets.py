@@ -1,0 +1,196 @@
+"""No output of `survive` shows a secret value, unless it is a file that needs the value and says so."""
+
+import json
+import random
+import subprocess  # noqa: TID251  # only git itself can say whether a diff applies
+from pathlib import Path
+
+import pytest
+import yaml
+
+from cluster._entrances.admin.survive import hunks, request
+from cluster._entrances.admin.survive.editor import Editor
+from cluster._entrances.admin.survive.output_filter import WARNING, OutputFilter
+from cluster._entrances.admin.survive.sources import Sources
+from cluster._entrances.cli.main import main
+from cluster._experiments.survival.bench import Step
+from cluster._experiments.survival.intake import take_in
+from cluster._experiments.survival.result import Cell, Survival
+from tests import secret_search
+from tests.cluster.entrances.test_survive_diff import guard, two, write
+from tests.cluster.experiments.survival.applications import deployment, obj, service
+from tests.kubernetes_binaries import require_kubernetes
+from tests.secret_search import encoded, has_value
+
+APP = yaml.safe_dump_all([service(), deployment(replicas=1)])
+SECRET = "---\napiVersion: v1\nkind: Secret\nmetadata: {name: login}\n"
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture
+def quoting_study(monkeypatch):
+    """Replaces the runs by a study that quotes its addresses wherever it can."""
+
+    def study(application, options, bench, *_):
+        said = " ".join(options.urls)
+        bench.keep("kill.yaml", yaml.safe_dump({"path": said}))
+        bench.keep("kill.log", said)
+        bench.report(Step(1, 1, "a pod is killed", {}, said))
+        return Survival("sim", 10.0, False, {"web": said}, {"rollout": {"web": Cell(problem=said)}}, (), {}, (said,))
+
+    monkeypatch.setattr(request, "study", study)
+
+
+def git_apply(diff):
+    subprocess.run(["git", "apply"], input=diff.encode(), check=True)
+
+
+def applied_diff(path, *wishes, **options):
+    sources = Sources([path], **options)
+    draft = Editor(sources, take_in(sources.read())[0]).draft(wishes)
+    assert not draft.left_out
+    diff = sources.output.file("mend.diff", draft.diff)
+    git_apply(diff)
+    return diff
+
+
+def write_chart():
+    require_kubernetes("helm")
+    write("web/Chart.yaml", "apiVersion: v2\nname: web\nversion: 1.0.0\n")
+    write("web/values.yaml", "replicas: 1\npin: ''\n")
+    template = APP.replace("replicas: 1", "replicas: {{ .Values.replicas }}") + SECRET
+    write("web/templates/app.yaml", template + "stringData: {a: '{{ .Values.pin }}', b: 'db/{{ .Values.part }}'}\n")
+
+
+def files_with_values():
+    found = [file for file in Path("answer").iterdir() if has_value(file.read_bytes())]
+    assert all(file.read_text().startswith(WARNING) and not file.stat().st_mode & 0o077 for file in found)
+    names = sorted(file.name for file in found)
+    assert json.loads(Path("answer/survive.json").read_text())["filesWithSecrets"] == names
+    return names
+
+
+@pytest.mark.parametrize(
+    "ending",
+    [
+        "stringData:\n  a: Qz7\n",
+        "stringData:\n  a: Qz7",
+        "data: {a: Qz7x}\ntype: Opaque\n",
+        "stringData:\n  a: >\n    one\n    Qz7\n",
+        "stringData:\n  a: b\n  # was Qz7\n",
+        "type: Opaque\n# password: Qz7\n",
+        "stringData:\r\n  a: Qz7\r\n",
+    ],
+)
+def test_the_context_of_a_diff_stops_at_a_secret(ending):
+    write("app.yaml", APP + SECRET + ending)
+    diff = applied_diff("app.yaml", two(), guard())
+    assert ("Qz7" in diff, WARNING in diff) == (False, False)
+    assert list(yaml.safe_load_all(Path("app.yaml").read_text()))[-1]["kind"] == "PodDisruptionBudget"
+
+
+def test_git_applies_hunks_whichever_lines_are_secret():
+    draw, diff, wanted = random.Random(0), "", {}
+    for number in range(300):
+        old = [f"{draw.randrange(6)}\n" for _ in range(draw.randrange(1, 12))]
+        new = [draw.choice([line, line, line, "x\n", f"{line}y\n", f"z\n{line}", ""]) for line in old]
+        before = "".join(old).removesuffix(draw.choice(["", "", "\n"]))
+        wanted[f"f{number}"] = after = "".join(new) or "x\n"
+        write(f"f{number}", before)
+        if found := hunks.hunks_of(before, after, draw.sample(range(12), 6)):
+            diff += f"--- a/f{number}\n+++ b/f{number}\n" + "".join(map(hunks.text_of, found))
+    git_apply(diff)
+    assert {name: Path(name).read_text() for name in wanted} == wanted
+
+
+@pytest.mark.slow
+def test_the_literals_of_a_generator_stay_out_of_the_diff():
+    require_kubernetes("kubectl")
+    write("k/app.yaml", APP)
+    write("k/kustomization.yaml", "resources: [app.yaml]\nsecretGenerator:\n- name: login\n  literals: [a=Qz7]\n")
+    assert "Qz7" not in applied_diff("k", two(), guard())
+
+
+@pytest.mark.parametrize(
+    ("values", "edited", "is_needed"),
+    [
+        (["replicas: 1\n", "pin: Qz7\n", "other: 1\n"], "0.yaml", False),
+        (["other: 1\n", "pin: Qz7\nmore: 1\n"], "0.yaml", False),
+        (["pin: Qz7\n"], "web/values.yaml", False),
+        (["part: Qz7-long\nreplicas: 1\n\nunusedToken: Qz7\n"], "0.yaml", False),
+        (["replicas: 1\npin: Qz7\n"], "0.yaml", True),
+    ],
+)
+def test_the_diff_edits_the_file_that_sets_the_value(values, edited, is_needed):
+    write_chart()
+    names = [f"{number}.yaml" for number in range(len(values))]
+    for name, text in zip(names, values, strict=True):
+        write(name, text)
+    diff = applied_diff("web", two(), values=names)
+    assert yaml.safe_load(Path(edited).read_text())["replicas"] == 2
+    assert ("Qz7" in diff, diff.startswith(WARNING)) == (is_needed, is_needed)
+
+
+@pytest.mark.usefixtures("quoting_study")
+@pytest.mark.parametrize(
+    ("path", "form"), [("x?t=canary-new", "--details"), ("canary-a%2Fb", "-ojson"), ("canary-<&>", "--strict")]
+)
+def test_an_address_is_masked_in_every_form_of_the_answer(path, form, capsys):
+    secret = obj("v1", "Secret", "login", data={"password": encoded("canary-a/b")}, stringData={"a": "canary-<&>"})
+    write("app.yaml", deployment(), service(), secret, obj("v1", "Secret", "word", stringData={"a": "rollout"}))
+    main(["survive", "app.yaml", "--world=sim", "--out=answer", "--init", f"--url=http://web/{path}", form])
+    assert not has_value("".join(capsys.readouterr()) + Path("survive.yaml").read_text())
+    assert files_with_values() == ["kill.yaml"]
+
+
+@pytest.mark.usefixtures("quoting_study")
+@pytest.mark.parametrize("judge", ["curl -u me:Qz7 web", "t --token Qz7", "curl -H 'Authorization: Bearer Qz7' web"])
+def test_first_settings_leave_out_the_options_with_secrets(judge, capsys):
+    write_chart()
+    sets = ["--set=replicas=1,pin=Qz7", r"--set=part=Qz7\,long", "--set=unused.password=Qz7b"]
+    main(["survive", "web", "--world=sim", "--init", *sets, "--url=http://web/?page=2", "--judge", judge])
+    text, said = Path("survive.yaml").read_text(), capsys.readouterr().err
+    assert "Qz7" not in text + said
+    assert "--set 'pin=***'" in text
+    assert "lacks --judge" in said
+    assert (yaml.safe_load(text)["set"], yaml.safe_load(text)["urls"]) == (["replicas=1"], ["http://web/?page=2"])
+
+
+@pytest.mark.parametrize(
+    ("ending", "words"),
+    [
+        ("", ["--url=http://web:81/?t=canary-1"]),
+        ("", ["--url=http://me:canary-1@web/"]),
+        ("", ["--outside=postgres://me:canary-1@db"]),
+        ("", ["https://example.test/app.yaml?token=canary-1"]),
+        ("stringData:\n  password: *canary-1\n", []),
+        ("stringData:\n  a: \u201ccanary-1\u201d\n", ["--skip=none"]),
+    ],
+)
+def test_errors_and_warnings_are_masked(ending, words, capsys):
+    write("app.yaml", APP + SECRET + ending)
+    assert main(["survive", "app.yaml", "--world=sim", *words]) == 2
+    said = capsys.readouterr().err
+    assert (has_value(said), "***" in said) == (False, True)
+
+
+def test_references_and_stand_ins_are_no_secrets():
+    text = SECRET + "stringData: {password: stand-in}\n---\ntopologyKey: zone\nexistingSecret: db-login\n"
+    text += "Authorization: Bearer ${TOKEN}\nautomountServiceAccountToken: false\nargs: [--password=$(PW)]\n"
+    assert OutputFilter().file("a.yaml", text) == text
+
+
+@pytest.mark.slow
+def test_a_whole_answer_and_the_report_of_its_scenario(capsys):
+    write("app.yaml", APP + SECRET + "stringData: {a: canary-1}\n")
+    write("survive.yaml", "survive: 1\nservices:\n  web: {request: {path: '/?token=canary-2'}}\n")
+    main(["survive", "app.yaml", "--world=sim", "--faults=delete", "--out=answer", "--details", "--jobs=1"])
+    assert "delete-web.yaml" in files_with_values()
+    git_apply(Path("answer/mend.diff").read_text())
+    assert main(["run", "answer/delete-web.yaml", "--out=again"]) == 1
+    assert not has_value("".join(capsys.readouterr()))
+    secret_search.files_with_values(Path("again"))
