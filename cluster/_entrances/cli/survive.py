@@ -12,7 +12,8 @@ import click
 
 from cluster._base.program import program
 from cluster._entrances.admin.option_names import renamed
-from cluster._entrances.admin.survive.answer_files import JSON, JUNIT, MARKDOWN, PAGE, SARIF
+from cluster._entrances.admin.survive.answer_files import JSON, MARKDOWN, PAGE, SARIF
+from cluster._entrances.admin.survive.answer_folder import JUNIT
 from cluster._entrances.admin.survive.request import survive
 from cluster._entrances.cli import output as out
 from cluster._experiments.survival import layout, records, screen, wording

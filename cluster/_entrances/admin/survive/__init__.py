@@ -26,6 +26,7 @@ mend_files     puts patches into plain manifests
 mend_overlay   puts patches into a kustomize folder
 mend_chart     turns patches into values of a chart, with chart_values to list these
 output_filter  keeps secret values out of the answer, the errors and the files
+answer_folder  makes the folder of an answer, and tells its files from the user's
 answer_files   writes the answer into its folder
 request        the whole job, from the user's arguments to the files of the answer
 answer         what that job returns, with its HTML for a notebook

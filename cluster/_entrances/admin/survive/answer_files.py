@@ -7,17 +7,16 @@ import os
 from pathlib import Path
 from urllib.parse import quote
 
-from cluster._base.durable import replace_file
 from cluster._entrances.admin.survive import kustomizations
-from cluster._entrances.admin.survive.settings_files import ANSWER
+from cluster._entrances.admin.survive.answer_folder import ANSWER, JUNIT, AnswerFolder
 from cluster._experiments.survival import layout, page, records, sarif
 from cluster._experiments.survival.result import Survival
 
-JSON, JUNIT, MARKDOWN, PAGE, SARIF = ANSWER, "junit.xml", "summary.md", "survive.html", "survive.sarif"
+JSON, MARKDOWN, PAGE, SARIF = ANSWER, "summary.md", "survive.html", "survive.sarif"
 _PUBLIC = 0o644
 
 
-def write(survival: Survival) -> None:
+def write(survival: Survival, folder: AnswerFolder) -> None:
     """Writes an answer that has passed the filter. The JSON comes last, since it marks the answer as finished."""
     texts = {
         JUNIT: records.junit(survival),
@@ -27,7 +26,7 @@ def write(survival: Survival) -> None:
         JSON: json.dumps(records.to_data(survival), indent=1) + "\n",
     }
     for name, text in texts.items():
-        replace_file(survival.folder / name, text.encode(), _PUBLIC, sync=False)
+        folder.write(name, text, _PUBLIC)
 
 
 def _locate(place: str) -> tuple[str, int] | None:

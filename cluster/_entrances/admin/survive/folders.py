@@ -10,6 +10,7 @@ from itertools import islice
 from pathlib import Path
 
 from cluster._entrances.admin.objects.manifests import SUFFIXES
+from cluster._entrances.admin.survive.answer_folder import own_files
 
 _API_VERSION = re.compile(rb"""^[\s{-]*["']?apiVersion["']?\s*:""", re.MULTILINE)
 _PACKAGED = re.compile(r"-v?\d+\.\d+\.\d+.*\.tgz$")
@@ -30,7 +31,9 @@ class Contents:
     not_entered: list[Path] = field(default_factory=list)
     """Hidden files and folders, installed packages, and links to a folder above the one that is listed."""
     answers: list[Path] = field(default_factory=list)
-    """The folders that `survive` has written."""
+    """The files that `survive` has written, or their folder if it has nothing else to read."""
+    states: list[Path] = field(default_factory=list)
+    """The folders called `.capstan`."""
     unreadable: list[Path] = field(default_factory=list)
     repeated: list[Path] = field(default_factory=list)
     """Links to what is listed under another name."""
@@ -48,7 +51,7 @@ def contents_of(top: Path) -> Contents:
             contents.repeated.append(path)
             continue
         seen.add(real)
-        inner = _entries(path, contents) if path == top else _visit(path, top, contents)
+        inner = _users_entries(path, top, contents) if path == top else _visit(path, top, contents)
         waiting.extendleft(entry for entry in reversed(inner) if not os.path.islink(entry))
         waiting.extend(entry for entry in inner if os.path.islink(entry))
     return contents
@@ -69,8 +72,8 @@ def may_hold_manifests(path: Path) -> bool:
 
 def _visit(path: Path, top: Path, contents: Contents) -> list[Path]:
     """Adds the path to the contents, or returns its entries if it is a folder to enter."""
-    if path.name == ".capstan" or os.path.exists(path / "survive.json"):
-        contents.answers.append(path)
+    if path.name == ".capstan":
+        contents.states.append(path)
     elif path.name.startswith("."):
         contents.not_entered.append(path)
     elif os.path.isfile(path):
@@ -82,7 +85,22 @@ def _visit(path: Path, top: Path, contents: Contents) -> list[Path]:
     elif os.path.isfile(path / "Chart.yaml"):
         contents.charts.append(path)
     else:
-        return _entries(path, contents)
+        return _users_entries(path, top, contents)
+    return []
+
+
+def _users_entries(folder: Path, top: Path, contents: Contents) -> list[Path]:
+    """Returns the entries that belong to no answer, and adds the others to the contents."""
+    entries = _entries(folder, contents)
+    own = own_files(folder, entries)
+    if not own:
+        return entries
+    if own != entries:
+        contents.answers.extend(own)
+        return [entry for entry in entries if entry not in own]
+    if folder == top:
+        return entries  # the user has named the answer itself
+    contents.answers.append(folder)
     return []
 
 

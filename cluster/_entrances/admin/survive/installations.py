@@ -110,8 +110,10 @@ def is_for_production(file: Path) -> bool:
 def _account_for_rest(contents: Contents, account: Account) -> None:
     for path in contents.not_entered:
         account.leave_out(path, Reason.NOT_ENTERED if may_hold_manifests(path) else Reason.NOTHING_TO_ENTER)
+    for path in contents.answers:
+        account.leave_out(path, Reason.ANSWER if may_hold_manifests(path) else Reason.OWN)
     for reason, paths in (
-        (Reason.ANSWER, contents.answers),
+        (Reason.OWN, contents.states),
         (Reason.UNREADABLE, contents.unreadable),
         (Reason.REPEATED, contents.repeated),
         (Reason.PACKAGED, contents.packaged),

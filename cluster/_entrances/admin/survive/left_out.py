@@ -67,7 +67,8 @@ class Reason(Enum):
         "Not entered, although manifests may be there: {}. Name one to read it.",
     )
     NOTHING_TO_ENTER = "it is hidden or holds installed packages, and has no manifest", ""
-    ANSWER = "Capstan has written it", ""
+    ANSWER = "Capstan has written it", "Left out as parts of an earlier answer: {}. Name a file to read it."
+    OWN = "Capstan has written it", ""
     UNREADABLE = "it cannot be read", "Left out, because they cannot be read: {}."
     REPEATED = "it is a link to something that is listed under another name", ""
 

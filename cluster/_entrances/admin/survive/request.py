@@ -6,7 +6,7 @@ import os
 import threading
 import time
 from collections.abc import Callable, Sequence
-from contextlib import closing
+from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -17,6 +17,7 @@ from cluster._entrances.admin.real_hunt import load
 from cluster._entrances.admin.session import nearest
 from cluster._entrances.admin.survive import answer_files, arguments
 from cluster._entrances.admin.survive.answer import Survival
+from cluster._entrances.admin.survive.answer_folder import AnswerFolder
 from cluster._entrances.admin.survive.arguments import Arguments
 from cluster._entrances.admin.survive.editor import Editor
 from cluster._entrances.admin.survive.output_filter import OutputFilter
@@ -105,7 +106,7 @@ def survive(
         dask=dask,
     )
     output = OutputFilter()
-    with output.masking_errors():
+    with output.masking_errors(), ExitStack() as stack:
         output.secrets.add(given.paths, given.values, given.outside, dask)  # each may be an address with a password
         given.check()
         if init:
@@ -120,12 +121,13 @@ def survive(
         variables = arguments.variables_for(options, stated)
         output.secrets.add_values([*stated.variables.values(), *variables.values()])
         means = Means(home, options.world == "proc", found.cluster, jobs, dask, variables)
-        with closing(Workshop(means, None if out is None else Path(out), output, on_progress, cancel)) as workshop:
+        folder = stack.enter_context(closing(AnswerFolder(home, None if out is None else Path(out))))
+        with closing(Workshop(means, folder, output, on_progress, cancel)) as workshop:
             editor = None if on else Editor(sources, found.application)
             survival = study(found.application, options, workshop, found.stage, earlier, editor)
         notes = _all_notes([*sources.notes, *survival.notes], stated.place, workshop.spoiled)
-        survival = output.answer(replace(survival, folder=workshop.folder, notes=notes, files=dict(sources.files)))
-        answer_files.write(survival)
+        survival = output.answer(replace(survival, folder=folder.path, notes=notes, files=dict(sources.files)))
+        answer_files.write(survival, folder)
         if init:
             given.write_first_settings(survival, found.application, output)
     return Survival.of(survival)

@@ -10,12 +10,13 @@ from pathlib import Path
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
+from cluster._entrances.admin.survive.answer_folder import ANSWER
 from cluster._entrances.admin.survive.output_filter import OutputFilter
 from cluster._experiments.survival import baseline, settings
 from cluster._experiments.survival.baseline import Baseline
 from cluster._experiments.survival.settings import Settings
 
-ANSWER, NONE = "survive.json", "none"
+NONE = "none"
 _OF_ANOTHER_KIND = re.compile(r"""^["']?(apiVersion|capstan|jobs|stages|tasks|steps)["']?\s*:""", re.MULTILINE)
 """A manifest, a scenario or a workflow may well have the same name."""
 

@@ -9,14 +9,11 @@ from contextlib import ExitStack, closing
 from dataclasses import dataclass
 from pathlib import Path
 
-from cluster._base.durable import replace_file
-from cluster._base.errors import UsageError
-from cluster._base.state_folder import RUNS, STATE, make_output_folder
 from cluster._base.state_search import find_images
 from cluster._entrances.admin.real_hunt.load import Room
 from cluster._entrances.admin.real_hunt.player import Order, Player
-from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.survive import job, parcels
+from cluster._entrances.admin.survive.answer_folder import AnswerFolder
 from cluster._entrances.admin.survive.cache import Cache
 from cluster._entrances.admin.survive.output_filter import OutputFilter
 from cluster._experiments.campaign.job import Job
@@ -48,35 +45,25 @@ class Means:
 
 
 class Workshop:
-    """The `Bench` of a study. Its folder is made when the first file is written. Setting `cancel` acts like Ctrl-C."""
+    """The `Bench` of a study. Setting `cancel` acts like Ctrl-C."""
 
     def __init__(
         self,
         means: Means,
-        out: Path | None,
+        folder: AnswerFolder,
         output: OutputFilter,
         on_progress: Callable[[Step], None] | None,
         cancel: threading.Event | None,
     ) -> None:
-        if out is not None and out.exists() and (not out.is_dir() or any(out.iterdir())):
-            raise UsageError("it exists already, and is not an empty folder", place=str(out), remedy="name a new one")
         self._means = means
-        self._out = out
+        self._folder = folder
         self._output = output
         self._on_progress = on_progress
         self._cancel = cancel or threading.Event()
         self._cache = Cache(means.home, is_on=not means.is_real)
         self._texts: dict[str, str] = {}
-        self._folder: Path | None = None
         self._player: Player | None = None
         self._stack = ExitStack()
-
-    @property
-    def folder(self) -> Path:
-        if self._folder is None and self._out is not None:
-            make_output_folder(self._out.absolute())
-        self._folder = self._folder or (self._out or new_folder(self._means.home / STATE / RUNS, "survive")).absolute()
-        return self._folder
 
     @property
     def spoiled(self) -> int:
@@ -85,9 +72,8 @@ class Workshop:
 
     def keep(self, name: str, text: str) -> str:
         """Writes a file for its owner alone, since it may hold a secret that the filter does not know as one."""
-        replace_file(self.folder / name, self._output.file(name, text).encode(), PRIVATE, sync=False)
         self._texts[name] = text
-        return str(self.folder / name)
+        return str(self._folder.write(name, self._output.file(name, text), PRIVATE))
 
     def perform(self, trials: Sequence[Trial]) -> Iterator[tuple[Trial, Observation]]:
         orders = list(map(self._order, trials))
