@@ -92,7 +92,7 @@ def test_an_invalid_job_is_refused_once() -> None:
 
 
 def test_workers_that_cannot_start_end_the_campaign() -> None:
-    with pytest.raises(UsageError, match=r"workers do not start: worker-\d ended with status 7"):
+    with pytest.raises(UsageError, match=r"workers do not start: pool process \d ended with status 7"):
         play(10, 1, dead=True)
 
 

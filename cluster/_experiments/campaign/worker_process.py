@@ -26,15 +26,15 @@ from cluster._experiments.campaign.job import Job, Task, TaskResult
 from cluster._experiments.campaign.result import result_from_data
 
 ROOT = Path(cluster.__file__).parents[1]
-TAIL = 2000
-"""Bytes of a dead worker's standard error that are looked at."""
+TAIL = 65536
+"""Bytes of a dead worker's standard error that are looked at. Python's report of a fatal error has to fit."""
 
 
 class WorkerProcess:
     """`number`: unique in the campaign. `chunk`: what it was given and has not answered yet; it works on the first."""
 
     def __init__(self, job: Job, number: int) -> None:
-        self.name = f"worker-{number}"
+        self.name = f"pool process {number}"  # in a message, `worker-0` would read as the node
         self.chunk: deque[Task] = deque()
         self.since = time.monotonic()
         """Since when it is at what it is doing."""
@@ -106,6 +106,8 @@ class WorkerProcess:
             size = errors.seek(0, os.SEEK_END)
             errors.seek(max(0, size - TAIL))
             lines = errors.read().decode(errors="replace").strip().splitlines()
+        # Python gives the cause of a fatal error first, and then its stacks and its extension modules.
+        lines = [line for line in lines if line.startswith("Fatal Python error:")][:1] or lines
         return lines[-1].strip() if lines else ""
 
     def _send(self, message: Any) -> None:
