@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import errno
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO
+
+_never_remade: set[Path] = set()
+"""The folder that this process lives in and those above it, both as they are named and with links resolved."""
 
 
 def sync_folder(folder: Path) -> None:
@@ -17,9 +21,30 @@ def sync_folder(folder: Path) -> None:
         os.close(fd)
 
 
+def never_remake(home: Path) -> None:
+    """Keeps this process, and those that it forks, from making `home` or a folder above it. It replaces an earlier one.
+
+    A cluster takes a moment to notice that its folder was deleted. A kubelet that starts a pod in that moment would
+    otherwise bring the folder back, open to other accounts and to git, and write the pod's token into it."""
+    _never_remade.clear()
+    for path in _spellings(home):
+        _never_remade.update((path, *path.parents))
+
+
+def refuse_remaking(missing: Path) -> None:
+    """Raises FileNotFoundError if `never_remake` forbids this process to make the folder."""
+    if _never_remade and not _never_remade.isdisjoint(_spellings(missing)):
+        raise FileNotFoundError(errno.ENOENT, "the folder was deleted or moved", str(missing))
+
+
+def _spellings(path: Path) -> tuple[Path, Path]:
+    return Path(os.path.abspath(path)), Path(os.path.realpath(path))
+
+
 def make_folder(folder: Path) -> None:
-    """With the folders above it that are missing."""
+    """Makes a folder and the missing ones above it. Raises OSError, also for one that `never_remake` covers."""
     if not folder.is_dir():
+        refuse_remaking(folder)
         make_folder(folder.parent)
         folder.mkdir(exist_ok=True)
         sync_folder(folder.parent)

@@ -16,7 +16,7 @@ import stat
 from contextlib import suppress
 from pathlib import Path
 
-from cluster._base.durable import make_folder, sync_folder
+from cluster._base.durable import make_folder, refuse_remaking, sync_folder
 from cluster._base.errors import UsageError
 from cluster._base.state_search import IMAGES as IMAGES
 from cluster._base.state_search import STATE as STATE
@@ -46,6 +46,17 @@ def make_output_folder(folder: Path) -> None:
     that is not safe to use. Anywhere else it is an ordinary folder."""
     _guard_way_to(folder)
     make_folder(folder)
+
+
+def make_subfolder(folder: Path, mode: int = 0o777) -> None:
+    """Makes a folder inside that of a cluster, with the missing ones between them, and syncs nothing.
+
+    Raises OSError. In a cluster's own processes, that is FileNotFoundError once the cluster's folder is gone."""
+    if not folder.is_dir():
+        refuse_remaking(folder)
+        if not folder.parent.exists():
+            make_subfolder(folder.parent)
+        folder.mkdir(mode, exist_ok=True)
 
 
 def refuse_foreign(path: Path) -> None:
@@ -123,6 +134,7 @@ def _guard_way_to(folder: Path) -> None:
 def _make(folder: Path) -> None:
     """Makes a folder that is private from its first moment on, unless the user has one there."""
     if not os.path.lexists(folder):
+        refuse_remaking(folder)
         make_folder(folder.parent)
         with suppress(FileExistsError):  # another command begins at the same time
             folder.mkdir(PRIVATE)

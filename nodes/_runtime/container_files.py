@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
+from cluster._base.state_folder import make_subfolder
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.volumes.mounted import MountedVolume
 from cluster._world.wire import WireError, pack, unpack
@@ -27,6 +28,16 @@ SPEC = "spec"
 
 def target_of(mount: Mount) -> str:
     return os.path.normpath(f"/{mount.path.lstrip('/')}")
+
+
+def _copy_folder(source: Path, target: Path) -> None:
+    """Copies a folder and follows its links. `shutil.copytree` would also make a deleted cluster's folder again."""
+    make_subfolder(target)
+    for entry in source.iterdir():
+        if entry.is_dir():
+            _copy_folder(entry, target / entry.name)
+        else:
+            shutil.copy2(entry, target / entry.name)
 
 
 class ContainerFiles:
@@ -48,11 +59,11 @@ class ContainerFiles:
         Raises RuntimeFailure CreateContainerError."""
         home = self.home(spec.key)
         try:
-            home.mkdir(parents=True, exist_ok=True)
+            make_subfolder(home)
             for mount, source in self.sources(spec):
                 self._link(spec.key, mount, source)
             work = path_inside(home, spec.working_dir) if spec.working_dir else home
-            work.mkdir(parents=True, exist_ok=True)
+            make_subfolder(work)
         except OSError as error:
             raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename}") from error
         return work
@@ -140,18 +151,18 @@ class ContainerFiles:
             raise RuntimeFailure("CreateContainerConfigError", text)
         if mount.sub_path and volume.files is not None:  # Kubernetes: a subPath keeps what it had at the start
             part, source = source, path_inside(self.of(key) / "parts" / volume.name, mount.sub_path)
-            source.parent.mkdir(parents=True, exist_ok=True)
+            make_subfolder(source.parent)
             if part.is_dir():
-                shutil.copytree(part, source, dirs_exist_ok=True)
+                _copy_folder(part, source)
             elif part.exists() and not source.exists():
                 shutil.copy(part, source)
         if not source.exists():
-            source.mkdir(parents=True)
+            make_subfolder(source)
         return source
 
     def _link(self, key: ContainerKey, mount: Mount, source: Path) -> None:
         target = path_inside(self.home(key), mount.path)
-        target.parent.mkdir(parents=True, exist_ok=True)
+        make_subfolder(target.parent)
         if target.exists() and not target.is_symlink():
             text = f"cannot mount {mount.volume} at {mount.path}: it would replace data; choose another mountPath"
             raise RuntimeFailure("CreateContainerError", text)

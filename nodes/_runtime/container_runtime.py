@@ -20,6 +20,7 @@ from pathlib import Path
 
 from cluster._base.address_plan import AddressPlan, is_private
 from cluster._base.addresses import MACHINE_NAME
+from cluster._base.state_folder import make_subfolder
 from cluster._base.state_search import STATE
 from cluster._containers.images.catalogue import CATALOGUE, PATH
 from cluster._containers.images.registry import StoredImage
@@ -270,13 +271,14 @@ def _binds(spec: ContainerSpec, sources: list[tuple[Mount, Path]]) -> list[Bind]
 def _make_layer(folder: Path, built: StoredImage | None) -> None:
     """Makes a container's empty writable layer. An image on a built-in base has no layers of its own, so its files are
     copied in."""
+    make_subfolder(folder)
     for name in (LAYER, WORK):
         remove_tree(folder / name)
-        (folder / name).mkdir(parents=True)
+        (folder / name).mkdir()
     for entry in built.files.iterdir() if built is not None else ():
         # On most machines /bin and /lib are links into /usr, which a folder of that name would hide.
         target = folder / LAYER / os.path.realpath(f"/{entry.name}").lstrip("/")
-        (target if entry.is_dir() else target.parent).mkdir(parents=True, exist_ok=True)
+        make_subfolder(target if entry.is_dir() else target.parent)
         if entry.is_dir():
             unpack(entry, target)
         else:

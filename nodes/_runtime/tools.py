@@ -7,6 +7,7 @@ import shutil
 import sys
 from pathlib import Path
 
+from cluster._base.state_folder import make_subfolder
 from cluster._containers.images.catalogue import PATH
 from nodes._runtime.images import PROGRAMS
 from nodes._runtime.programs.look_alike import lacks
@@ -28,7 +29,7 @@ def install_tools(folder: Path) -> None:
             f"import sys; sys.path.insert(0, {root!a}); from {PROGRAMS}.{module} import main; sys.exit(main(sys.argv))"
         )
         commands[name] = [sys.executable, "-I", "-c", code]
-    folder.mkdir(parents=True, exist_ok=True)
+    make_subfolder(folder)
     fresh = folder / ".new"
     for name, words in commands.items():
         if name != "nslookup" and shutil.which(name, path=PATH):  # the machine's nslookup misses the pod's search path

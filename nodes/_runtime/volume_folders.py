@@ -18,6 +18,7 @@ from contextlib import suppress
 from pathlib import Path, PurePosixPath
 from urllib.parse import quote
 
+from cluster._base.state_folder import make_subfolder
 from cluster._containers.images.stack import Stack
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.volumes.memory import files_of
@@ -65,7 +66,7 @@ class VolumeFolders:
         try:
             if volume.claim and not place.exists() and self.has_claim_folder(volume.claim):
                 earlier = self._root / CLAIMS / volume.claim
-                place.parent.mkdir(parents=True, exist_ok=True)
+                make_subfolder(place.parent)
                 earlier.rename(place)
                 earlier.symlink_to(place)  # for pods that have it mounted
             if volume.host_path:
@@ -73,9 +74,9 @@ class VolumeFolders:
             elif volume.files is not None:
                 _write_files(place, volume)
             elif volume.claim or volume.disk:
-                place.mkdir(parents=True, exist_ok=True)
+                make_subfolder(place)
             elif not volume.image and not place.is_dir():
-                place.mkdir(parents=True)
+                make_subfolder(place)
                 place.chmod(volume.folder_mode)
         except OSError as error:
             raise RuntimeFailure("CreateContainerError", f"{error.strerror}: {error.filename or place}") from error
@@ -106,14 +107,14 @@ class VolumeFolders:
     def _set_up_host_path(self, place: Path, volume: Volume) -> None:
         host, type = self._root / HOST, volume.host_type
         for name in USUAL_FOLDERS:
-            (host / name).mkdir(parents=True, exist_ok=True)
+            make_subfolder(host / name)
         with suppress(FileExistsError), (host / "etc/hosts").open("x") as hosts:
             hosts.write(hosts_text())
         if not Path(os.path.realpath(place)).is_relative_to(host.resolve()):
             raise RuntimeFailure("CreateContainerError", f"a link leads {volume.host_path} out of {host}")
         if not place.exists():
             if type in ("", "DirectoryOrCreate"):
-                place.mkdir(0o755, parents=True)
+                make_subfolder(place, 0o755)
             elif type == "FileOrCreate":
                 place.touch(0o644)
         fits, what = HOST_TYPES.get(type.removesuffix("OrCreate"), (Path.exists, "path"))
@@ -130,10 +131,10 @@ def _write_files(place: Path, volume: Volume) -> None:
     current = place / CURRENT
     if _target(current) != version.name:
         _remove_tree(version)
-        version.mkdir(parents=True)
+        make_subfolder(version)
         for path, data, mode in files:
             file = path_inside(version, path)
-            file.parent.mkdir(parents=True, exist_ok=True)
+            make_subfolder(file.parent)
             file.write_bytes(data)
             file.chmod(mode & 0o777)
         replace_link(current, Path(version.name))

@@ -13,6 +13,7 @@ import subprocess
 from collections.abc import Callable
 from functools import partial
 
+from cluster._base.state_folder import make_subfolder
 from cluster._kubernetes.upstream.programs import Command, Config
 from cluster._world.host import Host
 from cluster._world.proc.layout import Layout
@@ -31,7 +32,7 @@ async def run_program(host: Host, config: Config, command: Command, on_line: Cal
     The status is negative after a signal. Raises UsageError if the program cannot be started."""
     layout, loop = Layout.of(config.folder), asyncio.get_running_loop()
     folder = layout.data(host.name)
-    folder.mkdir(parents=True, exist_ok=True)
+    make_subfolder(folder)
     for name, text in command.files.items():
         (folder / name).write_text(text)
     child, listener = start_intercepted(

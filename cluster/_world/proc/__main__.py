@@ -18,6 +18,7 @@ from typing import NoReturn
 
 from cluster._base.address_plan import AddressPlan
 from cluster._base.config import parse
+from cluster._base.durable import never_remake
 from cluster._world.proc import child
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.supervisor import control_server, fork_server, prefork
@@ -37,6 +38,7 @@ def main() -> None:
             importlib.import_module(module)
     directory, data, lock, ready = prefork.wait_for_config(int(sys.argv[1]))
     layout = Layout.of(directory)
+    never_remake(layout.root)
     config = parse(ProcConfig, data, place="proc")
     for module in config.preload:
         importlib.import_module(module)

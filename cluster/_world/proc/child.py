@@ -9,8 +9,10 @@ import socket
 import sys
 from collections.abc import Coroutine, Mapping
 from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
+from cluster._base.durable import never_remake
 from cluster._base.errors import HaltError, UsageError
 from cluster._world.interface import Spec, resolve
 from cluster._world.proc import drifting_loop
@@ -34,6 +36,8 @@ def main(control: socket.socket, name: str) -> None:
     set_process_name(name)
     network = NetworkState(control, on_end=lambda: os._exit(1))
     settings = network.receive_settings()
+    # The disk is FOLDER/data/NAME. For a member of a federation, FOLDER is not the one that the fork server knows.
+    never_remake(Path(settings["data"]).parents[1])
     log_event = configure(name, settings["log_level"], settings["log"])
     if settings.get("batch"):
         schedule_as_batch()

@@ -234,6 +234,12 @@ class Layout:
         except (FileNotFoundError, NotADirectoryError):
             return False
 
+    def is_emptied(self) -> bool:
+        """Returns whether the files that mark the folder as a cluster's are gone.
+
+        `rm -rf` leaves the folder of a busy cluster so: it cannot remove the subfolders that keep getting new files."""
+        return not self.version.exists() and not self.lock.exists()
+
     def clear_own(self) -> None:
         """`clear_all`, for the cluster's own processes when they end."""
         with suppress(OSError):

@@ -14,6 +14,7 @@ from typing import BinaryIO
 import msgpack
 
 from cluster._base.formats import FIELD
+from cluster._base.state_folder import make_subfolder
 from nodes._runtime.programs.look_alike import StartError, lacks, require_format
 from nodes._runtime.programs.redis_options import Options
 
@@ -55,7 +56,7 @@ class KeyFile:
     def save(self, entries: list[Entry]) -> None:
         """Replaces the file by a snapshot."""
         self._saved_at = time.monotonic()
-        self._options.folder.mkdir(parents=True, exist_ok=True)
+        make_subfolder(self._options.folder)
         fresh = self._path.with_suffix(".new")
         with fresh.open("wb") as file:
             file.write(msgpack.packb({FIELD: FORMAT}))

@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote, unquote
 
+from cluster._base.state_folder import make_subfolder
 from nodes._runtime.programs.look_alike import image_path
 from nodes._runtime.programs.sql_columns import OTHER_FORM, with_checks
 from nodes._runtime.programs.sql_counters import with_counters
@@ -56,7 +57,7 @@ class Databases:
     def __init__(self, folder: str) -> None:
         """`folder`: as the container knows it."""
         self._folder = image_path(folder)
-        self._folder.mkdir(parents=True, exist_ok=True)
+        make_subfolder(self._folder)
 
     def file(self, name: str) -> Path:
         return self._folder / f"{quote(name, safe='')}.db"

@@ -19,6 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from random import Random
 
+from cluster._base.state_folder import make_subfolder
 from cluster._world.disk_faults import NO_DISK_FAULT, DiskFaultEffect, DiskFaultInjector
 from cluster._world.host import VOLATILE
 from cluster._world.proc.disk.direct_io import DirectFile
@@ -219,7 +220,7 @@ class ProcDisk:
         target = self._folder.path_of(new)
 
         def work() -> None:
-            target.parent.mkdir(parents=True, exist_ok=True)
+            make_subfolder(target.parent)
             os.rename(file.path, target)
             self._folder.sync(target.parent)
             if file.path.parent != target.parent:
@@ -238,7 +239,7 @@ class ProcDisk:
         def work() -> None:
             aside = self._folder.aside_of(name)
             for folder in (path.parent, aside.parent):
-                folder.mkdir(parents=True, exist_ok=True)
+                make_subfolder(folder)
             if effect.seconds:
                 time.sleep(effect.seconds)
             with open(aside, "wb") as out:
@@ -349,7 +350,7 @@ class ProcDisk:
         if fresh:
             if not create:
                 raise FileNotFoundError(name)
-            path.parent.mkdir(parents=True, exist_ok=True)
+            make_subfolder(path.parent)
         fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
         file = self._files[name] = OpenFile(name, path, fd, fresh=fresh)
         return file

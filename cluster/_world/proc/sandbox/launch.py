@@ -26,8 +26,10 @@ import traceback
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import NoReturn
 
+from cluster._base.durable import never_remake
 from cluster._world.proc.netns.entering import enter_pod
 from cluster._world.proc.network import seccomp
 from cluster._world.proc.sandbox import identity, kernel, namespaces, rootfs
@@ -312,6 +314,7 @@ def _run_builtin(program: Program, env: Mapping[str, str], function: Callable[[l
     assert function is not None
     try:
         set_process_name(program.builtin.rpartition(":")[0].rpartition(".")[2])
+        never_remake(Path.cwd())  # the fork server's paths mean other folders under a container's own root
         os.environ.clear()
         os.environ.update(env)
         sys.argv = list(program.argv) or [program.builtin]

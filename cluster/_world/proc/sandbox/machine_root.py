@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
+from cluster._base.state_folder import make_subfolder
 from cluster._world.proc.remove_tree import make_accessible
 from cluster._world.proc.sandbox import kernel
 from cluster._world.proc.sandbox.spec import Sandbox
@@ -122,9 +123,9 @@ class _MachineRoot:
     def _attach(self, tree: int, path: str) -> None:
         own = self._root + path
         if stat.S_ISDIR(os.fstat(tree).st_mode):
-            os.makedirs(own, exist_ok=True)
+            make_subfolder(Path(own))
         else:
-            os.makedirs(os.path.dirname(own), exist_ok=True)
+            make_subfolder(Path(own).parent)
             os.mknod(own, stat.S_IFREG)
         kernel.attach(tree, own)
 

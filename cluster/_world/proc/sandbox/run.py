@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from cluster._base.state_folder import make_subfolder
 from cluster._world.proc.network import seccomp
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.sandbox.identity import Identities
@@ -34,7 +35,7 @@ def run_in_layers(
     try:
         # The mount points lie in a layer of their own, so that they do not become part of the image.
         for name in ("work", "base/etc", "base/dev", "base/proc", "base/sys"):
-            (scratch / name).mkdir(parents=True)
+            make_subfolder(scratch / name)
         binds = []
         for name in filter(os.path.isfile, _NAMES):
             (scratch / f"base{name}").touch()

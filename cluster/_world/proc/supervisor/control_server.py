@@ -219,7 +219,7 @@ class ControlServer:
             await asyncio.sleep(HOUSEKEEPING)
             s.note_standstills()
             with suppress(OSError):
-                if not s.layout.is_working_directory():
+                if not s.layout.is_working_directory() or s.layout.is_emptied():
                     break
             # It looks at the files of every host, so a cluster with thousands does it less often.
             if s.config.retention and not self.runs and turn % (1 + len(s.registry.records) // 500) == 0:

@@ -14,6 +14,7 @@ from zmq.utils import z85
 
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
+from cluster._base.state_folder import make_subfolder
 
 CLIENT_KEY_NAME = "admin"
 """The name of the key that all hosts use that join, such as commands."""
@@ -67,7 +68,7 @@ class KeyFolder:
         path = self.path(name)
         if path.exists() and path.stat().st_size:  # a loss of power may leave a new file empty
             return KeyPair.read(path)
-        self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        make_subfolder(self._folder, 0o700)
         pair = KeyPair.new()
         pair.write(path)
         return pair

@@ -15,6 +15,7 @@ import stat
 from contextlib import suppress
 from pathlib import Path
 
+from cluster._base.state_folder import make_subfolder
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.sandbox import kernel
 from cluster._world.proc.sandbox.spec import Tmpfs
@@ -60,7 +61,7 @@ def _tree(tmpfs: Tmpfs, source: str) -> int:
     if not path.is_relative_to(tmpfs.volume):
         raise OSError(errno.EXDEV, "a link leads the subPath out of the volume")
     if not path.exists():
-        path.mkdir(parents=True)
+        make_subfolder(path)
     return kernel.clone_tree(str(path))
 
 

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 import msgpack
 
+from cluster._base.state_folder import make_subfolder
 from cluster._world.proc.volumes import record
 from cluster._world.proc.volumes.durability import Durability, Unsynced
 from cluster._world.proc.volumes.inodes import Entry, Inode
@@ -43,7 +44,8 @@ class Recorder:
         self._has_begun = False
         self._packer, self._files = msgpack.Packer(), ExitStack()
         try:
-            os.makedirs(folder)
+            make_subfolder(Path(folder).parent)
+            os.mkdir(folder)
             Path(folder, record.BEGIN).write_text(repr(self.since))
             self._calls = self._files.enter_context(open(f"{folder}/{record.CALLS}", "wb"))
             self._data = self._files.enter_context(open(f"{folder}/{record.DATA}", "wb"))

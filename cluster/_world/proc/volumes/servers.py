@@ -16,6 +16,7 @@ from dataclasses import asdict, dataclass, field, replace
 from functools import cache, partial
 from pathlib import Path
 
+from cluster._base.state_folder import make_subfolder
 from cluster._world.container_rules import DAMAGES, SYNC_WAYS, CrashPoint, VolumeFault, out_of_reach_effect
 from cluster._world.faults import POD, Rule, to_data
 from cluster._world.power import CrashProgress, DiskLoss, PowerCut, Spared, VolumeLoss
@@ -381,7 +382,8 @@ class VolumeServers:
                 settle_put_back(os.fsencode(left))
             remove_tree(Path(scratch))
             self._cleared.add(scratch)
-        os.makedirs(folder := f"{scratch}/{next(self._numbers)}")
+        make_subfolder(Path(scratch))
+        os.mkdir(folder := f"{scratch}/{next(self._numbers)}")
         ours, theirs = socket.socketpair()
         with theirs, listen_in(folder) as listener:
             if not (pid := os.fork()):
