@@ -22,8 +22,8 @@ from cluster._base.program import command_line, program
 
 MAX_DEPTH, MAX_NODES, MAX_CHARACTERS = 60, 50_000, 4 << 20
 """Levels, parts (each time an alias stands for them) and characters of a file that is a scenario and not an attack."""
-MAX_SUGGESTIONS = 20
-"""Of known words that a remedy names."""
+MAX_SUGGESTIONS = 150
+"""The most words that a remedy lists. Every vocabulary of ours fits, so only the names in a user's files are cut."""
 RULES = Rules(MAX_DEPTH, 2 * MAX_NODES, as_written=True)
 """A part has a key besides its value."""
 
@@ -136,12 +136,15 @@ class Problems:
 
 
 def suggest(word: str, known: Iterable[str]) -> str:
-    """ "did you mean 'kill'?", or the known words."""
+    """Returns the remedy for an unknown word, which is a known word that resembles it, or else the list of them."""
     names = list(known)
     near = difflib.get_close_matches(word, names, n=1) or [n for n in names if n.lower() == word.lower()]
     if near:
         return f"did you mean {near[0]!r}?"
-    return f"one of {', '.join(names[:MAX_SUGGESTIONS])}{', ...' if len(names) > MAX_SUGGESTIONS else ''}"
+    listed = ", ".join(names[:MAX_SUGGESTIONS])
+    if len(names) > MAX_SUGGESTIONS:
+        return f"one of {listed} and {len(names) - MAX_SUGGESTIONS} more"
+    return f"one of {listed}"
 
 
 def null_part(part: YamlPart) -> YamlPart:
