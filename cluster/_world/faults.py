@@ -52,6 +52,8 @@ class Rule:
     """Which of "src" and "dst" stand for all others, and so include connections from OUTSIDE."""
 
     TYPE: ClassVar[str] = ""
+    LINK_EFFECT: ClassVar[str] = ""
+    """A link under this rule is "cut", "lossy", "slow" or "faulty". The word is empty for a rule of anything else."""
 
     def matches_link(self, link: Link) -> bool:
         """A rule between machines does not act on messages within one machine, unless it names the hosts."""
@@ -111,6 +113,7 @@ class Partition(Rule):
     """No message crosses. Receivers enforce it as well, so that it also stops what is under way."""
 
     TYPE: ClassVar[str] = "partition"
+    LINK_EFFECT: ClassVar[str] = "cut"
     both: bool = True
 
     def apply(self, deliveries: Deliveries, size: int, state: LinkState, now: float, rng: Random) -> Deliveries:
@@ -126,6 +129,7 @@ class Delay(Rule):
     `jitter` (`normal`) or the mean `seconds` (`exponential`). Never negative."""
 
     TYPE: ClassVar[str] = "delay"
+    LINK_EFFECT: ClassVar[str] = "slow"
     seconds: float = 0.1
     jitter: float = 0.0
     distribution: str = "constant"
@@ -154,6 +158,7 @@ class Delay(Rule):
 @dataclass(frozen=True)
 class Loss(Rule):
     TYPE: ClassVar[str] = "loss"
+    LINK_EFFECT: ClassVar[str] = "lossy"
     probability: float = 1.0
     correlation: float = 0.0
 
@@ -170,6 +175,7 @@ class Duplicate(Rule):
     """With `probability` the message arrives twice, the copy up to `spread` seconds after the first."""
 
     TYPE: ClassVar[str] = "duplicate"
+    LINK_EFFECT: ClassVar[str] = "faulty"
     probability: float = 1.0
     spread: float = 0.0
     correlation: float = 0.0
@@ -189,6 +195,7 @@ class Reorder(Rule):
     """With `probability` a message is delayed by up to `window` seconds, so that later ones overtake it."""
 
     TYPE: ClassVar[str] = "reorder"
+    LINK_EFFECT: ClassVar[str] = "faulty"
     probability: float = 0.5
     window: float = 0.05
     correlation: float = 0.0
@@ -210,6 +217,7 @@ class Corrupt(Rule):
     of the real processes sends the damaged frame all the same."""
 
     TYPE: ClassVar[str] = "corrupt"
+    LINK_EFFECT: ClassVar[str] = "lossy"
     probability: float = 1.0
     correlation: float = 0.0
 
@@ -227,6 +235,7 @@ class Bandwidth(Rule):
     lost."""
 
     TYPE: ClassVar[str] = "bandwidth"
+    LINK_EFFECT: ClassVar[str] = "slow"
     bytes_per_second: float = 125_000.0
     queue_seconds: float = 1.0
 
@@ -249,6 +258,7 @@ class DropNth(Rule):
     """Drops the n-th message (from 1) of each link that matches, and with `then_every` every so-many-th after it."""
 
     TYPE: ClassVar[str] = "drop-nth"
+    LINK_EFFECT: ClassVar[str] = "lossy"
     n: int = 1
     then_every: int = 0
 
@@ -267,6 +277,7 @@ class ConnectionFault(Rule):
 
     probability: float = 1.0
 
+    LINK_EFFECT: ClassVar[str] = "faulty"
     SPARES_NEW: ClassVar[bool] = False
 
     def __post_init__(self) -> None:

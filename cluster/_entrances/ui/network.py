@@ -9,14 +9,6 @@ from itertools import permutations, product
 from cluster._world.faults import Link, Rule
 
 CUT = "cut"
-EFFECTS = {
-    "partition": CUT,
-    "isolate": CUT,
-    **dict.fromkeys(("delay", "bandwidth"), "slow"),
-    **dict.fromkeys(("loss", "corrupt", "dropNth", "drop-nth"), "lossy"),
-    **dict.fromkeys(("duplicate", "reorder", "reset", "halfOpen", "half-open"), "faulty"),
-}
-"""By action of a timeline, or type of a rule."""
 MOST_WORKERS = 40
 """Of more, the links between each other are left out: a thousand have a million."""
 WORST_FIRST = (CUT, "partly cut", "lossy", "slow", "faulty")

@@ -16,7 +16,7 @@ from cluster._entrances.admin.context import LiveContext
 from cluster._entrances.admin.custody import SupervisorCustody
 from cluster._entrances.admin.fault_list import spec_of
 from cluster._entrances.ui.draft import Click
-from cluster._entrances.ui.network import EFFECTS, Fault
+from cluster._entrances.ui.network import Fault
 from cluster._experiments.execution.injector import Injector, describe_missed, out_of_reach, undo
 from cluster._experiments.execution.nemesis.action import ActionResult, abridged
 from cluster._experiments.scenario.actions import ACTIONS, ActionSpec
@@ -192,11 +192,13 @@ def _own(id: str, strike: Strike, status: Status, rows: dict[str, dict[str, Any]
     hit = "; ".join([hit, *describe_missed(out_of_reach(result.hits))])
     rules = tuple(_rule(row) for row in own if "parts" not in row)
     ids = tuple(row["id"] for row in own)
-    return Fault(id, result.name, EFFECTS.get(strike.action, ""), rules, hit, strike.until, OWN, ids=ids)
+    effect = rules[0].LINK_EFFECT if rules else ""
+    return Fault(id, result.name, effect, rules, hit, strike.until, OWN, ids=ids)
 
 
 def _of_rule(data: Mapping[str, Any]) -> Fault:
-    rule, effect = _rule(data), EFFECTS.get(data["type"], "")
+    rule = _rule(data)
+    effect = rule.LINK_EFFECT
     sides = [() if side in rule.outside and rule.TYPE != "partition" else data[side] for side in ("src", "dst")]
     ends = (", ".join(abridged(names)) or "all" for names in sides[: 2 if effect else 1])
     text = f"{rule.TYPE} {(' <-> ' if rule.both else ' -> ').join(ends)}"
@@ -240,5 +242,5 @@ def _hits(rules: Sequence[Mapping[str, Any]]) -> str:
         return str(why[0])
     if rules[0]["type"] in CONTAINER_RULES:
         return f"hits in containers: {sum(r['hit'] for r in rules):,}"
-    what = "messages" if rules[0]["type"] in EFFECTS else "operations"
+    what = "messages" if _rule(rules[0]).LINK_EFFECT else "operations"
     return f"{sum(r['hit'] for r in rules):,} {what} hit, {sum(r['passed'] for r in rules):,} let through"

@@ -22,6 +22,13 @@ from cluster._experiments.report.hosts import UP
 from cluster._experiments.report.traffic import SUFFIXES
 
 CUTS = ("partition", "isolate")
+EFFECTS = {
+    "partition": "cut",
+    "isolate": "cut",
+    **dict.fromkeys(("delay", "bandwidth"), "slow"),
+    **dict.fromkeys(("loss", "corrupt", "dropNth", "drop-nth"), "lossy"),
+    **dict.fromkeys(("duplicate", "reorder", "reset", "halfOpen", "half-open"), "faulty"),
+}
 COUNTED = {action: nature.counts for action, nature in NATURES.items() if nature.counts != "message"}
 LEADER_LOSS_ACTIONS = ("kill", "pause", "poweroff", "isolate", "loseUnsynced", "crashLoop", "moveLeader")
 NODE_LOSS_ACTIONS = ("kill", "pause", "poweroff", "isolate", "partition", "crashLoop")

@@ -9,10 +9,9 @@ from typing import Literal
 from cluster._base.cluster_names import HUB, cluster_of, split
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.meta import Object, condition, deleting
-from cluster._world.faults import Bandwidth, Corrupt, Delay, DropNth, Duplicate, Link, Loss, Partition, Reorder, Rule
+from cluster._world.faults import Link, Partition, Rule
 from cluster._world.interface import HostStatus
 
-_OF_LINKS = (Partition, Delay, Loss, Duplicate, Reorder, Corrupt, Bandwidth, DropNth)
 LinkState = Literal["open", "impaired", "partly cut", "cut one way", "cut"]
 
 
@@ -77,5 +76,5 @@ def _link(name: str, hosts: Mapping[str, HostStatus], rules: Sequence[Rule]) -> 
     if cut:
         ways = cut.issuperset(there) + cut.issuperset(back)
         return "cut" if ways == 2 else "cut one way" if ways else "partly cut"
-    others = [rule for rule in rules if isinstance(rule, _OF_LINKS)]
+    others = [rule for rule in rules if rule.LINK_EFFECT]
     return "impaired" if any(rule.matches_link(link) for rule in others for link in (*there, *back)) else "open"

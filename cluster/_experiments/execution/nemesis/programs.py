@@ -11,21 +11,14 @@ from dataclasses import dataclass, replace
 from cluster._base.errors import UsageError
 from cluster._world.container_rules import out_of_reach_effect
 from cluster._world.faults import (
-    Bandwidth,
-    Corrupt,
-    Delay,
+    ConnectionFault,
     DiskFault,
-    DropNth,
     Duplicate,
     KillAfter,
-    Loss,
-    Partition,
-    Reorder,
     Rule,
 )
 
 Hit = tuple[str, str, int, int]
-_OF_LINKS = (Partition, Delay, Loss, Duplicate, Reorder, Corrupt, Bandwidth, DropNth)
 REMEDY = "kill, pause, poweroff and network faults of the kinds tcp.* reach it"
 
 
@@ -45,7 +38,7 @@ class Reach:
             why = "writes its files directly" if isinstance(rule, DiskFault) else "sends no messages on the bus"
             missed = self.missed(rule.src, why)
             return replace(rule, src=tuple(name for name in rule.src if name not in self.programs)), missed
-        if not isinstance(rule, _OF_LINKS):
+        if not rule.LINK_EFFECT or isinstance(rule, ConnectionFault):
             return rule, []
         if isinstance(rule, Duplicate):
             why = "speaks only TCP, which discards duplicates"
