@@ -12,13 +12,14 @@ from pathlib import Path
 from string import Template
 
 from cluster._base.documents.reader import read_text
+from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD
 from cluster._course.labs.definition import COURSE, OTHER_RULES, Lab
 from cluster._course.labs.grading import QUESTION_POINTS, own_seed
 from cluster._course.labs.ours import first_text
 from cluster._course.labs.rubrics import POINTS, SAFETY, SAFETY_RULES, most_if_unsafe
-from cluster._course.labs.submission import ANSWERS, FORMAT, IDENTITY
+from cluster._course.labs.submission import ANSWERS, FORMAT, IDENTITY, Submission, read_submission
 from cluster._course.labs.trials.registry import RULES
 
 
@@ -34,21 +35,60 @@ def start(
     """Makes a folder with the text, the skeleton and the questions, and returns the names of the skeleton's files.
 
     The Python files among `earlier` are carried over. The files that `ours` names are those of our earlier solutions.
-    `_ours_before` names the files among `earlier` that began so.
+    `_ours_before` names the files among `earlier` that began so. Both kinds can be added to a folder that was started
+    without them.
     """
+    earlier = earlier or {}
+    noted = [name for name in _ours_before if name in earlier]
+    if (earlier or ours) and (started := started_in(folder, lab)) and started.student == student:
+        plain = _files(lab, student, folder, {}, (), started.ours)
+        _add(folder, _files(lab, student, folder, earlier, ours, [*started.ours, *noted]), plain)
+    else:
+        files = _files(lab, student, folder, earlier, ours, noted)
+        with new_folder(folder) as draft:
+            for name, text in files.items():
+                (draft / name).write_text(text, encoding="utf-8")
+    return list(lab.files("skeleton", lab.parameters_of(student)))
+
+
+def started_in(folder: Path, lab: Lab) -> Submission | None:
+    """Returns what a folder holds if this lab was started in it."""
+    if not (folder / IDENTITY).is_file():
+        return None
+    found = read_submission(folder)
+    return found if found.lab == _address(lab, folder) else None
+
+
+def _add(folder: Path, wanted: Mapping[str, str], plain: Mapping[str, str]) -> None:
+    """Writes the files that differ from those of a `plain` start. Raises UsageError if that would replace any work."""
+    changes = {name: text for name, text in wanted.items() if text != plain.get(name)}
+    for name, text in changes.items():
+        file = folder / name
+        if not os.path.lexists(file):
+            continue
+        if not file.is_file() or file.read_text("utf-8", "replace") not in (plain.get(name), text):
+            problem = "exists already with changes, and is left as it is"
+            raise UsageError(problem, place=str(file), remedy="name a new folder")
+    for name, text in changes.items():
+        replace_file(folder / name, text.encode())
+
+
+def _files(
+    lab: Lab, student: str, folder: Path, earlier: Mapping[str, str], ours: Sequence[str], ours_before: Sequence[str]
+) -> dict[str, str]:
     parameters = lab.parameters_of(student)
     skeleton = lab.files("skeleton", parameters)
-    carried = {name: text for name, text in (earlier or {}).items() if name.endswith(".py")}
+    carried = {name: text for name, text in earlier.items() if name.endswith(".py")}
     carried |= {name: first_text(lab, name, parameters) for name in ours}
     # A lab's own skeleton shows what is new in the interface, so it stays beside the file that replaces it.
     displaced = {f"{name}.skeleton": skeleton[name] for name in carried if (lab.folder / "skeleton" / name).is_file()}
     address, author = (json.dumps(text, ensure_ascii=False) for text in (_address(lab, folder), student))
-    noted = [name for name in dict.fromkeys((*_ours_before, *ours)) if name in carried]
+    noted = list(dict.fromkeys((*ours_before, *ours)))
     identity = f"{FIELD}: {FORMAT}\nlab: {address}\nstudent: {author}\n"
     if lab.rubric != POINTS:
         identity += f"rubric: {lab.rubric}\n"
     questions = "".join(f"\n# {text}\n{name}:\n" for name, text in lab.questions.items())
-    files = {
+    return {
         **skeleton,
         **carried,
         **displaced,
@@ -56,10 +96,6 @@ def start(
         IDENTITY: identity + f"ours: {json.dumps(noted)}\n" * bool(noted),
         ANSWERS: f"# Predict the run of seed {own_seed(student)}. `lab check` corrects you.\n{questions}",
     }
-    with new_folder(folder) as draft:
-        for name, text in files.items():
-            (draft / name).write_text(text, encoding="utf-8")
-    return list(skeleton)
 
 
 def _address(lab: Lab, folder: Path) -> str:

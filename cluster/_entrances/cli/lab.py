@@ -96,18 +96,29 @@ def start_command(
 ) -> None:
     """Make a folder with the text, the skeleton and the questions of a lab."""
     lab, own = checked_lab(name), _earlier_work(earlier) if earlier else None
-    lab, folder = replace(lab, rubric=rubric or lab.rubric), folder or _usual_folder(lab)
+    folder = folder or _usual_folder(lab)
+    if started := handout.started_in(folder, lab):
+        student, rubric = student or started.student, rubric or started.rubric
+    lab = replace(lab, rubric=rubric or lab.rubric)
     student = student or (own.student if own and not own.anonymous else getpass.getuser())
     carried, ours_before = (own.files, own.ours) if own else ({}, ())
     files = handout.start(lab, student, folder, earlier=carried, ours=ours, _ours_before=ours_before)
     if own and not own.anonymous and own.student != student:
         click.echo(f"{earlier} was started for {own.student}. Change its constants to the values in the new README.md.")
-    taken = {*ours, *carried}
-    for file in sorted(lab.builds_on.keys() - taken):
-        click.echo(f"It needs your {file} of lab {lab.builds_on[file]}: copy it, or start with --carry-over or --ours.")
+    _advise_earlier_files(lab, folder, {*ours, *carried, *(started.ours if started else ())})
     files = [file for file in files if file not in lab.builds_on or (lab.folder / "skeleton" / file).is_file()]
     click.echo(f"{lab.title}, for {student}. Read {folder / 'README.md'}, write {' and '.join(files)}, and run")
     click.echo(f"    {command_line('lab', 'check', folder)}")
+
+
+def _advise_earlier_files(lab: Lab, folder: Path, taken: set[str]) -> None:
+    missing = sorted(lab.builds_on.keys() - taken)
+    if not missing:
+        return
+    needed = " and ".join(f"{file} of lab {lab.builds_on[file]}" for file in missing)
+    click.echo(f"It needs your {needed}. Copy your work there, or start again with --carry-over FOLDER. For ours, run")
+    options = [f"--ours={file}" for file in missing]
+    click.echo(f"    {command_line('lab', 'start', lab.address, folder, *options)}")
 
 
 def _usual_folder(lab: Lab) -> Path:

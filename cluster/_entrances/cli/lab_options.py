@@ -23,6 +23,14 @@ OUTPUT = click.Path(dir_okay=False, writable=True, path_type=Path)
 COUNT = click.IntRange(1, 1_000_000)
 
 
+class _KeyFile(click.Path):
+    def get_missing_message(self, param: click.Parameter, ctx: click.Context | None = None) -> str:
+        return (
+            "The key is a file with your secret, from which the hidden seeds are drawn. "
+            "Make it once with `openssl rand -hex 16 > course.key`, and give --key course.key"
+        )
+
+
 def _name(context: click.Context, option: click.Parameter, value: str) -> str:
     if value != one_line(value, 200):
         raise UsageError("not a name", place="--student", remedy="one line of at most 200 characters")
@@ -43,7 +51,13 @@ student_option = click.option(
     "--student", default="", callback=_name, help="The student's name, from which the lab's parameters are drawn."
 )
 lab_option = click.option("--lab", "name", default="", help=f"Number or folder; by default the one in {IDENTITY}.")
-key_option = click.option("--key", type=INPUT, required=True, callback=_key, help="A file with the teacher's secret.")
+key_option = click.option(
+    "--key",
+    type=_KeyFile(exists=True, dir_okay=False, path_type=Path),
+    required=True,
+    callback=_key,
+    help="A file with the teacher's secret.",
+)
 junit_option = click.option("--junit", type=OUTPUT, help="Write JUnit XML.")
 rubric_option = click.option(
     "--rubric", type=click.Choice(RUBRICS), help="With safety, a lost write or a wrong answer leaves 30 points at most."

@@ -30,6 +30,11 @@ ASSIGNMENT = re.compile(r"(?P<title>.*?) *\(\d+\)", re.DOTALL)
 _POINTS_LABEL = re.compile(r"(points possible|possible points|max(imum|\.)? points|out of):?")
 _TEST_STUDENT = ("student, test", "test student")
 """Canvas adds this row to its gradebook."""
+_SUMMARY = re.compile(
+    r"((grand|class|sub) ?)?(total[es]?|totaal|sum|summe|gesamt|average|avg|mean|median|count|minimum|maximum"
+    r"|durchschnitt|mittelwert|moyenne|promedio)( students| points)?[\W\d]*"
+)
+"""Matches the label of a row in which a spreadsheet sums up the class."""
 _MOST_TITLE_ROWS = 10
 
 Platform = Literal["Canvas", "Moodle", ""]
@@ -75,10 +80,18 @@ class Table:
     def titles(self) -> list[str]:
         return list(map(normal_title, self.header))
 
+    def is_summary(self, row: Sequence[str]) -> bool:
+        """Returns whether a row repeats the header, or has nothing but figures and a label such as "Total"."""
+        cells = list(map(normal_title, row))
+        worded = [cell for cell in cells if any(map(str.isalpha, cell)) and not cell.startswith(("=", "#"))]
+        is_labelled = bool(worded) and all(map(_SUMMARY.fullmatch, worded))
+        return is_labelled or cells == self.titles
+
     @cached_property
     def worksheet(self) -> Worksheet | None:
         # A row with a single cell is a note that somebody has added.
         rows = [row for row in self.rows if len(_cells(row, range(len(row)))) > 1]
+        rows = [row for row in rows if not self.is_summary(row)]
         return recognise(self.titles, [_column(rows, at) for at in range(len(self.header))])
 
     @cached_property
@@ -210,6 +223,10 @@ def _student_in(table: Table, place: int) -> Student | None:
             return None
         full, number = full or number, identifier["number"]
     if not full or full.casefold() in _TEST_STUDENT or row in table.points_rows:
+        return None
+    # Canvas gives every student a number, so this holds for a label in any language.
+    is_added = table.platform == "Canvas" and not (number or logins)
+    if is_added or table.is_summary(row):
         return None
     teams = tuple(_cells(row, table.team_columns))
     return Student(full, _plain_number(number), tuple(logins), place, bool(own), teams)
