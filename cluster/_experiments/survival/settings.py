@@ -12,7 +12,7 @@ import yaml
 
 from cluster._base.address_plan import LOOPBACK, PRIVATE
 from cluster._base.errors import UsageError
-from cluster._base.formats import remedy_for
+from cluster._base.formats import remedy_for, version_in
 from cluster._base.units import parse_duration
 from cluster._experiments.scenario import http_options, tcp_options, yaml_source
 from cluster._experiments.scenario.actions import FieldSpec
@@ -123,9 +123,10 @@ def read(text: str, file: Path) -> Settings:
     if not (documents := yaml_source.compose_all(text, str(file))) or not documents[0].is_mapping or documents[1:]:
         raise UsageError("it is not one mapping", place=str(file), remedy=f"begin it with `{VERSION}: {FORMAT}`")
     version = documents[0].fields().get(VERSION)
-    if version is None or version.data() != FORMAT:
-        text = f"it has the version {version.text}" if version else "it has no version"
-        remedy = remedy_for(version and version.data(), FORMAT, f"begin it with `{VERSION}: {FORMAT}`")
+    found = version_in(version.text or "") if version else ""  # quotes do not matter, as in a scenario
+    if found != FORMAT:
+        text = "it has no version" if found == "" else f"it has the version {found!r}"
+        remedy = remedy_for(found, FORMAT, f"begin it with `{VERSION}: {FORMAT}`")
         raise UsageError(text, place=(version or documents[0]).place, remedy=remedy)
     reader = _Reader(file)
     settings = reader.read(documents[0])
@@ -247,7 +248,7 @@ def schema() -> dict[str, Any]:
     whole = mapping(
         TOP,
         "What a team states for `capstan survive`: docs/reference/survive-gate.md",
-        survive={"const": FORMAT},
+        survive={"enum": [FORMAT, str(FORMAT)]},
         cluster=mapping(CLUSTER, ""),
         workloads=by_name(mapping(WORKLOAD, "a workload")),
         services=by_name(mapping(SERVICE, "a Service", request=mapping(REQUEST, ""))),
