@@ -14,7 +14,7 @@ def crash(arguments):
     os.abort()
 
 
-def test_a_crash_is_told_by_its_cause_and_names_no_node():
+def test_the_message_of_a_crash_names_its_cause_and_no_node():
     worker = WorkerProcess(Job(f"{__name__}:crash"), 0)
     worker.wait(60)
     assert f"{worker.name} {worker.kill()}" == "pool process 0 was ended by signal 6: Fatal Python error: Aborted"

@@ -36,6 +36,8 @@ from cluster._kubernetes.api import views
 from cluster._kubernetes.api.core.volume_views import NETWORK_DRIVER, ZONAL
 from cluster._kubernetes.api.meta import Object, deep_copy, dict_or_empty, name_of, namespace_of
 
+SIMULATED_MARK = START_SECONDS
+"""Staging for the simulator gives containers this variable, so a file of such objects can be recognised."""
 _OWN_NAMESPACES = ("default", "kube-system", "kube-public", "kube-node-lease")
 _WITH_PODS = (*WORKLOAD_KINDS, *BATCH_KINDS)
 _SIMULATED_KINDS = (

@@ -19,11 +19,11 @@ from cluster._base.documents import reader
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.state_folder import RUNS, STATE, make_output_folder
-from cluster._containers.simulated.manifest import START_SECONDS
 from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.survive.output_filter import WARNING
 from cluster._experiments.history.secret_values import PRIVATE
 from cluster._experiments.survival.first_run import OBJECTS
+from cluster._experiments.survival.staging import SIMULATED_MARK
 from cluster._experiments.survival.trials import to_yaml
 
 ANSWER, JUNIT = "survive.json", "junit.xml"
@@ -132,7 +132,7 @@ def _is_staged(file: Path, *, is_finished: bool) -> bool:
     if file.name != OBJECTS and not file.name.endswith(f".{OBJECTS}"):
         return False
     text = _text_of(file)
-    if not is_finished and START_SECONDS not in text:
+    if not is_finished and SIMULATED_MARK not in text:
         return False
     try:
         objects = [reader.value_of(node, "") for node in reader.parse(text, "").documents]
