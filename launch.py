@@ -1,63 +1,74 @@
-"""The program `capstan`. Its commands are in `cluster/_entrances/cli/`, a file for each group."""
+"""Starts a Kubernetes-shaped cluster on this machine, and lets you break it.
 
-from __future__ import annotations
+    python3 launch.py tour      starts a cluster, partitions it, lets it fail over, and stops it
+    python3 launch.py up        starts a cluster that stays up until `down`
+    python3 launch.py --help    lists the other commands
 
-import gc
+`up` starts a supervisor, which starts 19 processes (cluster/_kubernetes/topology.py):
+
+    3 masters, each with    a member of the store, which Raft replicates    store
+                            an apiserver                                    cluster/_kubernetes/apiserver
+                            a controller manager                            cluster/_kubernetes/controllers
+                            a scheduler                                     cluster/_kubernetes/scheduler
+    3 workers, each with    a kubelet, which runs the pods                  nodes/_kubelet
+                            a kube-proxy                                    nodes/_proxy
+    1 balancer              through which kubectl reaches an apiserver      cluster/_kubernetes/balancer
+
+They exchange msgpack over ZeroMQ (cluster/_world/proc/transport). Each message passes the fault rules, so `partition`
+can cut any link. `kill`, `pause` and `poweroff` act on the processes themselves.
+"""
+
+# A Python as old as 3.6 must be able to read this file, to say that it is too old.
 import os
+import shlex
 import sys
-from typing import NoReturn
+
+_ROOT = os.path.dirname(os.path.realpath(__file__))
+_VENV = os.path.abspath(os.environ.get("CAPSTAN_VENV") or os.path.join(_ROOT, ".venv"))
+_OLDEST_PYTHON = (3, 11)
 
 
 def main() -> None:
-    # Modules and the records of a run are no garbage, and the default of 700 objects has them searched again and again.
-    gc.set_threshold(10_000)
-    if sys.getfilesystemencoding() == "ascii" and "-Xutf8" not in sys.orig_argv:
-        # The locale C with Python's UTF-8 mode turned off: paths and arguments beyond ASCII would not be text.
-        _restart("-Xutf8")
-    root = os.path.dirname(os.path.realpath(__file__))
-    if root not in sys.path:  # the script of an editable installation: `bench` and `zoo` need the rest of the checkout
-        sys.path.append(root)
-    from cluster._base import compiled
-    from cluster._base.program import split_folder
-    from cluster._entrances.cli.command_server.client import delegate
+    """Runs one of the commands in cluster/_entrances/cli. The installed program `capstan` begins here."""
+    _find_source()
+    from cluster._entrances.cli.startup import process
 
-    if warning := compiled.unmet_wish():
-        print(f"warning: {warning}", file=sys.stderr)
-    try:
-        if (served := delegate(sys.argv[1:])) is not None:
-            sys.exit(served)
-    except KeyboardInterrupt:  # while the server was starting
-        sys.exit(130)
-    words = split_folder(sys.argv[1:])[1]
-    command = words[:1]
-    if command in (["lab"], ["zoo"]):  # they patch and extend the cores
-        os.environ[compiled.VARIABLE] = compiled.PLAIN
-        if compiled.in_use():
-            _restart()
-    compiled.select(compiled.COMPILED)
-    from cluster._world.proc.supervisor.prefork import PreforkProcess, prefork_pool
-
-    is_real_tour = command == ["tour"] and not {"sim", "--world=sim"} & set(words)
-    if sys.platform == "linux" and (is_real_tour or command == ["up"] or words[:2] == ["federation", "up"]):
-        # It imports what the cluster's processes need, while this process imports what the command needs.
-        prefork_pool.append(PreforkProcess("cluster._kubernetes.topology:MODULES"))
-    from cluster._entrances.cli.main import main as run
-
-    try:
-        status = run(sys.argv[1:])
-        gc.freeze()  # the interpreter's last collections would take a seventh of a short command's time
-        sys.exit(status)
-    except compiled.PlainCoresNeeded:
-        os.environ[compiled.VARIABLE] = compiled.PLAIN
-    finally:
-        for process in prefork_pool:
-            process.close()
-    _restart()
+    process.configure_python()
+    process.exit_if_served(sys.argv[1:])  # a running cluster answers `get`, `isolate` and their like sooner
+    process.run_command(sys.argv[1:])
 
 
-def _restart(*options: str) -> NoReturn:
-    os.execv(sys.executable, [sys.executable, *options, *sys.orig_argv[1:]])
+def _run_as_script() -> None:
+    """Runs a command with a Python that has the libraries. In a new clone, it first installs them into `.venv`."""
+    _leave_old_python(sys.argv[0])
+    _find_source()
+    from cluster._entrances.cli.startup import interpreter, process
+
+    process.remember_typed_name()
+    interpreter.ensure_libraries(_VENV)
+    main()
+
+
+def _leave_old_python(*program: str) -> None:
+    """Returns if this Python is new enough. Otherwise it runs `program` in the `.venv` of a newer one, or exits."""
+    if sys.version_info >= _OLDEST_PYTHON:
+        return
+    python = os.path.join(_VENV, "bin", "python")
+    remedy = "use a newer one, as in `python3.13 launch.py tour` or `make test PYTHON=python3.13`"
+    if sys.executable == python:
+        remedy = f"remove {_VENV}, and run the command again with a newer one"
+    elif os.access(python, os.X_OK):
+        os.environ["CAPSTAN_TYPED_AS"] = f"{os.path.basename(sys.executable)} {shlex.quote(sys.argv[0])}"
+        os.execv(python, [python, *program, *sys.argv[1:]])
+    found = f"{sys.executable} is Python {sys.version.split()[0]}"
+    print(f"error: Capstan needs Python 3.11 or later, and {found}; {remedy}", file=sys.stderr)
+    sys.exit(2)
+
+
+def _find_source() -> None:
+    if _ROOT not in sys.path:  # as for the `capstan` of a clone, whose `bench` and `zoo` need all of that clone
+        sys.path.append(_ROOT)
 
 
 if __name__ == "__main__":
-    main()
+    _run_as_script()

@@ -1,4 +1,4 @@
-"""The command lines that messages and reports suggest, in a form that can be pasted into a shell in any folder."""
+"""The command lines that messages and reports suggest, in a form that can be pasted into the user's shell."""
 
 from __future__ import annotations
 
@@ -14,16 +14,28 @@ from pathlib import Path
 from urllib.parse import unquote
 
 _ROOT = Path(__file__).resolve().parents[2]
+TYPED_VARIABLE = "CAPSTAN_TYPED_AS"
+"""This variable hands the typed words on to a `launch.py` that Capstan starts itself, which removes it at once."""
 _name = ""
+_only_in: Path | None = None
+"""The folder in which `_name` was typed, if it names the launch script by a relative path."""
 
 
 def program() -> str:
-    """Returns the words, quoted for a shell, that start this very installation.
+    """Returns the words, quoted for a shell, with which hints begin. The launch script is named as it was typed."""
+    return _name or program_anywhere()
+
+
+def typed_name() -> str:
+    """Returns the words that were given to `called_as`, or ""."""
+    return _name
+
+
+def program_anywhere() -> str:
+    """Returns the words, quoted for a shell, that start this very installation in any folder.
 
     They are `capstan` if PATH finds it, else the path of that script, else those of the interpreter and `launch.py`.
     """
-    if _name:
-        return _name
     script = _installed_script()
     if script is None:
         return shlex.join((sys.executable, str(_ROOT / "launch.py")))
@@ -34,8 +46,11 @@ def program() -> str:
 
 def called_as(name: str) -> None:
     """Makes `program` return `name` from now on; "" lets it work the words out again."""
-    global _name
-    _name = name
+    global _name, _only_in
+    _name, _only_in = name, None
+    script = Path(*shlex.split(name)[-1:])
+    if script.name == "launch.py" and not script.is_absolute() and script.exists():
+        _only_in = Path.cwd()
 
 
 def command_line(*words: str | Path, folder: Path | None = None) -> str:
@@ -43,6 +58,8 @@ def command_line(*words: str | Path, folder: Path | None = None) -> str:
 
     Give `folder` only if the command needs what lies in `.capstan` there, such as a cluster; it becomes `-C FOLDER`.
     """
+    if folder is not None and folder.absolute() == _only_in:
+        folder = None  # the line works in no other folder anyway
     given = words if folder is None else ("-C", folder, *words)
     return " ".join([program(), *(shlex.quote(str(w.absolute()) if isinstance(w, Path) else w) for w in given)])
 

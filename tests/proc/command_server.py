@@ -182,7 +182,7 @@ def _be_command(words, fd):
     prefork.subprocess = forking_clusters(fd)
     sys.argv, sys.orig_argv = [LAUNCH, *words], [sys.executable, LAUNCH, *words]
     try:
-        runpy.run_path(LAUNCH, run_name="__main__")
+        runpy.run_path(LAUNCH)["main"]()  # as the installed program does
     except SystemExit as end:
         atexit.register(_leave, end.code)
         raise

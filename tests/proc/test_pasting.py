@@ -59,7 +59,7 @@ def test_a_remedy_keeps_the_folder_of_the_images(folders):
 def test_a_suggested_help_is_found(folders):
     here, there = folders
     said = paste(f"{LAUNCH} run --no-such-option", here, status=2)
-    assert paste(re.search("see `(.*)`", said)[1], there).startswith("Usage: capstan run ")
+    assert paste(re.search("see `(.*)`", said)[1], there).startswith(f"Usage: {LAUNCH} run ")
 
 
 def test_the_script_of_a_checkout_finds_the_zoo(folders):

@@ -75,13 +75,13 @@ def select(default: str) -> None:
             warnings.filterwarnings("ignore", r"the \(type, exc, tb\) signature of throw", DeprecationWarning)
 
 
-def unmet_wish() -> str:
-    """What is wrong with CAPSTAN_CORES; "" if nothing."""
+def unmet_wish(program: str = "capstan") -> str:
+    """Returns what is wrong with CAPSTAN_CORES, or "". The remedy begins with `program`."""
     wish = os.environ.get(VARIABLE) or PLAIN
     if wish not in (PLAIN, COMPILED):
         return f"{VARIABLE}: {wish!r} is taken for {PLAIN}; use {PLAIN} or {COMPILED}"
     if wish == COMPILED and not in_use():
-        return f"{VARIABLE}: {obstacle()}, so they run as plain Python; run `capstan compile`"
+        return f"{VARIABLE}: {obstacle()}, so they run as plain Python; run `{program} compile`"
     return ""
 
 

@@ -11,6 +11,16 @@ from cluster._base import compiled
 from cluster._entrances.cli.command_table import COMMANDS, SECTIONS
 
 _ALL = "capstan.all-commands"
+_EXAMPLES = {
+    "survive manifests/": "what takes your application down, and what mends it?",
+    "up --ui": "a cluster to break with a click",
+}
+
+
+def write_examples(context: click.Context, formatter: click.HelpFormatter) -> None:
+    formatter.write_paragraph()
+    for words, purpose in _EXAMPLES.items():
+        formatter.write(f"  {context.command_path} {words:<21} {purpose}\n")
 
 
 def write_commands(context: click.Context, formatter: click.HelpFormatter, few: Mapping[str, Iterable[str]]) -> None:
@@ -22,8 +32,8 @@ def write_commands(context: click.Context, formatter: click.HelpFormatter, few: 
             formatter.write_dl([(name.ljust(width), COMMANDS[name][1]) for name in names])
     formatter.write_paragraph()
     if sections is few:
-        formatter.write_text(f"`capstan help --all` shows all {len(COMMANDS)} commands.")
-    formatter.write_text("`capstan help COMMAND` explains one, with its options.")
+        formatter.write_text(f"`{context.command_path} help --all` shows all {len(COMMANDS)} commands.")
+    formatter.write_text(f"`{context.command_path} help COMMAND` explains one, with its options.")
 
 
 @click.command("help")

@@ -20,12 +20,12 @@ from pathlib import Path
 import click
 
 from cluster._base.errors import StatusError, UsageError
-from cluster._base.program import cluster_command, named_cluster, program, split_folder
+from cluster._base.program import cluster_command, named_cluster, program, split_folder, typed_name
 from cluster._base.state_search import find_cluster
 from cluster._entrances.cli.command_table import COMMANDS as COMMANDS
 from cluster._entrances.cli.command_table import FIRST_HELP, SECTIONS
 from cluster._entrances.cli.exit_status import INTERRUPTED
-from cluster._entrances.cli.help import print_version, write_commands
+from cluster._entrances.cli.help import print_version, write_commands, write_examples
 from cluster._world.proc.os_errors import explain
 from cluster._world.proc.platform import require_linux
 from cluster._world.wire import WireError
@@ -48,6 +48,10 @@ class LazyGroup(click.Group):
         module = importlib.import_module(f"cluster._entrances.cli.{entry[0]}")
         command: click.Command = getattr(module, f"{cmd_name.replace('-', '_')}_command")
         return command
+
+    def format_help_text(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        super().format_help_text(ctx, formatter)
+        write_examples(ctx, formatter)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         write_commands(ctx, formatter, FIRST_HELP)
@@ -74,11 +78,7 @@ def _print_version(context: click.Context, option: click.Parameter, wanted: bool
     "--version", is_flag=True, is_eager=True, expose_value=False, callback=_print_version, help="Show the version."
 )
 def cli() -> None:
-    """Capstan: a Kubernetes-shaped cluster that you break on purpose.
-
-    \b
-    capstan survive manifests/    what takes your application down, and what mends it?
-    capstan up --ui               a cluster to break with a click"""
+    """Capstan: a Kubernetes-shaped cluster that you break on purpose."""
 
 
 JUDGING = frozenset({"survive", "run", "hunt", "replay", "check", "cap", "check-operator", "gym", "lab"})
@@ -132,7 +132,7 @@ def _dispatch(args: Sequence[str], folder: Path | None) -> object:
 
             for note in bare_numbers.notes(typed_line.read_line(cli, args)):
                 print(note, file=sys.stderr, flush=True)
-        return cli.main(args=list(args), prog_name="capstan", standalone_mode=False)
+        return cli.main(args=list(args), prog_name=typed_name() or "capstan", standalone_mode=False)
     except (click.UsageError, UsageError, StatusError) as error:
         from cluster._entrances.cli.mistakes.advice import advise
 
@@ -215,7 +215,8 @@ def _print_usage_error(error: click.ClickException) -> int:
         return 2
     text = text.replace("\n\t", " ")  # click lists choices one a line
     if (context := getattr(error, "ctx", None)) is not None:
-        text = f"{text.rstrip('.')} (see `{program()}{context.command_path.removeprefix('capstan')} --help`)"
+        command = context.command_path.removeprefix(context.find_root().command_path)
+        text = f"{text.rstrip('.')} (see `{program()}{command} --help`)"
     return _print_error(text, 2)
 
 

@@ -8,6 +8,8 @@ expectation held.
 from __future__ import annotations
 
 import asyncio
+import fcntl
+import os
 import shlex
 import sys
 import time
@@ -19,6 +21,7 @@ import click
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import program
+from cluster._base.state_folder import guard
 from cluster._entrances.admin import boot
 from cluster._entrances.admin.running_cluster import opened
 from cluster._entrances.admin.session import STATE, suggest
@@ -69,8 +72,9 @@ def tour_command(output: str, as_json: bool, world: str | None, keep: bool) -> i
     if world == "sim":
         _in_simulator(tour)
     else:
-        _remove(where)
-        asyncio.run(_on_processes(tour, where, keep))
+        with _only_tour_in(where.parent):
+            _remove(where)
+            asyncio.run(_on_processes(tour, where, keep))
     with _errors_as_failures(tour):
         shop.try_shop(tour)
     _sum_up(tour)
@@ -91,6 +95,24 @@ def _can_run_processes() -> bool:
     except UsageError:
         return False
     return True
+
+
+@contextmanager
+def _only_tour_in(state: Path) -> Iterator[None]:
+    """Raises UsageError if another tour runs here, whose cluster this one would take for a leftover and remove."""
+    guard(state)
+    lock = os.open(state, os.O_RDONLY)
+    try:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            remedy = "wait until it has ended, or start this one in another folder"
+            raise UsageError("another tour is running here", place=str(state.parent), remedy=remedy) from None
+        except OSError:
+            pass  # NFS locks no folder, which is no reason to refuse a single tour
+        yield
+    finally:
+        os.close(lock)
 
 
 @contextmanager
@@ -147,6 +169,8 @@ def _next_steps() -> str:
     first = []
     if name == shlex.quote(str(activate.with_name("capstan").resolve())) and activate.exists():
         name, first = "capstan", ["   Put `capstan` on your PATH:\n", f"       . {_shown(activate)}\n"]
+    elif name != "capstan":
+        first = [f"   Where the manual writes `capstan`, type `{name}`."]
     return "\n".join(
         [
             "\n── Next ──",

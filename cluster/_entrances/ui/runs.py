@@ -7,6 +7,7 @@ from __future__ import annotations
 import asyncio
 import json
 import logging
+import os
 import secrets
 import sys
 from collections import deque
@@ -19,14 +20,14 @@ from typing import Any
 
 from cluster._base.durable import replace_file
 from cluster._base.errors import StatusError, UsageError
-from cluster._base.program import command_line
+from cluster._base.program import TYPED_VARIABLE, command_line, program
 from cluster._base.state_folder import RUNS
 from cluster._entrances.admin.run_folders import new_folder
 from cluster._entrances.admin.runs import COMPARISON, load_run, replaying
 from cluster._entrances.admin.session import STATE
 from cluster._entrances.admin.session import folder as cluster_folder
+from cluster._entrances.admin.survive.answer_folder import ANSWER
 from cluster._entrances.admin.survive.background import survive_in_cluster
-from cluster._entrances.admin.survive.settings_files import ANSWER
 from cluster._entrances.ui.branch import branch, same_until
 from cluster._entrances.ui.clicks import read_click
 from cluster._entrances.ui.history import History
@@ -177,6 +178,7 @@ class Runs:
                 sys.executable,
                 Path(__file__).parents[3] / "launch.py",
                 *words,
+                env=os.environ | {TYPED_VARIABLE: program()},
                 stdin=asyncio.subprocess.DEVNULL,
                 stdout=asyncio.subprocess.PIPE,
                 stderr=asyncio.subprocess.STDOUT,

@@ -15,6 +15,7 @@ from contextlib import suppress
 from typing import TextIO
 
 from cluster._base import compiled
+from cluster._base.program import called_as
 from cluster._entrances.cli.command_server.client import SERVED
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.supervisor.os_process import set_process_name
@@ -87,11 +88,12 @@ def _versions(files: Iterable[str]) -> list[int]:
 
 def _carry_out(main: Main, client: socket.socket) -> None:
     order, (*streams, here), _, _ = socket.recv_fds(client, _MAX_ORDER_BYTES, 4)
-    args, variables, umask = marshal.loads(order)
+    name, args, variables, umask = marshal.loads(order)
     _end_with(client)
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     signal.signal(signal.SIGINT, signal.default_int_handler)
     os.fchdir(here)
+    called_as(name)
     os.umask(umask)
     os.environ.clear()
     os.environ.update(variables)

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from cluster._base.program import named_cluster, split_folder
+from cluster._base.program import named_cluster, split_folder, typed_name
 from cluster._base.state_search import find_cluster
 
 VARIABLE, OFF = "CAPSTAN_COMMAND_SERVER", "off"
@@ -127,7 +127,8 @@ def _hand_over(server: socket.socket, args: Sequence[str]) -> int:
     try:
         with open(os.devnull, "rb") as nothing:
             stdin = nothing.fileno() if os.isatty(0) else 0
-            socket.send_fds(server, [marshal.dumps((list(args), dict(os.environ), umask))], [stdin, 1, 2, here])
+            order = marshal.dumps((typed_name(), list(args), dict(os.environ), umask))
+            socket.send_fds(server, [order], [stdin, 1, 2, here])
     finally:
         os.close(here)
     return int(server.recv(32) or 0)

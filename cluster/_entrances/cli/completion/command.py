@@ -9,7 +9,7 @@ from itertools import dropwhile
 
 import click
 
-from cluster._base.program import program, split_folder
+from cluster._base.program import program_anywhere, split_folder
 from cluster._entrances.cli.completion.offers import offer_for
 from cluster._entrances.cli.completion.scripts import SCRIPTS
 
@@ -28,7 +28,7 @@ def completion_command(context: click.Context, shell: str, line: str | None) -> 
     eval "$(capstan completion zsh)"     # ~/.zshrc
     capstan completion fish | source     # ~/.config/fish/config.fish"""
     if line is None:
-        click.echo(SCRIPTS[shell].replace("PROGRAM", program()), nl=False)
+        click.echo(SCRIPTS[shell].replace("PROGRAM", program_anywhere()), nl=False)
         return
     *before, begun = _words(line)
     folder, words = split_folder(list(dropwhile(lambda word: "=" in word, before))[1:])

@@ -1,0 +1,171 @@
+"""Makes the clone's virtual environment, and installs Capstan's libraries there.
+
+Every start through `launch.py` imports this module, so what only an installation needs is imported late.
+"""
+
+from __future__ import annotations
+
+import errno
+import os
+import shutil
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from importlib.util import find_spec
+from pathlib import Path
+from typing import BinaryIO
+
+from cluster._base.libraries import BUILD_TOOLS, RAFTOS, ROOT
+
+_SOURCE = ("launch.py", "bench", "capstan", "cluster", "nodes", "store")
+_AGAIN = "run the command again"
+
+
+class InstallError(Exception):
+    """The libraries cannot be installed. The text is one sentence, which ends with the remedy."""
+
+
+@contextmanager
+def errors_as_exit() -> Iterator[None]:
+    """Ends the program with one sentence if an installation fails. The status is not 1, which can be a verdict."""
+    try:
+        yield
+    except InstallError as error:
+        _say(f"error: {error}")
+        sys.exit(2)
+    except KeyboardInterrupt:
+        _say(f"error: the installation was interrupted; {_AGAIN} to finish it")
+        sys.exit(130)
+
+
+class Environment:
+    """A virtual environment for the clone. It may not exist yet, and the user may have made it."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+        self.python = folder / "bin/python"
+        self._log = folder / "capstan-install.log"
+        self._unfinished = folder / "capstan-unfinished"
+
+    def is_running(self) -> bool:
+        """Returns whether this process runs the environment's Python."""
+        return Path(sys.executable).parent.resolve() == self.python.parent.resolve()
+
+    def is_finished(self) -> bool:
+        """Returns whether it has a Python, and no installation is under way or was interrupted."""
+        return os.path.lexists(self.python) and not os.path.exists(self._unfinished)
+
+    def unusable(self) -> InstallError:
+        return InstallError(f"{self.folder} is no working virtual environment; remove it, and {_AGAIN}")
+
+    def install(
+        self, extra: str = "", pip_options: Sequence[str] = (), unless: Callable[[], bool] = lambda: False
+    ) -> None:
+        """Installs the clone with its libraries and those of `extra`. Raises InstallError.
+
+        Only one process installs at a time. `unless` says whether another has done the work meanwhile."""
+        self._check_preconditions()
+        try:
+            with self._locked_log() as log:
+                if not unless():
+                    self._install(log, extra, pip_options)
+        except OSError as error:
+            raise _cannot_write(self.folder, error.errno or errno.EIO) from None
+
+    def _check_preconditions(self) -> None:
+        if os.name == "nt":
+            raise InstallError("Capstan does not run on Windows itself; clone it in WSL2")
+        if not os.access(ROOT, os.W_OK):
+            raise _cannot_write(ROOT, errno.EACCES)
+        if os.path.lexists(self.folder) and not self.folder.is_dir():
+            raise self.unusable()
+        if os.path.lexists(self.python):
+            # Without pyvenv.cfg, pip would install into the machine's own Python.
+            if not (os.access(self.python, os.X_OK) and (self.folder / "pyvenv.cfg").exists()):
+                raise self.unusable()
+        elif not (find_spec("venv") and find_spec("ensurepip")):
+            raise _lacks_venv(sys.executable)
+
+    @contextmanager
+    def _locked_log(self) -> Iterator[BinaryIO]:
+        """Opens the log and locks it. pip inherits the lock with its output, and so keeps it if we are killed."""
+        import fcntl
+
+        self.folder.mkdir(parents=True, exist_ok=True)
+        with self._log.open("ab") as log:
+            try:
+                fcntl.flock(log, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                _say(f"Waiting for another command that is installing into {self.folder}.")
+                fcntl.flock(log, fcntl.LOCK_EX)
+            yield log
+
+    def _install(self, log: BinaryIO, extra: str, pip_options: Sequence[str]) -> None:
+        what = f"those of its extra `{extra}`" if extra else "others, about 150 MB"
+        _say(f"Installing Capstan's libraries (pyzmq, msgpack, uvloop, raftos and {what}) into {self.folder}.")
+        log.truncate(0)
+        if self._unfinished.exists():
+            self._forget_partial_packages()
+        self._unfinished.touch()
+        if not self.python.exists():
+            self._create()
+        if not self._package_records("pip") and not self._run(log, "ensurepip"):
+            raise self._failure(_lacks_venv(os.path.realpath(self.python)))
+        project = ("--no-build-isolation", "--editable", f".[{extra}]" if extra else ".")
+        pip = ("pip", "install", "--disable-pip-version-check", "--no-input", "--no-user", "--no-compile", *pip_options)
+        for arguments in (BUILD_TOOLS, project, RAFTOS):
+            if not self._run(log, *pip, *arguments):
+                remedy = f"check that it reaches PyPI or your mirror, and {_AGAIN}"
+                raise self._failure(InstallError(f"pip could not install the libraries (see {self._log}); {remedy}"))
+        # Under PYTHONDONTWRITEBYTECODE each start would compile anew. pip would do this on one core only.
+        self._run(log, "compileall", "-qq", "-j0", *_SOURCE, str(self.folder / "lib"))
+        self._unfinished.unlink()
+
+    def _create(self) -> None:
+        import venv
+
+        try:
+            venv.create(self.folder, symlinks=True)
+        except ValueError as error:  # the path has a colon
+            raise InstallError(f"{str(error).rstrip('.')}; move the clone to another folder") from None
+
+    def _package_records(self, name: str) -> list[Path]:
+        return list(self.folder.glob(f"lib/*/site-packages/{name}-*.dist-info"))
+
+    def _forget_partial_packages(self) -> None:
+        """Makes pip install again what it was unpacking when it was interrupted.
+
+        pip takes a package for installed as soon as it has a record, but writes INSTALLER there after all files."""
+        for record in self._package_records("*"):
+            if not (record / "INSTALLER").exists():
+                shutil.rmtree(record)
+
+    def _run(self, log: BinaryIO, module: str, *arguments: str) -> bool:
+        import subprocess
+
+        # With -I, a package that only PYTHONPATH provides does not count as installed.
+        command = [str(self.python), "-I", "-m", module, *arguments]
+        return subprocess.run(command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=log, stderr=log).returncode == 0
+
+    def _failure(self, usual: InstallError) -> InstallError:
+        """Returns the error for a step that has failed, which is the usual one unless the disk is full."""
+        if shutil.disk_usage(self.folder).free < 20_000_000:
+            return _cannot_write(self.folder, errno.ENOSPC)
+        return usual
+
+
+def _lacks_venv(python: str) -> InstallError:
+    remedy = f"install its module venv (on Debian and Ubuntu, `sudo apt install python3-venv`), and {_AGAIN}"
+    return InstallError(f"{python} cannot make a virtual environment with pip; {remedy}")
+
+
+def _cannot_write(folder: Path, number: int) -> InstallError:
+    is_full = number in (errno.ENOSPC, errno.EDQUOT)
+    remedy = "make room there" if is_full else "clone Capstan into a folder that you can write"
+    return InstallError(
+        f"the libraries cannot be installed in {folder} ({os.strerror(number)}); {remedy}, and {_AGAIN}"
+    )
+
+
+def _say(line: str) -> None:
+    print(line, file=sys.stderr, flush=True)  # the command's own output may be JSON
