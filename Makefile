@@ -1,19 +1,20 @@
-# make tour: the main job. make quick: the tests that fit into 90 s. make test: what CI runs. make soak: more seeds and long experiments (docs/contributing/testing.md).
-# make cores: compile the store and the simulator, if there is a C compiler. make core-types: would they compile on every Python?
+# make test: the cheap tests and the README's promises, in five minutes. make test-all: what CI runs.
+# make soak: the long experiments. docs/contributing/testing.md explains these and the other targets.
 # Everything is installed into .venv and nowhere else; needs Python >= 3.11 and a package registry.
 # `make tour` must work with GNU make 3.81 and without GNU's coreutils, which is what macOS has.
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
-SEEDS ?= 200
 SEED ?= 0
-COMMIT ?= HEAD
+TIERS ?= fast slow
 JOBS ?= $(shell n=$$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN); echo $$((n < 8 ? n : 8)))
 CORES = $(if $(shell $(BIN)/python -m cluster._base.compiled.build --list),compiled,plain)
-PIP := $(BIN)/python -m pip install --disable-pip-version-check --quiet
+INSTALL := CAPSTAN_VENV="$(VENV)" $(PYTHON) -m tests.install
 PYTEST := $(BIN)/python -m pytest -q --max-worker-restart 0 --durations 10
-# Each lane leaves what its tests cost in build/durations. `make soak` has other options here.
-MORE = -p tests.record_durations
+# Each lane leaves what its tests cost in build/durations.
+MORE = -p tests.record_durations $(TIERS:%=--tier %)
+# The fast tier needs few libraries and no compiler. It uses compiled cores only if they are there.
+PREPARED = $(if $(filter-out fast,$(TIERS)),cores,$(VENV)/.test) bytecode
 # Simulations make and free small objects all the time. With jemalloc on huge pages they take a tenth less CPU.
 JEMALLOC ?= $(wildcard /usr/lib/$(shell uname -m)-linux-gnu/libjemalloc.so.2)
 ALLOCATOR = $(if $(JEMALLOC),LD_PRELOAD=$(JEMALLOC) PYTHONMALLOC=malloc MALLOC_CONF=$(JEMALLOC_OPTIONS))
@@ -24,43 +25,47 @@ SIDE_BY_SIDE := --no-print-directory --keep-going --output-sync=recurse
 # Tests start hundreds of commands, and each would compile its modules anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: tour quick test soak slice soak-record mutants differential fidelity conformance durations pure plain cores core-types mypy-cache test-cache check coverage sim proc bench site bytecode clean
+.PHONY: tour quick test test-all test-rest soak lanes pure plain proc lint types check coverage constraints
+.PHONY: mutants differential fidelity conformance durations cores core-types mypy-cache test-cache sim bench site bytecode clean
 
-tour: bytecode
-	@$(BIN)/python launch.py tour
+tour:
+	@CAPSTAN_VENV="$(VENV)" $(PYTHON) launch.py tour
 
-quick: $(VENV)/.installed
-	$(BIN)/ruff check .
-	$(BIN)/ruff format --check .
+quick: $(VENV)/.installed lint
 	@$(BIN)/python -m tests.quick $(JOBS)
 
-# Checks and coverage run while the cores compile. Tests on real processes often wait, so plain and pure run beside them.
-# A lane that fails does not stop the others.
-test: $(VENV)/.installed bytecode
-	+@$(MAKE) $(SIDE_BY_SIDE) --jobs 3 timed-cores timed-check timed-coverage; first=$$?; \
-		$(MAKE) $(SIDE_BY_SIDE) --jobs 2 timed-proc timed-plain timed-pure && exit $$first
+test: lint bytecode
+	@echo "Running the tests in three lanes. Each prints its results when it ends, within a few minutes."
+	+@$(MAKE) --no-print-directory lanes TIERS=fast
+
+# The cores come first, so that the tests of `make test` run on them too. A part that fails does not stop the others.
+test-all: cores
+	+@$(MAKE) --no-print-directory test; first=$$?; $(MAKE) --no-print-directory test-rest && exit $$first
+
+test-rest: cores bytecode
+	+@$(MAKE) $(SIDE_BY_SIDE) --jobs 2 timed-types timed-coverage; first=$$?; \
+		$(MAKE) --no-print-directory lanes TIERS=slow && exit $$first
+
+# ARGS=--help has the options. Tests on real processes often wait, so there is one job more than there are cores.
+soak: cores bytecode
+	@$(BIN)/python -m tests.soak --jobs $$(($(JOBS) + 1)) $(if $(SEEDS),--seeds $(SEEDS)) $(ARGS)
+
+# Tests on real processes often wait, so plain and pure run beside them.
+lanes:
+	+@$(MAKE) $(SIDE_BY_SIDE) --jobs 2 timed-proc timed-plain timed-pure
 
 timed-%:
-	+@began=$$(date +%s); $(MAKE) $(if $(filter cores,$*),,--assume-old cores) $*; status=$$?; \
+	+@began=$$(date +%s); $(MAKE) --assume-old cores --assume-old bytecode $*; status=$$?; \
 		echo "== make $* $$([ $$status = 0 ] && echo passed || echo FAILED) after $$(($$(date +%s) - began)) s"; exit $$status
 
-pure: cores
+pure: $(PREPARED)
 	CAPSTAN_CORES=$(CORES) $(SHARED) --lane pure
 
-plain: $(VENV)/.installed
+plain: $(PREPARED)
 	$(SHARED) --lane plain
 
-soak: SEEDS = 10
-soak: MORE = --seeds $(SEEDS)
-soak: core-types plain pure proc mutants differential
-
-# The part of tests/soak.py that CI runs for a commit.
-slice: bytecode cores
-	$(BIN)/python -m tests.soak_slices slice $(COMMIT)
-
-# Runs the tests of tests/soak.py that have not run yet, and records those that pass; ARGS=--help has the options.
-soak-record: bytecode cores
-	$(BIN)/python -m tests.soak_slices record $(ARGS)
+proc: $(PREPARED)
+	$(PYTEST) -n $$(($(JOBS) < 3 ? 3 : 4)) --dist loadfile --no-loadscope-reorder $(MORE) --lane proc
 
 # Every mechanical change of every lab's reference (docs/course/writing-a-lab.md).
 mutants: bytecode
@@ -79,7 +84,7 @@ fidelity: bytecode cores
 conformance: bytecode cores
 	$(BIN)/python -m tests.conformance.suite $(ARGS)
 
-# Writes tests/durations.txt from the records of the last `make test`.
+# Writes tests/durations.txt from the records of the last `make test-all`.
 durations: $(VENV)/.installed
 	$(BIN)/python -m tests.record_durations
 
@@ -102,48 +107,47 @@ coverage: $(VENV)/.installed
 	$(BIN)/python -m pytest -q --cov store.raft --cov-branch --cov-fail-under 100 --cov-report term-missing:skip-covered tests/store/raft \
 		--ignore tests/store/raft/test_fuzz.py --ignore tests/store/raft/test_bugs.py
 
-check: $(VENV)/.installed
+lint: $(VENV)/.test
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
+
+types: $(VENV)/.installed
 	$(BIN)/mypy
-	$(BIN)/python -m pytest -q $(MORE) --lane check
+
+check: lint types
+	$(BIN)/python -m pytest -q tests/test_architecture.py
 
 sim: $(VENV)/.installed
-	$(BIN)/python -m pytest -n 2 --seeds $(SEEDS) tests/sim tests/scenarios
-
-proc: bytecode cores
-	$(PYTEST) -n $$(($(JOBS) < 3 ? 3 : 4)) --dist loadfile --no-loadscope-reorder $(MORE) --lane proc
+	$(BIN)/python -m pytest -n 2 --seeds $(or $(SEEDS),200) tests/sim tests/scenarios
 
 bench: bytecode cores
 	$(BIN)/python launch.py bench all
 
 # The manual as a site with search, in build/site.
-site: $(VENV)/.product
-	$(PIP) --no-build-isolation --editable ".[docs]"
+site:
+	@$(INSTALL) docs
 	$(BIN)/mkdocs build --strict
 	@echo "The search needs a web server: $(BIN)/mkdocs serve shows the site at http://127.0.0.1:8000"
 
 # Byte code once, also where PYTHONDONTWRITEBYTECODE is set: 125 modules compiled anew cost each start 0.4 s.
-bytecode: $(VENV)/.product
+bytecode: $(VENV)/.test
 	@$(BIN)/python -m compileall -q launch.py bench capstan cluster nodes store
 
-# raftos names exact versions of 2016 that would overwrite msgpack, so it comes without them; its setup script needs
-# a setuptools that still has pkg_resources (docs/course/cap.md).
-$(VENV)/.product: pyproject.toml
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null || { \
-		echo "error: Capstan needs Python 3.11 or later, and $(PYTHON) is $$($(PYTHON) --version 2>/dev/null || echo missing)." >&2; \
-		echo "Name another one, as in: make $(or $(MAKECMDGOALS),tour) PYTHON=python3.13" >&2; exit 1; }
-	@echo "Installing Capstan and its libraries into $(VENV), about 120 MB. This happens once, and takes up to a minute."
-	@$(PYTHON) -m venv $(VENV)
-	@$(PIP) "setuptools>=70.1,<81" wheel
-	@$(PIP) --no-build-isolation --editable .
-	@$(PIP) --no-build-isolation --no-deps "raftos==0.2.6"
+$(VENV)/.test: pyproject.toml tests/constraints.txt
+	@$(INSTALL) test
 	@touch $@
 
-$(VENV)/.installed: $(VENV)/.product
-	@echo "Adding what the tests need to $(VENV), about 400 MB. This happens once."
-	$(PIP) --no-build-isolation --no-compile --editable ".[dev]"
+$(VENV)/.installed: $(VENV)/.test
+	@$(INSTALL) dev
 	@touch $@
+
+# Pins the newest versions that pyproject.toml allows, for every supported Python and system.
+constraints:
+	$(PYTHON) -m venv build/uv
+	build/uv/bin/python -m pip install --disable-pip-version-check --quiet --upgrade uv
+	$(PYTHON) -c 'from cluster._base.libraries import BUILD_TOOLS; print(*BUILD_TOOLS, sep="\n")' | \
+		build/uv/bin/uv pip compile pyproject.toml - --all-extras --universal --python-version 3.11 --upgrade --quiet \
+		--no-annotate --custom-compile-command "make constraints" --output-file tests/constraints.txt
 
 clean:
 	rm -rf $(VENV) .pytest_cache .mypy_cache .ruff_cache .hypothesis cluster/_base/compiled/lib build *.egg-info

@@ -15,15 +15,15 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
-from cluster._base import state_search
+from cluster._base import compiled, state_search
 from cluster._entrances.cli.command_server import client as command_client
-from tests import examples, lanes, soak
+from tests import examples, lanes
 
-pytest_plugins = ["tests.accounts", "tests.pod_networks", "tests.skips", "tests.watchdog"]
+pytest_plugins = ["tests.accounts", "tests.pod_networks", "tests.skips", "tests.tiers", "tests.watchdog"]
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--lane", choices=lanes.LANES, help="run only the tests of this part of `make test`")
+    parser.addoption("--lane", choices=lanes.LANES, help="run only the tests of this lane")
     parser.addoption("--seeds", type=int, default=3, help="how many seeds randomized tests run, costly ones too")
     parser.addoption("--rewrite", action="store_true", help="write what came out into the golden files")
 
@@ -70,12 +70,6 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             item.add_marker("core")
     if lane := config.getoption("--lane"):
         items[:] = _of_lane(lane, items)
-    if (lane or config.getoption("--until", None)) and not examples.is_soaking:
-        long = {item: soak.is_long(item.nodeid) for item in items}
-        if lane and config.args_source == pytest.Config.ArgsSource.TESTPATHS:
-            _check_record(lane, {item.nodeid: long[item] for item in items})
-        config.hook.pytest_deselected(items=[item for item in items if long[item]])
-        items[:] = [item for item in items if not long[item]]
     if lane == "proc":
         # Each worker takes whole files, so the long ones come first.
         seconds = lanes.durations(proc=True)
@@ -86,29 +80,17 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         items.sort(key=lambda item: -seconds.get(file := lanes.file_of(item), 1.0) / count[file])
 
 
-def _check_record(lane: str, is_listed: dict[str, bool]) -> None:
-    """Stops the run if the soak's record names a test that is gone, which would fail the slice of a later commit."""
-    collected = {test.partition("::")[0] for test in is_listed}
-    for cost in soak.recorded().values():
-        file = cost.test.partition("::")[0]
-        if file not in collected and (lanes.ROOT / file).exists():
-            continue  # it is of another lane, or was skipped as a whole for lack of a library
-        if cost.lane == lane and not is_listed.get(cost.test):
-            raise pytest.UsageError(
-                f"{cost.test} is no longer a test of the soak in the lane {lane}; "
-                f"delete its line in tests/{soak.RECORD.name}, or run `make soak-record`"
-            )
-
-
 def _of_lane(lane: str, items: list[pytest.Item]) -> Generator[pytest.Item]:
     importing = {file: lanes.lanes_of_file(file) for file in set(map(lanes.file_of, items))}
     for item in items:
-        wanted = lanes.lanes_of_test(lanes.file_of(item), {marker.name for marker in item.iter_markers()})
+        wanted = lanes.lanes_of_test({marker.name for marker in item.iter_markers()})
         if missed := wanted - importing[lanes.file_of(item)]:
             raise pytest.UsageError(
                 f"{item.nodeid} belongs to the lane {min(missed)}, which does not import its file; "
                 "write its marker in that file"
             )
+        if wanted == {"plain", "pure"} and not compiled.in_use():
+            wanted = {"plain"}  # without compiled cores, the second run would be the same
         if lane in wanted:
             yield item
 
@@ -120,11 +102,14 @@ def pytest_collection_finish() -> None:
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """A test with an argument `seed` runs once for each, from 0: a failing one has its number in its name."""
+    """A test with an argument `seed` runs once for each, from 0: a failing one has its number in its name.
+
+    `make test` has time for the first seed only."""
     if "seed" in metafunc.fixturenames:
         costly = metafunc.definition.get_closest_marker("costly")
         usual = costly.kwargs.get("seeds", 1) if costly else metafunc.config.getoption("--seeds")
-        metafunc.parametrize("seed", range(lanes.asked_seeds(metafunc.config) or usual))
+        further = range(1, lanes.asked_seeds(metafunc.config) or usual)
+        metafunc.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in further)])
 
 
 @pytest.fixture(scope="module")

@@ -1,13 +1,15 @@
-"""Which part of `make test` runs which test. `pytest --lane NAME` imports only the files that have tests for it."""
+"""Which lane runs a test: on plain cores, on compiled ones if there are any, or on real processes.
+
+Each tier has all three lanes. `pytest --lane NAME` imports only the files that have tests for it.
+"""
 
 import re
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 DURATIONS = ROOT / "tests/durations.txt"
-LANES = ("check", "plain", "pure", "proc")
+LANES = ("plain", "pure", "proc")
 
-CHECK = ("tests/test_architecture.py",)
 PLAIN = ("tests/cluster/course/labs/", "tests/store/bugs/", "tests/store/raft/test_bugs.py", "tests/test_moved.py")
 """These patch or extend the cores, like single tests that are marked `plain`."""
 CORE = (
@@ -49,11 +51,9 @@ def asked_seeds(config):
     return config.getoption("--seeds") if given else 0
 
 
-def lanes_of_test(file, markers):
+def lanes_of_test(markers):
     if "proc" in markers:
         return {"proc"}
-    if file in CHECK:
-        return {"check"}
     if "plain" in markers:
         return {"plain"}
     return {"plain", "pure"} if "core" in markers else {"pure"}
@@ -67,7 +67,7 @@ def lanes_of_file(file, root=ROOT):
         return {"proc"}
     if (fixtures := path.with_name("conftest.py")).exists():
         text += fixtures.read_text()
-    lanes = lanes_of_test(file, {"plain"} if file.startswith(PLAIN) else {"core"} if file.startswith(CORE) else set())
+    lanes = lanes_of_test({"plain"} if file.startswith(PLAIN) else {"core"} if file.startswith(CORE) else set())
     return lanes | set(re.findall(r"\bmark\.(proc|plain)\b", text))
 
 

@@ -20,6 +20,7 @@ LIMIT_SECONDS = 70
 """The longest test takes less than 20 s, so the run ends within 90 s."""
 FILE_SECONDS, UNKNOWN_SECONDS = 0.05, 1.0
 """What it costs to import a file, and to run one whose duration is not recorded."""
+ALWAYS = ("tests/test_architecture.py",)
 LATE = "make quick is out of time"
 TESTED_IN = {"labs": "tests/cluster/course/labs", "docs": "tests"}
 """Top folders whose tests are not in the folder of the same name below tests/."""
@@ -64,9 +65,9 @@ def choose(files, changed, durations, budget):
 
     named, near = concerned(changed, files)
     chosen = []
-    for file in sorted(files, key=lambda f: (f not in lanes.CHECK, f not in named, f not in near, cost(f))):
+    for file in sorted(files, key=lambda f: (f not in ALWAYS, f not in named, f not in near, cost(f))):
         budget -= cost(file)
-        if budget >= 0 or file in lanes.CHECK or file in named or file in near:
+        if budget >= 0 or file in ALWAYS or file in named or file in near:
             chosen.append(file)
     return chosen
 
@@ -82,7 +83,7 @@ def pytest_addoption(parser):
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item):
-    if time.time() > item.config.getoption("--until") and lanes.file_of(item) not in lanes.CHECK:
+    if time.time() > item.config.getoption("--until") and lanes.file_of(item) not in ALWAYS:
         pytest.skip(LATE)
 
 
@@ -101,8 +102,9 @@ def main(workers):
     options = (
         f"-q --seeds 1 -p tests.quick --until {until} -n {workers} --maxschedchunk 8 --max-worker-restart 0".split()
     )
-    status = subprocess.run([sys.executable, "-m", "pytest", *options, "-m", "not proc", *chosen]).returncode
-    print("Left to `make test`: mypy, coverage, compiled cores, further seeds and the tests on real processes.")
+    options += ["--tier", "fast", "--tier", "slow", "-m", "not proc"]
+    status = subprocess.run([sys.executable, "-m", "pytest", *options, *chosen]).returncode
+    print("Left to `make test-all`: mypy, coverage, compiled cores, further seeds and the tests on real processes.")
     if left := set(files) - set(chosen):
         print(f"Also left out are {len(left)} of {len(files)} test files, in {by_folder(left)}.")
     return status

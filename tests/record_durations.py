@@ -1,11 +1,12 @@
 """The pytest plugin that records what each test costs, and the program that sums the records up in tests/durations.txt.
 
-Each lane writes build/durations/LANE.txt, a line for each test as it ends: CPU seconds, wall seconds and the name.
+Each run writes build/durations/TIER-LANE.txt, a line for each test as it ends: CPU seconds, wall seconds and the name.
 A fixture that tests share is charged to the test that sets it up. What an import costs is under the file's own name.
 """
 
 import ctypes
 import functools
+import itertools
 import os
 import platform
 import struct
@@ -55,12 +56,14 @@ def recorded(config, name):
 
 
 def pytest_configure(config):
-    if not (lane := config.getoption("--lane")):
-        raise pytest.UsageError("Durations are recorded by lane; add --lane NAME.")
+    lane, tiers = config.getoption("--lane"), config.getoption("--tier")
+    if not (lane and tiers):
+        raise pytest.UsageError("Durations are recorded by tier and lane; add --tier NAME and --lane NAME.")
     RECORDS.mkdir(parents=True, exist_ok=True)
     anew = 0 if hasattr(config, "workerinput") else os.O_TRUNC
     # It is opened only once, because some files of tests run under an account that could not open it.
-    config.stash[RECORD] = os.open(RECORDS / f"{lane}.txt", os.O_WRONLY | os.O_CREAT | os.O_APPEND | anew, 0o666)
+    record = RECORDS / f"{'-'.join(tiers)}-{lane}.txt"
+    config.stash[RECORD] = os.open(record, os.O_WRONLY | os.O_CREAT | os.O_APPEND | anew, 0o666)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -78,11 +81,12 @@ def pytest_runtest_protocol(item):
 
 
 def main():
-    if missing := [lane for lane in lanes.LANES if not (RECORDS / f"{lane}.txt").exists()]:
-        sys.exit(f"{RECORDS} has no record of the lane {missing[0]}; run `make {missing[0]}` first.")
     cpu, wall = Counter(), Counter()
-    for lane in lanes.LANES:
-        for line in (RECORDS / f"{lane}.txt").read_text().splitlines():
+    for tier, lane in itertools.product(("fast", "slow"), lanes.LANES):
+        record = RECORDS / f"{tier}-{lane}.txt"
+        if not record.exists():
+            sys.exit(f"{record} is missing; run `make test-all` first.")
+        for line in record.read_text().splitlines():
             cpu_used, wall_used, name = line.split(" ", 2)
             file, is_test, _ = name.partition("::")
             if is_test:

@@ -43,6 +43,7 @@ def test_a_bar_is_judged_by_the_median_of_the_rounds_ratios():
     assert cpu.detail.endswith("a 300, and the client 7; peer: a 600, and the client 7")
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 def test_without_kubernetes_programs_there_is_no_peer_and_no_verdict(tmp_path, monkeypatch, small):
     monkeypatch.chdir(tmp_path)
@@ -59,6 +60,7 @@ def test_without_kubernetes_programs_there_is_no_peer_and_no_verdict(tmp_path, m
     assert {(row.peer, row.holds) for row in rows} == {(None, None)}
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 @pytest.mark.parametrize(("client", "loads"), [("light", 5), ("component", 9)])
 def test_kubernetes_takes_the_same_load_and_a_refusal_ends_the_run(tmp_path, small, client, loads):

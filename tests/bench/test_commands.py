@@ -91,6 +91,24 @@ def forked_launch(shell, options):
     return forked
 
 
+@pytest.mark.soak(
+    name=[
+        "commands",
+        "failover",
+        "links",
+        "traffic",
+        "containers",
+        "volumes",
+        "sim",
+        "store",
+        "api",
+        "workloads",
+        "dns",
+        "federation",
+        "soak",
+        "idle",
+    ]
+)
 @pytest.mark.parametrize("name", [n if n in IN_PROCESS else pytest.param(n, marks=pytest.mark.proc) for n in HERE])
 def test_a_benchmark_gives_rows_with_figures(name, tmp_path, monkeypatch, capsys, few_keys):
     if name == "containers":

@@ -75,6 +75,7 @@ def test_capped_searches_count_with_their_seconds_and_are_named():
     assert rows_of({"a": pairs["a"]}, "the bugs kept out", 30)[1].holds
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 def test_the_command_measures_a_named_bug_without_a_bar(capsys):
     assert main(["bench", "hunt", "--only", "answered-before-commit", "--seconds", "0.05", "-o", "json"]) == 0

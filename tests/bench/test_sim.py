@@ -27,6 +27,7 @@ def test_the_whole_cluster_is_measured(monkeypatch: pytest.MonkeyPatch) -> None:
     assert messages > 10
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 def test_failing_seeds_repeat_and_rows_say_so(monkeypatch: pytest.MonkeyPatch) -> None:
     assert bench.sim.replays(3, 4, 2) == (3, 3)
@@ -39,6 +40,7 @@ def test_failing_seeds_repeat_and_rows_say_so(monkeypatch: pytest.MonkeyPatch) -
     assert rows["failing seeds of 1 whose 2 replays have one digest"].value == 1
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 def test_the_memory_of_a_whole_command_is_measured(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(bench.sim, "LONG", 10)

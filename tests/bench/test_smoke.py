@@ -47,6 +47,7 @@ def sound(row: Row) -> bool:
     return math.isfinite(row.value) and row.value > 0
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 def test_loads_and_failovers_of_the_store_beside_etcd(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(bench.store, "KILLS", 2)
@@ -71,6 +72,7 @@ def test_loads_and_failovers_of_the_store_beside_etcd(tmp_path: Path, monkeypatc
         assert rows["kill -9 of the leader to the next acknowledged write, etcd"].value > 500
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 @pytest.mark.skipif(not pysyncobj.installed(), reason="pysyncobj is not installed: pip install -e '.[bench]'")
 def test_pysyncobj(tmp_path: Path) -> None:
@@ -80,6 +82,7 @@ def test_pysyncobj(tmp_path: Path) -> None:
         assert sound(rows[f"PySyncObj, {tuning}: puts, 2 clients, no sync"])
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 @pytest.mark.skipif("raftos" not in ENGINES, reason="there is no engine raftos")
 def test_raftos(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -97,6 +100,7 @@ def test_memory(tmp_path: Path) -> None:
     assert peak.value >= loaded.value > 5
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 def test_soak(tmp_path: Path) -> None:
     looks, writes = asyncio.run(soak(tmp_path / "soak", 0.06))
@@ -120,6 +124,7 @@ async def settled(cluster: OwnCluster) -> list[MemberStatus]:
     return found
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 def test_idle_counts_an_election_when_there_is_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     async def scenario() -> tuple[list[MemberStatus], list[MemberStatus]]:

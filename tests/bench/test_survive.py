@@ -23,6 +23,7 @@ def measured(monkeypatch, capsys, only):
     return json.loads(said.out)
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 def test_the_shop_and_its_copies_in_the_simulator(monkeypatch, capsys):
     first, one, copies, ratio, again = measured(monkeypatch, capsys, "sim,copies")
@@ -39,6 +40,7 @@ def test_the_shipped_shop_is_an_application_and_each_bar_is_in_the_table(tmp_pat
     assert {figure.row for figure in PARTS["survive"].figures} == set(bars()["survive"])
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 def test_the_shop_on_real_containers(monkeypatch, capsys):
     if why := support.unavailable():

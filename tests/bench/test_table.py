@@ -79,6 +79,7 @@ def test_write_replaces_the_figures_of_both_pages_and_nothing_else(tmp_path, mon
         assert table.with_figures(old, "") == table.with_figures(new, "")
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 def test_a_part_is_measured_by_the_real_command(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

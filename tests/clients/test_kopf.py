@@ -16,7 +16,7 @@ import pytest
 from tests.clients.place import GROUP, LEAVES_SOCKETS, PLURAL, VERSION, Place, needed, pond
 from tests.proc import harness
 
-pytestmark = [pytest.mark.proc, LEAVES_SOCKETS]
+pytestmark = [pytest.mark.proc, pytest.mark.soak, LEAVES_SOCKETS]
 HERE = (GROUP, VERSION, "default", PLURAL)
 OPERATOR = Path(__file__).with_name("operator.py")
 """Not imported: kopf would cost seconds in each process that collects the tests."""

@@ -19,6 +19,7 @@ def suite():
 
 
 # How Kubernetes' controllers reach a state depends on timing, so their scenarios run in `make soak` only.
+@pytest.mark.soak(section=["create", "update", "status", "read"])
 @pytest.mark.parametrize("section", [section for section in SECTIONS if section != "scenario"])
 def test_every_difference_is_listed(suite, section):
     report = Report(suite.known)
@@ -28,6 +29,7 @@ def test_every_difference_is_listed(suite, section):
     assert report.verdicts[True][section]["same"] > 10 * report.set_aside[section], report.figures()
 
 
+@pytest.mark.soak(sequence=versions.without_a_webhook)
 @pytest.mark.parametrize("sequence", versions.SEQUENCES)
 def test_versions_and_forms_get_the_same_answers(suite, sequence, tmp_path):
     theirs, ours = versions.Dialogue(suite.kubernetes.server), versions.Dialogue(suite.capstan.server)

@@ -147,6 +147,7 @@ async def scale(federation, replicas, kind="Deployment", field="replicas"):
     await federation["hub"].patch(kind, "web", {"spec": {field: replicas}}, namespace="default")
 
 
+@pytest.mark.soak(each=2)
 @pytest.mark.parametrize(("placement", "each"), [({}, 2), (weighted(east=1, west=1), 1)], ids=["duplicated", "divided"])
 def test_scaling_to_zero_and_back_keeps_the_volumes(placement, each):
     async def main(federation):

@@ -4,6 +4,8 @@ import pytest
 
 from tests.cluster.experiments.hunt.plays import play_clean
 
+pytestmark = pytest.mark.soak
+
 
 def begins_with(plan, theme, fault):
     return plan.theme == theme and plan.first is not None and plan.first.fault == fault

@@ -78,6 +78,7 @@ def user(kubectl, pod_network, monkeypatch):
     one.run("heal")
 
 
+@pytest.mark.soak(pod_network="private")
 def test_services_and_their_names(user):
     for name, pod in {"blue": "blue", "members": "blue", "alias": "green", "public:8080": "blue"}.items():
         user.in_pod(f"curl -sm 10 {name}", f"pod: {pod}")
@@ -87,6 +88,7 @@ def test_services_and_their_names(user):
     shows("pod: green", lambda: user.run(*RUN_ON, "sh", "-c", script))
 
 
+@pytest.mark.soak(pod_network="private")
 def test_a_load_balancer_with_the_policy_local_and_an_external_address(kubectl, user, pod_network):
     page = curl(f"{user.address('service public')}:8080", f"client: {pod_network.outside}")
     port = user.get("service public")["spec"]["healthCheckNodePort"]
@@ -116,6 +118,7 @@ def test_an_ingress_and_a_gateway(user):
     user.get("events", "Scheduled for sync")
 
 
+@pytest.mark.soak(pod_network="private")
 def test_tls_by_name_also_from_new_pods_of_the_controller(kubectl, user):
     now, ip, port = datetime.now(UTC), user.address("ingress shop"), local_port(443)
     ca = create_ca("test", now, 1)
@@ -130,6 +133,7 @@ def test_tls_by_name_also_from_new_pods_of_the_controller(kubectl, user):
     curl(f"-k -H Host:b.test https://{ip}:{port}", "503 Service Unavailable: the Service default/broken has no ready")
 
 
+@pytest.mark.soak(pod_network="private")
 def test_policies_close_everything_but_three_ways(user):
     blue = user.get("service blue")["spec"]["clusterIP"]
     user.run("apply", "-f", str(MANIFESTS / "lesson-policies.yaml"))
@@ -143,6 +147,7 @@ def test_policies_close_everything_but_three_ways(user):
     user.run("delete", "networkpolicy", "--all")
 
 
+@pytest.mark.soak(pod_network="private")
 def test_a_foreign_watch_is_late_frozen_loses_an_event_and_is_half_open(kubectl, user):
     control, events = Layout.of(kubectl.config.parent).control, queue.Queue()
 

@@ -69,6 +69,7 @@ def client(kubectl, pod_network, monkeypatch):
     return run
 
 
+@pytest.mark.soak(pod_network="private")
 def test_services_members_and_outside_names(kubectl, client, pod_network):
     kubectl.check(row("apply -f -", stdin=MEMBERS))
     kubectl.check(row("create service externalname far --external-name=db.example"))
@@ -81,6 +82,7 @@ def test_services_members_and_outside_names(kubectl, client, pod_network):
     client("nslookup far", "db.example\nAddress: 127.0.0.99")
 
 
+@pytest.mark.soak(pod_network="private")
 @pytest.mark.skipif(not (shutil.which("helm") and shutil.which("wget")), reason="no helm or no wget on PATH")
 def test_helms_own_chart_passes_its_test(kubectl, client):
     def helm(line):
@@ -100,6 +102,7 @@ async def kill_server(folder):
     await runtime.close()
 
 
+@pytest.mark.soak(pod_network="private")
 def test_cut_off_it_answers_with_what_it_knew_and_its_successor_knows_nothing(kubectl, client):
     kubectl.check(row("create service clusterip old --tcp=80"))
     client("nslookup old", "Name:\told.")

@@ -87,6 +87,7 @@ def test_the_page_shows_these_commands():
     assert all(command in commands for command in shown)
 
 
+@pytest.mark.soak(name="autoscaling")
 @pytest.mark.parametrize(("name", "rows"), [("typo", TYPO), ("autoscaling", AUTOSCALING)])
 def test_walk_through(request, name, rows):
     kubectl = request.getfixturevalue("fast" if rows is AUTOSCALING else "kubectl")

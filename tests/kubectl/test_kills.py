@@ -105,6 +105,7 @@ def test_a_rollout_is_followed_over_the_death_of_its_apiserver(kubectl: Kubectl)
     revive(kubectl)
 
 
+@pytest.mark.soak
 def test_a_hundred_clients_get_true_answers(kubectl: Kubectl) -> None:
     """Each watches what ten of them write, while an apiserver and the store's leader are killed: no event is skipped,
     none comes twice or out of order, and what was acknowledged is there."""

@@ -92,6 +92,7 @@ def play(kubectl: Kubectl, story: str, rows: tuple[Row, ...]) -> None:
         pytest.skip(f"the other rows have passed, but kubectl 1.{minor} is too old for: {'; '.join(left_out)}")
 
 
+@pytest.mark.soak(story=["looking", "nodes", "batch", "sets", "roles", "recent", "statefulsets", "jobs"])
 @pytest.mark.parametrize("story", STORIES)
 def test_every_command_shows_what_it_must(kubectl: Kubectl, story: str) -> None:
     play(kubectl, story, STORIES[story])
@@ -110,6 +111,7 @@ def test_a_kustomization(kubectl: Kubectl) -> None:
     inside.check(row("delete -k kustomize", r'configmap "my-settings-\w+" deleted'))
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("name", "rows"), [("statefulset", WALK_THROUGH), ("jobs", JOB_WALK_THROUGH)])
 def test_the_walk_throughs_of_the_documentation(kubectl: Kubectl, name: str, rows: tuple[Row, ...]) -> None:
     text = (ROOT / "docs/course/kubernetes-lessons.md").read_text().partition(f"walk-through: {name}")[2]

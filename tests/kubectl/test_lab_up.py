@@ -9,7 +9,7 @@ from tests.kubectl.kubectl import Kubectl, found
 from tests.kubectl.row import until
 from tests.proc.harness import SMALL, SUBNET, Shell
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.soak]
 
 RAISES = """
 class ServiceTable(ServiceTable):

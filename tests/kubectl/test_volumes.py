@@ -53,6 +53,7 @@ def kubectl(request, tmp_path):
         yield one
 
 
+@pytest.mark.soak
 @pytest.mark.skipif(bool(support.unavailable()), reason="without containers its absolute paths are the machine's")
 @pytest.mark.parametrize("kubectl", ["--workers 2 --runtime container"], indirect=True)
 def test_the_walk_through_of_the_documentation(kubectl):

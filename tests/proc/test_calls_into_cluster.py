@@ -99,6 +99,7 @@ def cluster(shared):
     shared.control("heal")
 
 
+@pytest.mark.soak(pod_network="private")
 def test_the_proxy_passes_every_method_from_the_masters_address(cluster):
     for name in ("pods/called", "pods/https:called:443", "services/called:80", "services/https:called:tls"):
         for method in ("GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"):
@@ -164,6 +165,7 @@ def test_a_program_of_the_machine_is_not_reached_under_an_address_of_the_cluster
         assert not select.select([own], [], [], 0)[0]
 
 
+@pytest.mark.soak(sides=("master-0", POD))
 @pytest.mark.parametrize("sides", [("apiserver-0", POD), ("master-0", POD)], ids=["host", "machine"])
 def test_a_partition_reaches_a_webhooks_open_connection(cluster, sides):
     with cluster.webhook(1):

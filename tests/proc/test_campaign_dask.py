@@ -95,6 +95,7 @@ def test_dask_is_installed_where_it_is_required() -> None:
     assert not MISSING
 
 
+@pytest.mark.soak
 def test_every_seed_has_one_result_though_a_worker_is_killed_in_the_middle(tmp_path: Path) -> None:
     counts: Counter[int] = Counter()
     with dask(tmp_path, 2) as cluster:
@@ -121,6 +122,7 @@ def test_every_seed_has_one_result_though_a_worker_is_killed_in_the_middle(tmp_p
     assert (tally.repeated_seeds, tally.divergences, tally.lost) == (2, [], [])
 
 
+@pytest.mark.soak
 def test_a_seed_that_kills_every_worker_is_named_and_the_others_are_done(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -145,6 +147,7 @@ def revive(cluster: Cluster) -> None:
         cluster.worker()
 
 
+@pytest.mark.soak
 def test_workers_with_another_capstan_or_none_are_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     with dask(tmp_path, 1) as cluster:
         with monkeypatch.context() as patch:

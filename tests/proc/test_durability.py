@@ -133,6 +133,7 @@ async def _create_under_kills(world: ProcWorld) -> tuple[Creators, dict[str, str
     return creators, {o["metadata"]["name"]: o["data"]["a"] for o in listed["items"]}
 
 
+@pytest.mark.soak
 def test_an_apiserver_that_is_killed_loses_no_acknowledged_object(tree: Path) -> None:
     async def story() -> tuple[Creators, dict[str, str]]:
         async with connected(tree) as world:

@@ -11,7 +11,11 @@ from cluster._experiments.scenario import files
 from cluster._world.proc.network import seccomp
 from tests.proc.etcd_servers import ENVIRONMENT, need
 
-pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason=seccomp.unavailable())]
+pytestmark = [
+    pytest.mark.proc,
+    pytest.mark.soak,
+    pytest.mark.skipif(bool(seccomp.unavailable()), reason=seccomp.unavailable()),
+]
 
 
 def test_a_watch_loses_a_delete_and_members_diverge():

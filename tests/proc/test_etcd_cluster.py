@@ -60,6 +60,7 @@ def pods(shell: Shell) -> list[str]:
     return re.findall(r"^web-\S+", shell.run("get", "pods", "--no-headers"), re.MULTILINE)
 
 
+@pytest.mark.soak
 def test_the_default_workload_while_the_etcd_leader_is_killed(shell: Shell, etcd: EtcdServers) -> None:
     shell.run("create", "deployment", "web", "--image=nginx", "--replicas=3")
     until(lambda: ready(shell, 3))

@@ -24,7 +24,7 @@ from tests.proc.etcd_servers import EtcdServers, servers
 from tests.proc.harness import PATIENCE
 from tests.proc.test_etcd import host, outcome, settled
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.soak]
 
 KEYS = ("r0", "r1")
 SECONDS = 10.0

@@ -9,6 +9,7 @@ from tests.proc.harness import SMALL, Command, running
 pytestmark = pytest.mark.proc
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("fails", [False, True])
 def test_the_tour_leaves_its_folder_only_if_it_failed(fails, tmp_path, monkeypatch, capsys):
     async def part(report, stage):

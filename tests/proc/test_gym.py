@@ -9,7 +9,7 @@ from cluster._entrances.gym import state as gym_state
 from tests.proc.harness import until
 from tests.subnets import free_subnet
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.soak]
 
 
 def test_a_round_from_the_unannounced_strike_to_the_explanation(tmp_path, monkeypatch, capsys):

@@ -315,6 +315,7 @@ PODS: dict[str, dict[str, Any]] = {
 }
 
 
+@pytest.mark.soak
 def test_an_impossible_pod_does_not_affect_others(client: HostileClient) -> None:
     """What cannot be started says why, or was refused; the kubelet goes on, and so does what is sound."""
     path = "/api/v1/namespaces/default/pods"
@@ -378,6 +379,7 @@ def raw(http: HttpRequest) -> bytes:
     return "\r\n".join(lines).encode("utf-8", "surrogatepass") + http.body
 
 
+@pytest.mark.soak
 def test_requests_made_from_the_openapi_over_the_wire(client: HostileClient, pod: str) -> None:
     """The ten thousand are asked in the sim; these go through TLS, aiohttp and real processes besides."""
     index = json.loads(client.send(request("GET", "/openapi/v3"), client.admin)[1])

@@ -7,7 +7,7 @@ import pytest
 
 from tests.proc.harness import Shell
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.soak]
 PAGE = (Path(__file__).parents[2] / "docs/guides/hunt.md").read_text()
 MANIFEST, TIMELINE, MEND = re.findall(r"```yaml\n(.*?)```", PAGE, re.DOTALL)
 HUNT, REPLAY = re.findall(r"```console\n\$ .*?\n(.*?)```", PAGE, re.DOTALL)

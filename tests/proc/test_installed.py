@@ -145,11 +145,13 @@ def test_labs_travel_in_the_wheel(installed: Installed) -> None:
     assert [file for file in shipped if not (course / file.relative_to(ROOT / "labs")).is_file()] == []
 
 
+@pytest.mark.soak
 def test_a_campaign_has_workers(installed: Installed) -> None:
     printed = json.loads(installed.run("run", STORY, "--seeds", "2", "--jobs", "2", "-o", "json"))
     assert printed["outcomes"] == {"holds": 2}
 
 
+@pytest.mark.soak
 def test_a_scenario_has_the_simulators_outcomes_on_real_processes(installed: Installed, tmp_path: Path) -> None:
     printed = json.loads(installed.run("run", STORY, "--world", "proc", "--out", "real", "-o", "json"))
     assert (printed["world"], printed["outcome"]) == ("proc", "holds")
@@ -158,12 +160,14 @@ def test_a_scenario_has_the_simulators_outcomes_on_real_processes(installed: Ins
     assert (root_processes(cluster), cluster.exists()) == ([], False)
 
 
+@pytest.mark.soak
 def test_the_engines_are_compared(installed: Installed) -> None:
     printed = json.loads(installed.run("cap", "--engines", "raft,eventual", "--seconds", "2", "-o", "json"))
     assert [engine["problems"] for engine in printed["engines"]] == [[], []]
     assert "capstan cap --engines raft,eventual" in Path(printed["page"]).read_text()
 
 
+@pytest.mark.soak
 def test_the_tour_passes(installed: Installed) -> None:
     data = json.loads(installed.run("tour", "--json"))
     assert data["failed"] == []

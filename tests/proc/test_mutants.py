@@ -11,23 +11,16 @@ import pytest
 from cluster._experiments.execution import run_directory
 from cluster._world.proc.network import seccomp
 from cluster._world.proc.volumes.servers import unavailable
-from tests.lanes import asked_seeds
 from tests.proc.harness import Shell, until
 from tests.scenarios.mutants import registers, rule
 from tests.scenarios.mutants.experiments import EXPERIMENTS, LOCALHOST, MANIFEST, SYNCING, manifest
-from tests.scenarios.mutants.operators import mutants, sample
+from tests.scenarios.mutants.operators import mutants
 
-pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason="seccomp is forbidden")]
-
-SAMPLE = 4
-
-
-def pytest_generate_tests(metafunc):
-    if "mutant" in metafunc.fixturenames:
-        found = [*mutants("proc"), *mutants("containers")]
-        if asked_seeds(metafunc.config) <= 1:
-            found = [*sample(mutants("proc"), SAMPLE), *sample(mutants("containers"), 1)]
-        metafunc.parametrize("mutant", found, ids=str)
+pytestmark = [
+    pytest.mark.proc,
+    pytest.mark.soak,
+    pytest.mark.skipif(bool(seccomp.unavailable()), reason="seccomp is forbidden"),
+]
 
 
 @pytest.fixture(scope="module")
@@ -121,6 +114,7 @@ def test_a_database_that_syncs_holds_and_says_what_was_at_risk(play):
     assert verdict.risk.unsynced_bytes is not None
 
 
+@pytest.mark.parametrize("mutant", [*mutants("proc"), *mutants("containers")], ids=str)
 def test_a_mutant_gives_no_false_green(play, original, mutant):
     played = play(mutant.document)
     if mutant.is_equivalent:

@@ -6,7 +6,7 @@ import pytest
 
 from tests.proc.nemesis import LINKS, NODES, Least, run
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.soak]
 
 
 def test_the_store_is_linearizable_under_faults() -> None:

@@ -22,17 +22,20 @@ def play(folder, name, old="", new="", *options, status=0):
     return shell.run("run", file, "--out", "run", *options, status=status)
 
 
+@pytest.mark.soak
 def test_a_second_replica_takes_over_from_a_paused_leader(tmp_path):
     assert "pause pod/notes/notes-" in play(tmp_path, "leader-paused")
     assert "s after the fault began" in (tmp_path / "run/report.html").read_text()
 
 
+@pytest.mark.soak
 def test_nothing_is_reconciled_while_the_only_replica_is_paused(tmp_path):
     said = play(tmp_path, "leader-paused", "{replicas: 2}", "{replicas: 1}", status=1)
     assert ".status.words is 2" in said
     assert "No other pod took the Lease." in said
 
 
+@pytest.mark.soak(network="private")
 @pytest.mark.parametrize("network", ["loopback", "private"])
 def test_a_webhook_that_is_cut_off_blocks_writes(tmp_path, network):
     said = play(tmp_path, "webhook-cut-off", "", "", "--pod-network", network)
@@ -41,6 +44,7 @@ def test_a_webhook_that_is_cut_off_blocks_writes(tmp_path, network):
     assert "not tested" not in said
 
 
+@pytest.mark.soak
 def test_a_webhook_that_fails_open_blocks_nothing(tmp_path):
     said = play(tmp_path, "webhook-cut-off", "{failurePolicy: Fail}", "{failurePolicy: Ignore}", status=1)
     assert "pass unchecked" in said

@@ -82,6 +82,7 @@ def assert_outage_is_shown(done, status, verdict, tmp_path):
     assert '"uri": "k8s/web.yaml"' in sarif.read_text()
 
 
+@pytest.mark.soak(status=0)
 @pytest.mark.parametrize(
     ("base", "status", "verdict"), [(TWO_PODS, 1, "FAILS"), (ONE_POD, 0, "PASSES")], ids=["new", "known"]
 )

@@ -8,7 +8,7 @@ import pytest
 
 from tests.proc.harness import Shell
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.soak]
 
 APPLICATION = """
 apiVersion: apps/v1

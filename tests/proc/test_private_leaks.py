@@ -116,6 +116,7 @@ def test_a_packet_that_leaks_is_seen(own_network, cidr, kind):
     assert {target for _, target in own_network.leaks()} == {ip}
 
 
+@pytest.mark.soak
 def test_so_is_one_from_a_process_of_a_cluster(own_network, tmp_path):
     """A pod on `loopback` is on the machine's network, and takes such an address for a real host."""
     cluster = Cluster(tmp_path)

@@ -302,6 +302,7 @@ def test_the_users_machine_by_name_under_egress_policies(cluster):
     assert cluster.do("a", "connect", MACHINE_NAME, port) == "ConnectionRefusedError"
 
 
+@pytest.mark.soak
 def test_all_containers_of_a_pod_and_its_commands_share_its_network(cluster):
     """Root and a plain user are in different user namespaces, and so is a root that has called setuid."""
     ask = f"{sys.executable} -ISc \"import socket; s = socket.create_connection(('localhost', 9001)); s.send(b'\\n');"
@@ -333,6 +334,7 @@ def test_root_cannot_undo_the_mounts_although_it_shares_their_user_namespace(clu
     assert cluster.evaluate("a", f"[os.statvfs(path).f_flag & os.ST_RDONLY for path in {paths}]") == [1, 1]
 
 
+@pytest.mark.soak
 def test_an_admission_webhook_in_a_pod(cluster):
     server, *others = webhook_objects("worker-1", timeoutSeconds=2)
     attempt = "create", "configmap", "hooked", "--dry-run=server"
@@ -456,6 +458,7 @@ for kind in socket.SOCK_STREAM, socket.SOCK_DGRAM:
     assert [ip for ip, _ in cluster.evaluate("c", "clients")] == [NODES[1]] * 2
 
 
+@pytest.mark.soak
 def test_two_clusters_with_the_same_ranges(cluster, tmp_path):
     second = Cluster(tmp_path)
     with second.up("--pod-network", "private", "--subnet", OTHER_SUBNET):
@@ -487,6 +490,7 @@ def has_interface(sock, index):
     return True
 
 
+@pytest.mark.soak(count=500)
 @pytest.mark.parametrize("count", [10, 500])
 def test_pods_that_come_and_go_leave_nothing(cluster, count):
     """An interface of the node goes only with the pod's namespace."""
@@ -509,6 +513,7 @@ def test_pods_that_come_and_go_leave_nothing(cluster, count):
     until(lambda: all(map(int.__le__, descriptors(), open_before)), lambda: (open_before, descriptors()))
 
 
+@pytest.mark.soak
 def test_a_restarted_kubelet_keeps_the_networks_of_its_pods(cluster):
     cluster.do("a", "connect", cluster.ip["c"])
     cluster.control("crash", name="kubelet-1")
@@ -519,6 +524,7 @@ def test_a_restarted_kubelet_keeps_the_networks_of_its_pods(cluster):
     assert cluster.forward("c", 9001) == "c 127.0.0.1"
 
 
+@pytest.mark.soak
 def test_a_restarted_kubelet_releases_the_network_of_a_pod_that_was_deleted_meanwhile(cluster):
     before = holdings(cluster)
     with having(cluster, agent("missed")):
@@ -528,6 +534,7 @@ def test_a_restarted_kubelet_releases_the_network_of_a_pod_that_was_deleted_mean
     until(lambda: holdings(cluster) <= before, lambda: holdings(cluster) - before)
 
 
+@pytest.mark.soak
 def test_a_data_path_that_was_killed_brings_back_host_ports_datagrams_and_pings(cluster):
     with having(cluster, agent("porter", container=host_port(9002))):
         cluster.do("a", "connect", cluster.ip["c"])

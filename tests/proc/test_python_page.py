@@ -51,6 +51,7 @@ def environment(tmp_path):
     return {**os.environ, "TMPDIR": str(tmp_path / "tmp"), "PYTEST_ADDOPTS": "", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
 
 
+@pytest.mark.soak(number=[0, 2, 3, 5, 6, 7])
 @pytest.mark.parametrize("number", range(8))
 def test_example(number, tmp_path, environment):
     assert len(EXAMPLES) == 8
@@ -63,6 +64,7 @@ def test_example(number, tmp_path, environment):
     assert list((tmp_path / "tmp").glob("capstan-*/.capstan")) == []
 
 
+@pytest.mark.soak
 def test_the_examples_work_inside_of_a_running_event_loop(tmp_path, environment):
     (tmp_path / "web.yaml").write_text(WEB)
     words, pipes = [sys.executable, "-Werror", "-c", KERNEL], {"input": json.dumps(CELLS), "capture_output": True}
@@ -98,6 +100,7 @@ def test_a_cluster_of_processes_shows_itself_whatever_has_become_of_it(tmp_path)
     assert "connect anew" in cluster._repr_html_()
 
 
+@pytest.mark.soak
 def test_a_cluster_of_processes_is_asked_whether_its_application_survives(tmp_path):
     steps = []
     with running(tmp_path), capstan.Cluster.connect(directory=tmp_path) as cluster:

@@ -238,6 +238,7 @@ def test_postgres_accepts_the_modes_of_its_data_after_down_and_up(shell):
     shows("medlar", lambda: sql(shell, "db-0", "table lasting"))
 
 
+@pytest.mark.soak
 def test_without_namespaces_up_falls_back_and_a_real_image_waits(tmp_path):
     shell = Wrapped(tmp_path, () if support.unavailable() else WITHOUT_NAMESPACES)
     debian_images.load_into(tmp_path, "nginx")

@@ -7,7 +7,7 @@ import pytest
 from cluster._experiments.execution import run_directory
 from tests.proc.real_software import run_real
 
-pytestmark = [pytest.mark.proc, pytest.mark.usefixtures("own_network")]
+pytestmark = [pytest.mark.proc, pytest.mark.soak, pytest.mark.usefixtures("own_network")]
 POD_ADDRESS = r"(10\.244\.\d+\.\d+)"
 
 

@@ -7,7 +7,7 @@ import pytest
 from cluster._experiments.execution import run_directory
 from tests.proc.real_software import run_real
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.soak]
 
 
 def test_a_leader_that_is_cut_off_answers_only_serializable_reads(tmp_path):

@@ -157,6 +157,7 @@ def test_a_workspace_whose_hunt_falls_silent_in_a_transfer_leaves_nothing(tmp_pa
         space.call(Workspace.install)
 
 
+@pytest.mark.soak
 def test_runs_go_side_by_side_with_the_sent_programs_and_their_records_come_back(tmp_path):
     scenario, events = judged_when(2), []
     with dask(tmp_path / "workers", 2) as cluster, closing(DaskRuns(cluster.where, scenario)) as pool:
@@ -171,6 +172,7 @@ def test_runs_go_side_by_side_with_the_sent_programs_and_their_records_come_back
     assert workspaces(tmp_path) == []
 
 
+@pytest.mark.soak
 def test_a_worker_that_cannot_make_the_runs_is_named_at_once(tmp_path):
     Path("app/client.py").write_text("import absent")
     with dask(tmp_path / "workers", 1) as cluster:
@@ -179,6 +181,7 @@ def test_a_worker_that_cannot_make_the_runs_is_named_at_once(tmp_path):
         assert workspaces(tmp_path) == []
 
 
+@pytest.mark.soak
 def test_the_run_of_a_killed_worker_ends_and_moves_to_one_that_joins(tmp_path, monkeypatch):
     scenario = judged_when(2)
     with dask(tmp_path / "workers", 1) as cluster, closing(DaskRuns(cluster.where, scenario)) as pool:
@@ -197,6 +200,7 @@ def test_the_run_of_a_killed_worker_ends_and_moves_to_one_that_joins(tmp_path, m
             until(lambda: pool.take(1))
 
 
+@pytest.mark.soak
 def test_a_whole_hunt_leaves_no_cluster_at_ctrl_c_and_goes_on_to_its_finding(tmp_path):
     shell = Shell(Path.cwd())
     shutil.copytree(files.find("real/redis/weak").parent, "redis")
@@ -221,6 +225,7 @@ def test_a_whole_hunt_leaves_no_cluster_at_ctrl_c_and_goes_on_to_its_finding(tmp
     assert not (tmp_path / "workers/.capstan").exists()
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("world", ["sim", "proc"])
 def test_survive_has_its_runs_made_by_the_workers(world, tmp_path):
     shell = Shell(Path.cwd())

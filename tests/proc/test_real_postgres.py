@@ -4,7 +4,7 @@ import pytest
 
 from tests.proc.real_software import run_real
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.soak]
 
 
 def test_read_committed_has_read_skew_and_serializable_has_no_anomaly(tmp_path):

@@ -416,6 +416,7 @@ def long_run(times: int) -> Run:
     return replace(run, records=tuple(records), meta=replace(run.meta, seconds=run.meta.seconds * times))
 
 
+@pytest.mark.soak
 def test_three_hundred_thousand_records_open_and_can_be_moved_through(browser: Browser, tmp_path: Path) -> None:
     """That it does it at all, and says all of them; how fast is measured elsewhere, on a quiet machine."""
     run = long_run(5)
@@ -524,6 +525,7 @@ def test_a_client_has_one_row_and_a_request_is_drawn_until_its_timeout(browser, 
         assert browser.ask(DRAWN % f"#{name}-canvas") > 5, name
 
 
+@pytest.mark.soak
 def test_many_faults_do_not_make_the_page_taller(browser: Browser, tmp_path: Path) -> None:
     run = cluster_run()
     many = tuple(replace(run.strikes[0], id=f"s{n}") for n in range(40))
@@ -560,6 +562,7 @@ checks: [faults-hit]
 """
 
 
+@pytest.mark.soak
 def test_a_large_cluster_has_counts_and_a_few_chosen_workers(browser, tmp_path):
     (tmp_path / "crowded.yaml").write_text(CROWDED)
     assert main(["run", str(tmp_path / "crowded.yaml"), "--world", "sim", "--out", str(tmp_path / "run")]) == 0

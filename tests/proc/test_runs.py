@@ -148,6 +148,7 @@ def alive_in(directory: Path) -> list[int]:
     return [int(status["pid"]), *(int(h["pid"]) for h in status["hosts"].values() if h["pid"])]
 
 
+@pytest.mark.soak
 def test_many_faults_take_effect_and_are_healed(tmp_path: Path) -> None:
     (tmp_path / "many.yaml").write_text(MANY)
     text = Shell(tmp_path).run("run", "many.yaml", "--world", "proc", "--out", "out")
@@ -196,6 +197,7 @@ def test_when_the_runner_itself_is_killed_its_cluster_ends_too(tmp_path: Path) -
     assert not run.meta.complete
 
 
+@pytest.mark.soak
 def test_on_a_cluster_that_is_up_it_heals_even_when_it_is_killed(tmp_path: Path) -> None:
     (tmp_path / "long.yaml").write_text(LONG.replace("only: store, ", "workers: 1, "))
     with running(tmp_path, "--masters", "3", name="mine") as shell:

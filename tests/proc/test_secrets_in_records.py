@@ -123,12 +123,14 @@ def test_the_report_of_a_folder_of_an_earlier_release_is_masked():
     assert "the same to the byte" in command("replay", "out", status=0)
 
 
+@pytest.mark.soak
 def test_a_campaign_keeps_its_failures_in_private_files():
     options = ["--seeds", "2", "--jobs", "1", "--keep-failures", "out", "--world", "sim"]
     command("run", "cut.yaml", "-f", "app.yaml", *options, status=1, warnings=1)
     assert files_with_values(Path("out")) == {"scenario.yaml", "events.msgpack"}
 
 
+@pytest.mark.soak
 def test_a_hunt_writes_its_finding_in_private_files(tmp_path):
     unmet = "{steady-state: null, expect: violated}"
     hunt = f"{{capstan: 1, cluster: {{masters: 1, workers: 1}}, nemesis: all, checks: [{unmet}]}}"

@@ -5,7 +5,7 @@ import pytest
 from tests.proc import harness
 from tests.proc.real_software import load_images, run_real
 
-pytestmark = [pytest.mark.proc, pytest.mark.usefixtures("own_network")]
+pytestmark = [pytest.mark.proc, pytest.mark.soak, pytest.mark.usefixtures("own_network")]
 WEAKNESSES = {
     "redis/weak": "lost-writes",
     "redis/sentinel": "lost-writes",

@@ -10,7 +10,7 @@ import pytest
 from cluster._world.proc.process_table import root_processes
 from tests.proc.harness import Shell, until
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.soak]
 
 
 def outcomes(verdict):

@@ -40,6 +40,7 @@ def test_on_macos_the_tour_is_simulated_and_names_a_next_step_that_exists(tmp_pa
     assert "--ui" not in ending
 
 
+@pytest.mark.soak
 def test_a_machine_that_keeps_its_power_fails_the_simulated_tour(monkeypatch, capsys):
     async def nothing(*_):
         pass

@@ -49,6 +49,7 @@ def about_folders(shell, *options):
     return [each["problem"] for each in json.loads(found.out)["findings"] if each["area"] == "folder"]
 
 
+@pytest.mark.soak(lines=[COMMANDS["federation"], COMMANDS["hunt"]])
 @pytest.mark.parametrize("lines", COMMANDS.values(), ids=COMMANDS)
 def test_what_a_command_leaves(project, lines):
     shell, state = Shell(project), project / ".capstan"

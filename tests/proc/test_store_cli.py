@@ -119,6 +119,7 @@ async def under_writes(shell: Shell, *commands: tuple[str, ...]) -> list[bytes]:
     return acked
 
 
+@pytest.mark.soak
 def test_membership_changes_under_load(shell: Shell) -> None:
     asyncio.run(
         under_writes(
@@ -150,6 +151,7 @@ def test_membership_changes_under_load(shell: Shell) -> None:
     assert {row["role"] for row in shell.data("store", "member", "list")} == {"voter"}
 
 
+@pytest.mark.soak
 def test_clients_follow_when_all_members_are_replaced(shell: Shell) -> None:
     shell.run("create", "deployment", "web", "--image=nginx", "--replicas=1")
     for number in range(3):
@@ -262,6 +264,7 @@ def test_compaction_and_other_maintenance(shared: Shell) -> None:
     assert "engine raft has no conflicts" in shared.run("store", "conflicts", status=2)
 
 
+@pytest.mark.soak
 def test_backup_under_load_and_restore(shell: Shell) -> None:
     shell.run("create", "deployment", "web", "--image=nginx", "--replicas=2")
     shell.run("rollout", "status", "deploy/web", TIMEOUT)

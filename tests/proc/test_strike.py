@@ -89,6 +89,7 @@ def test_invalid_arguments(shell: Shell, words: tuple[str, ...], said: str) -> N
     assert shell.run("strike", *words, status=2).startswith(said)
 
 
+@pytest.mark.soak
 def test_an_experiment_runs_under_the_real_chaos_toolkit(shell: Shell) -> None:
     (shell.folder / "story.yaml").write_text(STORY)
     convert = ("scenario", "convert", "story.yaml", "--to", "chaostoolkit", "-o", "experiment.json")

@@ -23,6 +23,7 @@ def flaws(answer):
     return {(each["workload"].partition(".")[2], each["cause"]) for each in answer["findings"] if each["isFlaw"]}
 
 
+@pytest.mark.soak(name=["liveness-asks-dependency", "address-resolved-once"])
 @pytest.mark.parametrize(
     ("name", "fault", "helped"),
     [
@@ -41,6 +42,7 @@ def test_a_flaw_of_a_program_is_named_and_its_twin_has_none(name, fault, helped,
     assert (answer["findings"][0]["proof"] or {}).get("helped") is helped
 
 
+@pytest.mark.soak
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("name", FLAWS)
 def test_all_faults_on_real_containers_show_one_flaw_and_none_in_the_twin(name, tmp_path, shell):

@@ -75,6 +75,7 @@ def survive(shell, *options):
     return done, json.loads(done.out or "{}")
 
 
+@pytest.mark.soak
 def test_a_hook_spares_only_new_connections_and_the_token_is_in_no_file(shell, tmp_path):
     write(shell)
     done, answer = survive(shell, "--faults", "rollout")
@@ -85,6 +86,7 @@ def test_a_hook_spares_only_new_connections_and_the_token_is_in_no_file(shell, t
     assert [file.name for file in (tmp_path / "answer").iterdir() if TOKEN in file.read_text()] == []
 
 
+@pytest.mark.soak
 def test_the_judges_exit_status_is_the_cell(shell, tmp_path):
     write(shell, replicas=1, judge={"command": [sys.executable, "-c", ASK]}, within="1m")
     done, answer = survive(shell, "--faults", "kill,control-plane")
@@ -93,6 +95,7 @@ def test_the_judges_exit_status_is_the_cell(shell, tmp_path):
     assert "Error" in (tmp_path / "answer/kill-web-judge.log").read_text()
 
 
+@pytest.mark.soak(command="sleep 100")
 @pytest.mark.parametrize(
     ("command", "said"),
     [
@@ -117,6 +120,7 @@ class Bank(BaseHTTPRequestHandler):
         pass
 
 
+@pytest.mark.soak
 def test_a_call_without_a_timeout_to_a_server_outside_is_named(shell):
     with ThreadingHTTPServer(("127.0.0.1", 0), Bank) as bank:
         threading.Thread(target=bank.serve_forever, daemon=True).start()

@@ -19,6 +19,7 @@ from tests.proc.trees import pids, survivors
 LAUNCH = Path(__file__).resolve().parents[2] / "launch.py"
 
 
+@pytest.mark.soak(command="tour", number=signal.SIGTERM)
 @pytest.mark.proc
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 @pytest.mark.parametrize(

@@ -191,6 +191,7 @@ def test_a_connect_that_outlasts_a_cut_is_refused_if_no_server_listens(cluster):
         assert waiting.result() == "ConnectionRefusedError"
 
 
+@pytest.mark.soak(pod_network="private", rule=faults.Loss(**ACROSS))
 @pytest.mark.parametrize("rule", [faults.Partition(**ACROSS), faults.Loss(**ACROSS)], ids=["cut", "loss"])
 def test_a_cut_holds_open_and_new_connections_until_it_heals(cluster, rule):
     cluster.do("a", "connect", cluster.ip["c"])
@@ -340,6 +341,7 @@ def test_rules_outlast_their_proxy_which_applies_a_policy_when_it_is_back(cluste
     assert [cluster.do("a", "ask", cluster.ip[name])[0] for name in "bc"] == ["b", "c"]
 
 
+@pytest.mark.soak(pod_network="private")
 def test_a_stopped_data_path_lets_nothing_through_and_is_reported(cluster, pod_network):
     pid = cluster.data_path("status")["pid"]
     os.kill(pid, signal.SIGSTOP)
@@ -372,6 +374,7 @@ def test_a_data_path_that_was_killed_comes_back_and_knows_the_pods(cluster):
     until(lambda: any("ended by itself" in each.text and each.outcome == "unknown" for each in cluster.outages()))
 
 
+@pytest.mark.soak(pod_network="private")
 def test_a_data_path_that_is_back_waits_for_the_policies_of_each_node(cluster):
     cluster.control("crash", name="proxy-1")
     os.kill(cluster.data_path("status")["pid"], signal.SIGKILL)

@@ -33,6 +33,7 @@ checks: [{availability: {atMost: 0%, during: partition}}]
 """
 
 
+@pytest.mark.soak(pod_network="private")
 def test_a_cut_between_workers_is_confirmed_by_connections_and_drawn(tmp_path, pod_network):
     (tmp_path / "s.yaml").write_text(SCENARIO.replace("loopback", pod_network.name))
     Shell(tmp_path).run("run", "s.yaml", "--world", "proc", "--out", "run", status=2)
@@ -51,6 +52,7 @@ def test_an_answer_of_the_built_in_nginx_to_a_misspelt_path_is_no_result(tmp_pat
     assert "the built-in nginx answered /helth" in printed
 
 
+@pytest.mark.soak
 def test_without_seccomp_the_commands_say_what_is_missed(tmp_path, monkeypatch):
     monkeypatch.setenv("CAPSTAN_INTERCEPT", "off")
     with running(tmp_path, "--workers", "2") as shell:
@@ -70,6 +72,7 @@ def test_without_seccomp_the_commands_say_what_is_missed(tmp_path, monkeypatch):
         assert "faults cannot reach a command here" in shell.run("run-on", "worker-0", "true", status=1)
 
 
+@pytest.mark.soak(pod_network="private")
 def test_a_connection_counts_as_answered_only_if_it_has_reached_a_server(tmp_path, pod_network):
     head = SCENARIO.partition("workload:")[0].replace("[{port: 80}]", "[{name: a, port: 80}, {name: b, port: 81}]")
     head = head.replace("loopback", pod_network.name)

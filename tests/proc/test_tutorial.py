@@ -93,6 +93,7 @@ class Reader(ExitStack):
         return subprocess.check_output(command, shell=True, cwd=self.folder, env=self.environment, text=True)
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 def test_the_shop_fails_for_the_reason_on_the_page_and_holds_after_the_mend(tmp_path):
     reader = Reader(tmp_path)
@@ -107,6 +108,7 @@ def test_the_shop_fails_for_the_reason_on_the_page_and_holds_after_the_mend(tmp_
     assert float(re.findall(r"^  customers: ([\d.]+)% of", reader.printed, re.MULTILINE)[-1]) < 99
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 def test_survive_finds_the_flaws_of_its_guide_and_git_takes_the_diff(tmp_path, monkeypatch):
     monkeypatch.setenv("COLUMNS", "120")
@@ -126,6 +128,7 @@ def test_only_numbers_and_the_zone_may_differ_from_the_page():
     assert missing("db-0   1/1\n", "db-0 0/1\n") == "db-0   1/1"
 
 
+@pytest.mark.soak
 @pytest.mark.proc
 @pytest.mark.usefixtures("own_network")
 def test_the_shop_runs_on_a_cluster_and_fails_while_its_database_is_cut_off(tmp_path):

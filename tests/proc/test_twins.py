@@ -20,12 +20,22 @@ def test_no_scenario_for_real_processes_is_left_out():
     assert {name for name in shipped if "sim" not in files.load(name).worlds} == set(ONLY_ON_PROCESSES)
 
 
+@pytest.mark.soak(
+    name=[
+        "late-policy",
+        "zones-cut-prefer-close",
+        "names-of-yesterday",
+        "rollout-behind-ingress",
+        "service-while-a-node-is-lost",
+    ]
+)
 @pytest.mark.parametrize("name", ONLY_ON_PROCESSES)
 def test_a_scenario_holds(name, tmp_path):
     Shell(tmp_path).run("run", name, "--no-report", "--out", "run")
     assert json.loads((tmp_path / "run" / "verdict.json").read_text())["outcome"] == "holds"
 
 
+@pytest.mark.soak(name=["late-policy", "zones-cut-prefer-close", "names-of-yesterday", "rollout-behind-ingress"])
 @pytest.mark.parametrize("name", ABOUT_CONNECTIONS)
 def test_a_twin_that_misses_does_not_hold(name, tmp_path):
     scenario = twin(files.load(name), "wrong_target")

@@ -135,6 +135,7 @@ def tab(browser, ui):
     assert [url for url in browser.requests if not url.startswith(f"http://{ui.host}/")] == []
 
 
+@pytest.mark.soak
 def test_cut_the_leader_off_and_leave_with_a_scenario(tab, ui):
     tab.sees(".lasting")
     tab.type(".lasting", "1h")
@@ -287,6 +288,7 @@ def start_survive(tab, fault):
     tab.sees("#runs .card", f"survive --cluster cli --faults {fault}")
 
 
+@pytest.mark.soak
 def test_survive_is_stopped_with_nothing_left_in_force(tab, ui):
     with one_replica(ui):
         assert "there is no fault 'all'" in ui.ask("survive", faults=["all"])["error"]
@@ -301,6 +303,7 @@ def test_survive_is_stopped_with_nothing_left_in_force(tab, ui):
         assert ui.broken() == []
 
 
+@pytest.mark.soak
 def test_survive_ends_with_a_table_and_a_patch_that_was_tried_elsewhere(tab, ui):
     with one_replica(ui):
         start_survive(tab, "delete")

@@ -12,7 +12,11 @@ from cluster._world.proc.supervisor.os_process import children, is_alive, is_sto
 from tests.kubernetes_binaries import require_kubernetes
 from tests.proc.harness import running, until
 
-pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason=seccomp.unavailable())]
+pytestmark = [
+    pytest.mark.proc,
+    pytest.mark.soak,
+    pytest.mark.skipif(bool(seccomp.unavailable()), reason=seccomp.unavailable()),
+]
 STATEFUL = """
 apiVersion: apps/v1
 kind: StatefulSet

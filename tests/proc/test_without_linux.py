@@ -36,6 +36,7 @@ def capstan(line, folder):
     return subprocess.run(command, cwd=folder, capture_output=True, text=True)
 
 
+@pytest.mark.soak(line=["tour --world proc", "tour --keep"])
 @pytest.mark.parametrize(
     "line",
     [
@@ -58,6 +59,7 @@ def test_real_processes_are_refused(line, work):
     assert list(work.iterdir()) == []
 
 
+@pytest.mark.soak(line=["run minority-with-leader --world sim", "failures scheduler --for 5s"])
 @pytest.mark.parametrize(
     "line",
     [

@@ -13,7 +13,6 @@ from cluster._kubernetes.api.meta import key_of, name_of
 from cluster._kubernetes.api.views import is_pod_active, pod_ready
 from cluster._world.faults import Partition
 from cluster._world.interface import eventually
-from tests.examples import cases
 from tests.scenarios.clusters import NGINX, Cluster, run_scenario
 from tests.scenarios.event_log import Object
 
@@ -45,7 +44,8 @@ def is_new(c: Cluster) -> bool:
     return {pod["spec"]["containers"][0]["image"] for pod in c.pods()} == {"nginx:1.27"}
 
 
-@pytest.mark.parametrize("after", cases(2, soak=(1, 4)))
+@pytest.mark.soak(after=[1, 4])
+@pytest.mark.parametrize("after", [2, 1, 4])
 @pytest.mark.parametrize("lease", ["kube-controller-manager", "kube-scheduler"])
 def test_a_leader_crashes_in_the_middle_of_a_rollout(lease: str, after: int) -> None:
     """`after`: the number of new pods at which the leader crashes."""
@@ -187,6 +187,7 @@ async def nemesis(c: Cluster, rng: Random, seconds: int) -> None:
         task.cancel()
 
 
+@pytest.mark.soak
 @pytest.mark.costly
 def test_any_process_crashes_every_second(seed: int) -> None:
     async def scenario(c: Cluster) -> None:

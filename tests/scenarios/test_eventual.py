@@ -20,7 +20,6 @@ from cluster._world.interface import eventually
 from cluster._world.rpc import Rpc
 from cluster._world.sim import SimWorld
 from store.client.client import StoreClient
-from tests.examples import cases
 from tests.scenarios.clusters import manifest
 
 SPEC = ClusterSpec(engine="eventual", runtime="simulated", timing=PROFILES["fast"])
@@ -132,9 +131,10 @@ def test_the_cap_experiment_with_a_running_cluster() -> None:
     run_scenario(scenario, 0)
 
 
-def test_simulation_speed() -> None:
+@pytest.mark.soak(seconds=60)
+@pytest.mark.parametrize("seconds", [10, 60])
+def test_simulation_speed(seconds: int) -> None:
     """The replicas of an idle cluster exchange few messages."""
-    seconds = max(cases(10, soak=(60,)))
     with SimWorld(1) as world:
 
         async def boot_and_run() -> int:

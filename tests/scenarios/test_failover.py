@@ -134,6 +134,7 @@ def test_a_partitioned_worker_runs_its_pods_until_it_heals() -> None:
     run_scenario(scenario)
 
 
+@pytest.mark.soak(profile="kubernetes")
 @pytest.mark.parametrize("profile", sorted(PROFILES))
 def test_nothing_is_evicted_while_all_nodes_are_unreachable(profile: str) -> None:
     timing = PROFILES[profile]

@@ -102,6 +102,7 @@ async def way_out(c, way, old):
     return waited
 
 
+@pytest.mark.soak(way="node deleted")
 @pytest.mark.parametrize("way", WAYS)
 def test_a_lost_node_under_every_workload(way):
     async def scenario(c):

@@ -10,19 +10,13 @@ from cluster._base.errors import UsageError
 from cluster._experiments.checkers.registry import CHECKS, evaluate
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.scenario import files
-from tests.lanes import asked_seeds
 from tests.scenarios.mutants import rule
 from tests.scenarios.mutants.experiments import EXPERIMENTS, MANIFEST, manifest
 from tests.scenarios.mutants.operators import mutants, sample
 
-SAMPLE = 10
+MUTANTS = mutants("sim")
+SAMPLE = {str(mutant) for mutant in sample(MUTANTS, 10)}
 SIMULATED = {each.name: each for each in EXPERIMENTS if each.world == "sim"}
-
-
-def pytest_generate_tests(metafunc):
-    if "mutant" in metafunc.fixturenames:
-        found = mutants("sim") if asked_seeds(metafunc.config) > 1 else sample(mutants("sim"), SAMPLE)
-        metafunc.parametrize("mutant", found, ids=str)
 
 
 def play(folder, document):
@@ -51,11 +45,14 @@ def original(folder, name):
     return verdict
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("name", SIMULATED)
 def test_an_experiment_is_violated(folder, name):
     assert original(folder, name).outcome == "violated"
 
 
+@pytest.mark.soak(mutant=[mutant for mutant in MUTANTS if str(mutant) not in SAMPLE])
+@pytest.mark.parametrize("mutant", MUTANTS, ids=str)
 def test_a_mutant_gives_no_false_green(folder, mutant):
     try:
         run, verdict = play(folder, mutant.document)

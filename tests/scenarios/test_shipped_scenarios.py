@@ -19,7 +19,6 @@ from cluster._experiments.history.run import Run
 from cluster._experiments.scenario.generated.gallery import page
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.reader import read
-from tests.examples import cases
 
 ROOT = Path(__file__).resolve().parents[2]
 FILES = {file.stem: file for file in sorted((ROOT / "scenarios").glob("*.yaml"))}
@@ -131,7 +130,8 @@ def test_a_scenario_whose_fault_has_no_effect_is_unknown() -> None:
 # ── what scenarios have found ──
 
 
-@pytest.mark.parametrize("rng", cases(0, soak=(1, 2)))
+@pytest.mark.soak(rng=[1, 2])
+@pytest.mark.parametrize("rng", [0, 1, 2])
 def test_a_restarted_kubelet_with_a_stale_apiserver_starts_no_deleted_pod(rng: int) -> None:
     """Its first list came from an old cache, and web-0 ran twice (kubernetes/kubernetes#59848)."""
     run, verdict = play(load("stale-apiserver"), rng)
@@ -145,7 +145,8 @@ def test_a_restarted_kubelet_with_a_stale_apiserver_starts_no_deleted_pod(rng: i
     assert started == []
 
 
-@pytest.mark.parametrize("rng", cases(3, soak=(4,)))
+@pytest.mark.soak(rng=[4])
+@pytest.mark.parametrize("rng", [3, 4])
 def test_a_create_that_succeeded_with_an_error_is_not_repeated(rng: int) -> None:
     """A ReplicaSet of 5 had 6 pods."""
     _, verdict = play(load("api-errors"), rng)
@@ -153,7 +154,8 @@ def test_a_create_that_succeeded_with_an_error_is_not_repeated(rng: int) -> None
     assert said["replicas-not-exceeded"].outcome == "ok", said["replicas-not-exceeded"].summary
 
 
-@pytest.mark.parametrize("rng", cases(1, soak=(2,)))
+@pytest.mark.soak(rng=[2])
+@pytest.mark.parametrize("rng", [1, 2])
 def test_late_news_of_a_new_leader_is_no_violation(rng: int) -> None:
     _, verdict = play(load("master-lost"), rng)
     said = {j.finding.check: j.finding for j in verdict.results}

@@ -4,7 +4,6 @@ from dataclasses import replace
 
 import pytest
 
-from tests.lanes import asked_seeds
 from tests.scenarios.test_shipped_scenarios import FILES, load
 from tests.scenarios.twins import ABOUT_CONNECTIONS, WAYS, for_the_sim, objection, twin
 
@@ -31,14 +30,16 @@ def ways_to_miss(name):
     return ["too_short", "wrong_target", *(() if name in FIRST_HITS else ("healed_early",))]
 
 
-def pytest_generate_tests(metafunc):
-    if "way" in metafunc.fixturenames:
-        sweep = asked_seeds(metafunc.config) > 1
-        cases = [(name, way) for name in FILES for way in ways_to_miss(name)[: None if sweep else 1]]
-        metafunc.parametrize(("name", "way"), cases)
+def twins():
+    """Yields the twins of each scenario. All but its quickest are left to the soak."""
+    for name in FILES:
+        for rank, way in enumerate(ways_to_miss(name)):
+            yield pytest.param(name, way, marks=pytest.mark.soak if rank else ())
 
 
+@pytest.mark.soak(name=["kubelet-crash-loop", "node-drained", "service-from-other-cluster", "workers-join-and-leave"])
 @pytest.mark.costly
+@pytest.mark.parametrize(("name", "way"), list(twins()))
 def test_a_twin_that_misses_does_not_hold(name, way, seed):
     assert objection(twin(for_the_sim(load(name)), way), seed), "await a consequence, or set atLeast of faults-hit"
 

@@ -17,8 +17,9 @@ MORE_SEEDS = 12
 CLUSTER = [name for name, bug in ALL.items() if bug.scenario != PROOF]
 """tests/store/bugs finds those of the store."""
 RUNS = sorted({(ALL[name].scenario, KNOWN_SEEDS[name]) for name in CLUSTER} | set(FIXED))
-FIRST_RUNS = sorted({min(run for run in RUNS if run[0] == scenario) for scenario, _ in RUNS} | set(FIXED))
-"""Each scenario once, and the seeds that have shown an error. With more seeds, as in `make soak`, all of RUNS run."""
+CHEAP = "blackout caches departures expiry gentle lists names pods programs replication silences takeovers".split()
+USUAL_RUNS = {min(run for run in RUNS if run[0] == scenario) for scenario in CHEAP} | set(FIXED)
+"""Each cheap scenario runs once, and so does each seed that has shown an error. The soak has the rest of RUNS."""
 SAFETY = frozenset(
     """
     addresses-distinct autoscaler-in-bounds autoscaler-shrinks-late bound-once bound-to-what-is claims-keep-volumes
@@ -32,11 +33,34 @@ SAFETY = frozenset(
 more seeds were asked for. The runs without a bug show that these checks do not object to an unfinished run as such."""
 
 
-def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    if "number" in metafunc.fixturenames:
-        metafunc.parametrize(("scenario", "number"), RUNS if asked_seeds(metafunc.config) > 1 else FIRST_RUNS)
-
-
+@pytest.mark.soak(
+    name=[
+        "stale-list",
+        "watch-resumes-late",
+        "bookmark-ahead",
+        "delete-without-uid",
+        "namespace-let-go",
+        "no-expectations",
+        "takes-over-at-once",
+        "unready-first-kept",
+        "endpoints-of-the-unready",
+        "endpoints-of-the-ended",
+        "toleration-seconds-ignored",
+        "woken-not-fenced",
+        "goes-back-in-time",
+        "finalizer-goes-first",
+        "forbid-forgotten",
+        "ttl-from-creation",
+        "binding-not-resumed",
+        "retain-ignored",
+        "ephemeral-claim-unowned",
+        "ephemeral-claim-not-awaited",
+        "detached-in-use",
+        "orphans-run-on",
+        "endpoints-never-leave",
+        "relist-not-told",
+    ]
+)
 @pytest.mark.parametrize("name", CLUSTER)
 def test_the_check_finds_the_bug_and_explains_it(name: str, pytestconfig: pytest.Config) -> None:
     early = ALL[name].check in SAFETY and asked_seeds(pytestconfig) <= 1
@@ -47,5 +71,8 @@ def test_the_check_finds_the_bug_and_explains_it(name: str, pytestconfig: pytest
     assert found.because
 
 
+@pytest.mark.parametrize(
+    ("scenario", "number"), [pytest.param(*run, marks=() if run in USUAL_RUNS else pytest.mark.soak) for run in RUNS]
+)
 def test_no_violation_without_a_bug(scenario: str, number: int) -> None:
     assert run_healthy(scenario, number, early=SAFETY) is None

@@ -268,6 +268,7 @@ def test_an_overlay_gets_patches_under_the_names_of_its_base():
     assert [container["name"] for container in workload(draft, "prod-web").containers] == ["logs", "web"]
 
 
+@pytest.mark.soak
 def test_a_patch_that_the_overlay_overrides_is_left_out_alone():
     target = {"group": "apps", "version": "v1", "kind": "Deployment", "name": "web"}
     one = json.dumps([{"op": "replace", "path": "/spec/replicas", "value": 1}])
@@ -375,6 +376,7 @@ def test_a_subchart_gets_its_values_under_its_alias():
     assert [value.name for value in draft.values.values()] == ["front.replicaCount", "front.pdb"]
 
 
+@pytest.mark.soak
 def test_a_study_proves_what_a_chart_takes_of_its_patches(tmp_path):
     chart("shop", "web")
     write("shop/templates/service.yaml", service())

@@ -59,6 +59,7 @@ OPTIONS = {
 }
 
 
+@pytest.mark.soak(challenge=["3c", "3d", "3e", "5b", "6b"])
 @pytest.mark.parametrize("challenge", CHALLENGES)
 def test_a_right_node_passes_a_challenge_and_a_wrong_one_does_not(challenge):
     options, (way, words) = OPTIONS.get(challenge, SHORT), WRONG[challenge]
@@ -249,6 +250,7 @@ def test_a_failed_build_costs_all_points_and_a_missing_tool_costs_none(grade):
         grade("ada --lab 1 --run ./node")
 
 
+@pytest.mark.soak
 def test_the_zip_for_gradescope_builds_and_grades_a_submission():
     Path("key").write_text("0123456789abcdef")
     how = ["--build", "cp node.py 'my $HOME.py'", "--run", shlex.join([sys.executable, "-S", "my $HOME.py"])]

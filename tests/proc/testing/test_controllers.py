@@ -141,6 +141,7 @@ def small(mistake):
     return [sys.executable, "-S", str(Path(__file__).with_name("small_operator.py")), mistake]
 
 
+@pytest.mark.soak
 def test_a_careful_operator_holds_under_every_fault(tmp_path):
     (tmp_path / "steps.yaml").write_text("---\n".join((EXAMPLES / "steps.yaml").read_text().split("---\n")[:4]))
     options = "--steps steps.yaml --lag 0.1 --quiet 0.1 --within 120".split()

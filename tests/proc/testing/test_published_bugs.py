@@ -62,6 +62,7 @@ def test_one_trial_shows_a_bug(cluster, tmp_path, name, trial):
     assert verdict.results[-1].finding.evidence == {"fault": trial}
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("name", BUGS)
 def test_a_bug_is_found_by_the_trials_of_its_class(cluster, tmp_path, name):
     family, words = BUGS[name]
@@ -70,6 +71,7 @@ def test_a_bug_is_found_by_the_trials_of_its_class(cluster, tmp_path, name):
     assert verdict.results[-1].finding.evidence["fault"].startswith(f"{family}:")
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("name", BUGS)
 def test_a_twin_holds_under_every_fault(cluster, tmp_path, name):
     verdict = check(cluster, tmp_path, name, words=["--mended"], within=30)
@@ -118,6 +120,7 @@ import yugabyte_35
 """
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("network", "image", "resource", "status", "words"),
     [

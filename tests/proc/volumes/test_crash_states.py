@@ -102,6 +102,7 @@ def test_a_finding_has_a_bundle_whose_state_is_replayed_on_the_mended_program(tm
     assert "recovered from the bundle's state" in shell.run("run", "sent/replay.yaml", "--no-report")
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("name", BUGS)
 def test_each_bug_is_found_with_its_cause(name, tmp_path):
     harm, cause, is_of_ext4 = BUGS[name]
@@ -114,6 +115,7 @@ def test_each_bug_is_found_with_its_cause(name, tmp_path):
     assert all(each in (bundle / "README.txt").read_text() for each in archives)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("name", BUGS)
 def test_no_twin_is_blamed(name, tmp_path):
     verdict, sweep = play(tmp_path, scenario(name, "mended"), 0)
@@ -123,6 +125,7 @@ def test_no_twin_is_blamed(name, tmp_path):
         assert bool(verdict["risk"]["recorded_removals"]) == (name == "two-renames")
 
 
+@pytest.mark.soak
 def test_a_client_in_the_pod_recovers_there_and_ext4_forgives_an_unsynced_name(tmp_path):
     _, sweep = play(tmp_path, scenario("segments", in_pod=True, order="ext4", states=40), 0)
     assert sweep.states >= 10
@@ -133,6 +136,7 @@ ONLY_ONCE = (
 )
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("change", "why"),
     [

@@ -8,7 +8,7 @@ import pytest
 from cluster._world.proc.volumes.servers import unavailable
 from tests.proc import harness
 
-pytestmark = [pytest.mark.proc, pytest.mark.usefixtures("own_network")]
+pytestmark = [pytest.mark.proc, pytest.mark.soak, pytest.mark.usefixtures("own_network")]
 PROGRAM = Path(__file__).with_name("small_raft.py")
 FAULTS = {"voter-cut", "acknowledger-cut", "cut-in-a-write", "sync-dropped"}
 

@@ -9,7 +9,7 @@ from cluster._world.proc.volumes.servers import unavailable
 from tests.proc.harness import Shell
 from tests.proc.real_software import load_images
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.soak]
 PAGE = (Path(__file__).parents[3] / "docs/guides/test-a-database.md").read_text()
 FILES = dict(re.findall(r"`(\w+\.(?:py|yaml))`[^`]*\n```(?:python|yaml)\n(.*?)```", PAGE, re.DOTALL))
 

@@ -12,7 +12,7 @@ from cluster._world.proc.volumes.servers import unavailable
 from tests import debian_images
 from tests.proc.harness import Shell
 
-pytestmark = [pytest.mark.proc, pytest.mark.usefixtures("own_network")]
+pytestmark = [pytest.mark.proc, pytest.mark.soak, pytest.mark.usefixtures("own_network")]
 
 
 def test_a_finding_is_a_scenario_that_fails_by_itself(tmp_path):

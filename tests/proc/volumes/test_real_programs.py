@@ -76,12 +76,14 @@ def play_fragile(folder, **entry):
     return run_real(folder, "fragile.yaml", status=1), run_directory.load(folder / "run")[0]
 
 
+@pytest.mark.soak
 def test_a_crash_point_can_end_before_its_pod_has_started_again(tmp_path):
     _, run = play_fragile(tmp_path, untilReady=False)
     [fault] = run.strikes
     assert fault.until < min(crashes_in(run.events)[0].times)
 
 
+@pytest.mark.soak
 def test_a_sweep_ends_at_a_program_that_no_longer_starts(tmp_path):
     verdict, run = play_fragile(tmp_path, upTo=9)
     assert re.match(
@@ -91,6 +93,7 @@ def test_a_sweep_ends_at_a_program_that_no_longer_starts(tmp_path):
     assert any("the crash points after 1 were left out" in each.text for each in run.moments)
 
 
+@pytest.mark.soak
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("name", PAIRS)
 def test_only_the_unsafe_setting_loses_writes(name, tmp_path):

@@ -27,9 +27,10 @@ def test_no_entry_of_harmless_is_stale(name):
     assert list(Mutation(shipped_lab(name)).stale()) == []
 
 
+@pytest.mark.soak(name=["05-reads", "12-kv", "13-snapshots", "14-members", "15-shards"])
 @pytest.mark.parametrize("name", LABS)
 def test_a_sample_of_mutants_loses_points(name, process):
-    """The bar allows a few survivors, of which a sample may meet one. `make mutants` plays all mutants."""
+    """The bar allows a few survivors, of which a sample may meet one. The next test plays all mutants."""
     mutation = Mutation(shipped_lab(name))
     # The order depends on each mutant alone, so an edit of the reference leaves most of the sample as it is.
     drawn = sorted(mutation.mutants, key=lambda mutant: zlib.crc32(f"{mutant.place}{mutant.new}".encode()))
@@ -38,6 +39,13 @@ def test_a_sample_of_mutants_loses_points(name, process):
         if len(left) > 1:
             left = [mutant for mutant in left if not mutation.play(mutant, process, seeds)]
     assert len(left) <= 1, list(map(str, left))
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(3600)
+@pytest.mark.parametrize("name", LABS)
+def test_all_mutants_together_meet_the_bar(name, lab):
+    assert "the bar is 98 %" in lab(f"verify {name} --mutants-only")
 
 
 def test_a_mutant_that_only_the_search_catches_is_no_survivor(lab):

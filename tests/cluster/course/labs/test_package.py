@@ -7,6 +7,8 @@ import sys
 import zipfile
 from pathlib import Path
 
+import pytest
+
 from cluster._course.labs.definition import read_files, shipped_folders, shipped_lab
 from cluster._course.labs.ours import first_text, with_ours
 from cluster._course.labs.package import _course
@@ -48,6 +50,7 @@ def test_our_module_without_a_number_is_that_of_the_lab_before():
     assert files["ours_raft.py"] == files["ours_03_raft.py"] != files["ours_02_raft.py"]
 
 
+@pytest.mark.soak
 def test_students_install_the_package_and_take_its_labs(lab):
     lab("new mine --template 6")
     change("mine/lab.yaml", "title:", "# the trick is secret\ntitle:")

@@ -178,6 +178,17 @@ def cases_of(lab):
     return [trial for trial in lab.trials if trial.endswith("-cases")]
 
 
+@pytest.mark.soak(
+    name=[
+        "votes-resent",
+        "polls-its-timer",
+        "few-timeouts",
+        "pipelines",
+        "two-entries-at-a-time",
+        "probes-first",
+        "votes-for-its-leader",
+    ]
+)
 @pytest.mark.parametrize("name", RAFTS)
 def test_an_unusual_raft_keeps_its_points(process, name):
     assert findings(process, shipped_lab("4"), RAFTS[name], [*cases_of(shipped_lab("4")), "log-run"]) == []

@@ -32,6 +32,7 @@ def solution():
         yield make
 
 
+@pytest.mark.soak(number="3")
 @pytest.mark.parametrize(
     ("number", "changes", "rule", "steps"),
     [

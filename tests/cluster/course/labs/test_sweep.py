@@ -265,6 +265,7 @@ def test_the_command_of_a_failure_replays_it(lab):
     assert "1,100 other clients come" in Path("mine/trace.txt").read_text()
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("name", ["kv", "shards"])
 def test_another_design_passes_the_whole_search(process, name):
     ours = solution(process, name)

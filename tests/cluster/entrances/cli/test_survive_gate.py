@@ -36,6 +36,7 @@ def test_a_known_outage_passes_when_its_lines_move_and_nothing_is_simulated_agai
     assert capsys.readouterr().out.startswith("PASSES  Nothing is new or worse, compared with first/survive.json.")
 
 
+@pytest.mark.soak
 def test_a_changed_workload_is_simulated_again_and_its_new_outage_fails(capsys):
     assert survive("first", replicas=2)[0] == 0
     capsys.readouterr()

@@ -81,6 +81,7 @@ async def play(context, name, seat, thorough):
     assert played.outcome == "solved", name
 
 
+@pytest.mark.soak(grade=["medium", "hard"])
 @pytest.mark.parametrize("grade", GRADES)
 def test_each_incident_shows_its_symptom_until_its_remedy(grade, draw, monkeypatch, capsys):
     async def play_all(context):

@@ -217,6 +217,7 @@ checks: [linearizable]
 """
 
 
+@pytest.mark.soak
 @pytest.mark.plain
 def test_a_planted_bug_of_raft_is_found_and_shrunk_to_a_scenario_that_needs_it(monkeypatch: pytest.MonkeyPatch) -> None:
     """A leader that answers reads without asking a majority (Raft thesis 6.4): a lone one answers with the past."""

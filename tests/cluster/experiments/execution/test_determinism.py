@@ -8,9 +8,10 @@ import sys
 from functools import cache
 from pathlib import Path
 
+import pytest
+
 from cluster._experiments.execution.runner import simulate
 from tests.cluster.experiments.execution.scenarios import make_scenario, simulated, step, with_nginx
-from tests.examples import cases
 
 ROOT = Path(__file__).resolve().parents[4]
 SCENARIO = make_scenario(
@@ -40,14 +41,15 @@ def test_the_same_seed_gives_the_same_run_and_another_seed_another_one() -> None
     assert one.meta.complete, one.meta.problem
 
 
-def test_the_hash_seed_changes_nothing() -> None:
+@pytest.mark.soak(hash_seed="0")
+@pytest.mark.parametrize("hash_seed", ["4711", "0"])
+def test_the_hash_seed_changes_nothing(hash_seed: str) -> None:
     expected = first_run().meta.digest
-    for hash_seed in cases("4711", soak=("0",)):
-        environment = {**os.environ, "PYTHONHASHSEED": hash_seed, "PYTHONPATH": str(ROOT)}
-        done = subprocess.run(
-            [sys.executable, "-c", PROGRAM], env=environment, cwd=ROOT, capture_output=True, text=True, check=True
-        )
-        assert done.stdout.strip() == expected
+    environment = {**os.environ, "PYTHONHASHSEED": hash_seed, "PYTHONPATH": str(ROOT)}
+    done = subprocess.run(
+        [sys.executable, "-c", PROGRAM], env=environment, cwd=ROOT, capture_output=True, text=True, check=True
+    )
+    assert done.stdout.strip() == expected
 
 
 def test_the_seed_determines_the_targets() -> None:

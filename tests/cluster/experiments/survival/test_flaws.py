@@ -31,6 +31,7 @@ def test_there_are_twelve_flaws():
     assert len(FLAWS) == 12
 
 
+@pytest.mark.soak(fault=["power", "zone", "rollout", "drain"])
 @pytest.mark.parametrize("fault", SHOWN_BY)
 def test_a_fault_shows_its_flaws_and_their_patches_help(fault, tmp_path):
     names = SHOWN_BY[fault]
@@ -46,6 +47,7 @@ def test_a_fault_shows_its_flaws_and_their_patches_help(fault, tmp_path):
         assert (tmp_path / finding.patch).is_file()
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("name", [name for name in FLAWS if name not in OF_PROGRAMS])
 def test_all_faults_show_one_flaw_and_none_in_the_twin(name, tmp_path):
     survival = survive(shipped(name), tmp_path)
@@ -63,6 +65,7 @@ def test_a_lost_node_takes_one_replica_down_for_six_minutes(tmp_path):
     assert (finding.cause, finding.field, finding.proof.after.outcome) == ("one-replica", "spec.replicas", "degraded")
 
 
+@pytest.mark.soak(fault="drain")
 @pytest.mark.parametrize(("name", "fault"), [("no-graceful-shutdown", "delete"), ("blocking-budget", "drain")])
 def test_the_kept_scenario_repeats_the_harm_and_that_of_the_proof_holds(name, fault, tmp_path):
     (finding,) = survive(shipped(f"{name}/flawed.yaml"), tmp_path, fault).flaws
@@ -83,6 +86,7 @@ def test_a_patch_that_does_not_help_is_reported_so(tmp_path):
     assert "patch helped" not in wording.headline(survival)
 
 
+@pytest.mark.soak
 def test_a_spread_that_counts_old_pods_is_tried_after_rollouts_and_mended(tmp_path):
     rule = {"topologyKey": "topology.kubernetes.io/zone", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}
     pod = {"topologySpreadConstraints": [rule | {"labelSelector": {"matchLabels": {"app": "web"}}}]}

@@ -47,6 +47,7 @@ def texts(survival, fault):
     return {name.partition(".")[2]: wording.cell_text(cell) for name, cell in survival.table[fault].items()}
 
 
+@pytest.mark.soak
 def test_a_rollout_that_does_not_end_is_a_finding_with_its_event(tmp_path):
     big = CAREFUL | {"resources": {"requests": {"cpu": "8"}}}
     brief = {"terminationGracePeriodSeconds": 4}
@@ -81,6 +82,7 @@ def test_a_stall_without_a_known_cause_is_a_finding_too_on_the_nodes_that_were_d
     assert survival.untried == {"zone": "the cluster has only one zone"}
 
 
+@pytest.mark.soak
 def test_an_upgrade_meets_a_budget_over_a_jobs_pod_a_full_quota_and_a_canary(tmp_path):
     web = deployment(replicas=3, container=CAREFUL)
     app = application(
@@ -139,6 +141,7 @@ def test_a_patch_that_makes_a_rollout_stall_is_withdrawn(tmp_path):
     assert [file.name for file in tmp_path.glob("*.patch.yaml")] == [harmless.patch]
 
 
+@pytest.mark.soak
 def test_with_all_patches_the_second_answer_has_no_patch(tmp_path):
     live = {"image": "example/web", "livenessProbe": HASTY["readinessProbe"] | {"periodSeconds": 5}}
     app, faults = application(deployment(replicas=1, container=live), service()), ("delete", "upgrade")
@@ -183,6 +186,7 @@ def test_an_outage_as_long_as_the_limit_is_down_under_every_seed(seed, tmp_path)
     assert (set(texts(survival, "kill").values()), survival.status) == ({"down for 10 s"}, 1)
 
 
+@pytest.mark.soak
 def test_chance_does_not_tell_equal_services_apart(tmp_path):
     objects = [each for name in "abcd" for each in inside(name, deployment(container=HASTY), service())]
     bench = SimulatedBench(tmp_path)
@@ -215,6 +219,7 @@ def test_the_gap_in_a_lone_stores_rolling_update_is_blamed_on_its_shutdown(tmp_p
     assert [(each.cause, each.patch) for each in survival.findings] == [("no-graceful-shutdown", "")]
 
 
+@pytest.mark.soak
 def test_a_grace_period_that_outlasts_the_run_is_named(tmp_path):
     live = {"livenessProbe": {"httpGet": {"path": "/", "port": 80}}, "image": "grafana/loki"}
     store = deployment(replicas=1, container=HASTY | live, pod={"terminationGracePeriodSeconds": 4800})
