@@ -124,7 +124,7 @@ def read(text: str, file: Path) -> Settings:
         raise UsageError("it is not one mapping", place=str(file), remedy=f"begin it with `{VERSION}: {FORMAT}`")
     version = documents[0].fields().get(VERSION)
     found = version_in(version.text or "") if version else ""  # quotes do not matter, as in a scenario
-    if found != FORMAT:
+    if found not in (FORMAT, f"+{FORMAT}"):
         text = "it has no version" if found == "" else f"it has the version {found!r}"
         remedy = remedy_for(found, FORMAT, f"begin it with `{VERSION}: {FORMAT}`")
         raise UsageError(text, place=(version or documents[0]).place, remedy=remedy)

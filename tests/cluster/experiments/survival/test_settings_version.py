@@ -8,7 +8,7 @@ from cluster._base.errors import UsageError
 from cluster._experiments.survival import settings
 
 
-@pytest.mark.parametrize("version", ["1", '"1"', "'1'"])
+@pytest.mark.parametrize("version", ["1", "+1", '"1"', "'1'"])
 def test_quotes_do_not_matter(version):
     assert settings.read(f"survive: {version}\nseed: 3\n", Path("survive.yaml")).given["seed"] == 3
 
