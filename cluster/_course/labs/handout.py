@@ -12,7 +12,6 @@ from pathlib import Path
 from string import Template
 
 from cluster._base.documents.reader import read_text
-from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD
 from cluster._course.labs.definition import COURSE, OTHER_RULES, Lab
@@ -69,8 +68,12 @@ def _add(folder: Path, wanted: Mapping[str, str], plain: Mapping[str, str]) -> N
         if not file.is_file() or file.read_text("utf-8", "replace") not in (plain.get(name), text):
             problem = "exists already with changes, and is left as it is"
             raise UsageError(problem, place=str(file), remedy="name a new folder")
-    for name, text in changes.items():
-        replace_file(folder / name, text.encode())
+    # A file that was written in half would count as the student's work at the next try.
+    with tempfile.TemporaryDirectory(dir=folder, prefix=".") as scratch:
+        for name, text in changes.items():
+            Path(scratch, name).write_text(text, encoding="utf-8")
+        for name in changes:
+            Path(scratch, name).replace(folder / name)
 
 
 def _files(

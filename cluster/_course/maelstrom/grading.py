@@ -221,7 +221,7 @@ class _Program:
             if played.too_slow:
                 raise _PostponedError(verdict.reason)
             if played.was_killed:
-                # No guard keeps such a program from killing itself to get another try, so the teacher is told.
+                # No guard keeps such a program from killing itself to get another try, so the grade says it.
                 self.notes.append(f"seed {settings.seed} was played again, since a node was killed")
                 continue
             delay = max((result.finding.figures.get(DELAYED, 0.0) for result in verdict.results), default=0.0)

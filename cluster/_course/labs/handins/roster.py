@@ -83,14 +83,14 @@ class Table:
     def is_summary(self, row: Sequence[str]) -> bool:
         """Returns whether a row repeats the header, or has nothing but figures and a label such as "Total"."""
         cells = list(map(normal_title, row))
-        worded = [cell for cell in cells if any(map(str.isalpha, cell)) and not cell.startswith(("=", "#"))]
+        worded = _worded(cells)
         is_labelled = bool(worded) and all(map(_SUMMARY.fullmatch, worded))
         return is_labelled or cells == self.titles
 
     @cached_property
     def worksheet(self) -> Worksheet | None:
-        # A row with a single cell is a note that somebody has added.
-        rows = [row for row in self.rows if len(_cells(row, range(len(row)))) > 1]
+        # A student has an identifier and a name or status. Other rows are notes or sums that a teacher has added.
+        rows = [row for row in self.rows if len(_worded(row)) > 1]
         rows = [row for row in rows if not self.is_summary(row)]
         return recognise(self.titles, [_column(rows, at) for at in range(len(self.header))])
 
@@ -138,6 +138,11 @@ def normal_title(title: str) -> str:
 def cell_at(row: Sequence[str], place: int) -> str:
     """Returns the text of a cell with plain spaces, or "" if the row ends before it."""
     return " ".join(row[place].split()) if place < len(row) else ""
+
+
+def _worded(row: Sequence[str]) -> list[str]:
+    """Returns the cells that have letters, without a spreadsheet's formulas and errors."""
+    return [cell for cell in row if any(map(str.isalpha, cell)) and not cell.startswith(("=", "#"))]
 
 
 def _column(rows: Sequence[Sequence[str]], place: int) -> list[str]:
@@ -259,8 +264,11 @@ def _table_in(text: str) -> Table:
 
 def _begins_worksheet(rows: list[list[str]]) -> bool:
     """Returns whether the first row is the header of a worksheet, of whose titles we may know none."""
-    sheet = Table(rows[0], rows[1:2]).worksheet
-    return sheet is not None and not IDENTIFIER.fullmatch(cell_at(rows[0], sheet.identifier))
+    header = rows[0]
+    if not (sheet := Table(header, rows[1:3]).worksheet):
+        return False
+    has_titles = len(_worded(header)) > 2
+    return has_titles and not IDENTIFIER.fullmatch(cell_at(header, sheet.identifier))
 
 
 def _rows(text: str, delimiter: str) -> Iterator[list[str]]:

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 IDENTIFIER = re.compile(r"(?P<word>\D{2,})(?P<number>\d+)")
 """Moodle writes "Participant 12" or "Partecipante12" for the 12 in the names of its export."""
 _PARTICIPANT = re.compile(r"part[ie]cipant|teilnehmer|deelnemer", re.IGNORECASE)
+_NAME_TITLE = re.compile(r"nom(e|bre)? complet[eo]?|volledige naam")
 _GRADE_TITLE = re.compile(r"grade|bewertung|note|calificación|valutazione|cijfer|nota")
 _MAXIMUM_TITLE = re.compile(r"(maxim|best(wertung|e)|höchst|note max).*|.* (máxima|massima)|scale")
 _NUMBER = re.compile(r"\d[\d.,]*")
@@ -48,13 +49,10 @@ def recognise(titles: Sequence[str], columns: Sequence[Cells]) -> Worksheet | No
     if identifier is None:
         return None
     maximum = _titled(titles, _MAXIMUM_TITLE) or _maximum_by_order(columns)
-    by_order = [at - 1 for at in maximum if at and _all_fit(columns[at - 1], _MARK)]
-    by_title = _titled(titles, _GRADE_TITLE)
-    # "Note" is the grade in French, and a teacher's own column in English.
-    grade = [at for at in by_title if at in by_order] or by_title or by_order
+    grade = _grade_columns(titles, columns, maximum)
     addresses = [at for at, cells in enumerate(columns) if _all_fit(list(filter(None, cells)), _ADDRESS)]
     before_grade = range(identifier + 1, min(grade, default=len(titles)))
-    name = _name_by_order(before_grade, columns, addresses)
+    name = _titled(titles, _NAME_TITLE) or _name_by_order(before_grade, columns, addresses)
     team = [at for at in before_grade[-2:] if at not in (*name, *addresses)]
     changeable = [at for at, title in enumerate(titles) if title == "grade can be changed"]
     if maximum and not changeable:
@@ -62,8 +60,15 @@ def recognise(titles: Sequence[str], columns: Sequence[Cells]) -> Worksheet | No
     return Worksheet(identifier, name, addresses, team, grade, maximum, changeable)
 
 
+def _grade_columns(titles: Sequence[str], columns: Sequence[Cells], maximum: Sequence[int]) -> list[int]:
+    by_order = [at - 1 for at in maximum if at and _all_fit(columns[at - 1], _MARK)]
+    by_title = _titled(titles, _GRADE_TITLE)
+    # "Note" is the grade in French, and a teacher's own column in English.
+    return [at for at in by_title if at in by_order] or by_title or by_order
+
+
 def _is_identifier(place: int, titles: Sequence[str], columns: Sequence[Cells]) -> bool:
-    cells = columns[place]
+    cells = list(filter(None, columns[place]))
     if not _all_fit(cells, IDENTIFIER):
         return False
     words = {cell.rstrip("0123456789").casefold() for cell in cells}

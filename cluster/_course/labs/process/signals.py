@@ -14,7 +14,7 @@ _SENT = (
     *(Signals.SIGKILL, Signals.SIGTERM, Signals.SIGINT, Signals.SIGHUP, Signals.SIGQUIT),
     *(Signals.SIGUSR1, Signals.SIGUSR2),
 )
-"""Somebody has to send these signals, whereas a program's own mistake raises one such as SIGSEGV."""
+"""These signals are sent on purpose, whereas a program's own mistake raises one such as SIGSEGV."""
 
 
 class KilledError(UsageError):

@@ -75,3 +75,13 @@ def test_a_worksheet_whose_grade_is_not_found_gets_no_new_column(tmp_path):
 def test_a_roster_with_numbers_of_its_own_is_no_worksheet():
     roster = parse_roster("id,name,email,lab 1,year,subject\nstud1,Ada,ada@example.org,,2026,CS", "")
     assert (roster.platform, roster.students[0].id) == ("", "stud1")
+
+
+@pytest.mark.parametrize("place", [0, 1, 5])
+@pytest.mark.parametrize("added", ["Razem,,,,,12,120,,,", ",,,,,,(pkt),,,"])
+def test_an_added_row_does_not_hide_a_worksheet(place, added):
+    lines = worksheet(*LANGUAGES[4]).splitlines()
+    lines.insert(place, added)
+    roster = parse_roster("\n".join(lines), "")
+    assert roster.table.header[5] == "Ocena"
+    assert [student.id for student in roster.students] == ["7", "8", "9", "10"]
