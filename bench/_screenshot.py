@@ -19,7 +19,7 @@ STALE_READS = 20
 @click.command()
 @click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
 def main(file: Path) -> None:
-    """Write the README's picture to FILE, as PNG."""
+    """Write the picture of the live page to FILE, as PNG."""
     if not find_chromium():
         raise click.ClickException("no Chromium here: apt-get install chromium")
     with ui.cluster():

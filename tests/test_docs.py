@@ -96,7 +96,8 @@ def test_the_site_has_the_colours_and_the_logo_of_the_live_page():
 
 def command_lines(text):
     """Yields the words after `capstan` of each command in a page, up to where the shell or another program goes on."""
-    for found in re.finditer(r"(?:^ *(?:\$ )?|`)capstan ((?:'[^'\n]*'|\"[^\"\n]*\"|[^`\n])*)", text, re.MULTILINE):
+    pattern = r"(?:^ *(?:\$ )?|`)(?:capstan|python3 launch\.py) ((?:'[^'\n]*'|\"[^\"\n]*\"|[^`\n])*)"
+    for found in re.finditer(pattern, text, re.MULTILINE):
         line = re.sub(r"'[^']*'|\"[^\"]*\"", "TEXT", found[1])
         yield re.split(r"  | # | -- | \\?\| |;| && | > ", line)[0].split()
 
@@ -127,11 +128,11 @@ def test_a_wrong_command_or_a_hidden_option_is_found():
 
 def test_survive_prints_what_the_readme_shows(tmp_path, monkeypatch, capsys):
     """In the README, `...` stands for any text, and the terminal decides where lines break."""
-    command, _, shown = README.partition("```console\n")[2].partition("```")[0].partition("\n")
+    command, _, shown = README.rpartition("```console\n")[2].partition("```")[0].partition("\n")
     shutil.copytree(ROOT / "scenarios/shop", tmp_path / "scenarios/shop")
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COLUMNS", "120")
-    assert main(command.split()[2:]) == 1
+    assert main(command.split()[3:]) == 1
     printed, parts = " ".join(capsys.readouterr().out.split()), " ".join(shown.split()).split("...")
     assert re.fullmatch(".*".join(re.escape(part.strip()) for part in parts), printed), printed
 

@@ -1,11 +1,14 @@
 """The simulator's cells agree with those that were measured on Kubernetes."""
 
+import re
+
 import pytest
 
 from tests.fidelity import cells, ours
 from tests.fidelity.__main__ import report
 from tests.fidelity.applications import draw
 from tests.fidelity.measuring import SECTIONS
+from tests.lanes import ROOT
 
 
 def compared(seed, applications, faults):
@@ -25,8 +28,14 @@ def test_a_program_that_crashes_during_its_post_start_hook_is_down_as_on_kuberne
     assert (comparison.ours.outcome, comparison.has_duration) == ("down", True)
 
 
+@pytest.mark.timeout(2400)
 def test_all_cells_of_the_manuals_seed_meet_the_bars():
     applications = draw(3, 40)
     real = cells.load(cells.file_of(cells.RELEASE, 3), applications)
     faults = [fault for section in SECTIONS.values() for fault in section]
-    assert report("sim", cells.compare(ours.in_the_simulator(applications, faults), real))
+    comparisons = cells.compare(ours.in_the_simulator(applications, faults), real)
+    assert report("sim", comparisons)
+    classes = sum(comparison.has_class for comparison in comparisons)
+    durations = sum(comparison.has_duration for comparison in comparisons)
+    stated = re.search(r"(\d+) of (\d+) simulated results .* and (\d+) its duration", (ROOT / "README.md").read_text())
+    assert (classes, len(comparisons), durations) == tuple(map(int, stated.groups()))

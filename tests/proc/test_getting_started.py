@@ -1,4 +1,4 @@
-"""The cut of docs/start/getting-started.md, given to bash without a pause: each line does what the page says."""
+"""Each line of docs/start/getting-started.md does what the page says."""
 
 import os
 import re
@@ -11,6 +11,7 @@ import pytest
 
 from cluster._world.proc.launch import down
 from tests.proc.harness import PATIENCE, running
+from tests.proc.transcripts import clone_in, steps_of
 
 pytestmark = pytest.mark.proc
 ROOT = Path(__file__).resolve().parents[2]
@@ -24,7 +25,18 @@ TYPED = {
 """How a line that begins so is run, to see what the line itself does not print."""
 
 
+@pytest.mark.fast
+def test_the_whole_page_works_without_kubectl(tmp_path):
+    """As the page advises, `capstan get` takes the place of kubectl. The next test has the one line that needs it."""
+    with clone_in(tmp_path) as clone:
+        for step in steps_of("docs/start/getting-started.md"):
+            if not step.command.startswith("kubectl --context"):
+                printed = clone.follow(step._replace(command=step.command.replace("kubectl get", "capstan get")))
+    assert "HOLDS" in printed
+
+
 def test_the_commands_do_what_the_page_says(tmp_path):
+    """The cut is given to bash without a pause."""
     if not (kubectl := shutil.which("kubectl")):
         pytest.skip("needs kubectl")
     (tmp_path / "scenarios").symlink_to(ROOT / "scenarios")

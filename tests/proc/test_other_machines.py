@@ -126,14 +126,13 @@ def test_the_dev_container_installs_the_clone_and_allows_containers(tmp_path):
     assert re.fullmatch(r"python3 -m pip install .*--editable \.\n", (tmp_path / "calls").read_text())
 
 
-def test_make_refuses_an_old_python_before_it_installs(tmp_path):
-    for name in ("Makefile", "pyproject.toml"):
-        shutil.copy(ROOT / name, tmp_path)
-    old = f"""[ "$1" = --version ] && exec echo Python 3.9.6
-exec {shlex.quote(sys.executable)} -c "import sys; sys.version_info = (3, 9, 6); $2" """
-    done = shell("make tour", tmp_path, stand_ins(tmp_path, python3=old))
+@pytest.mark.parametrize("target", ["tour", "test"])
+def test_make_refuses_an_old_python_before_it_installs(target, tmp_path):
+    (tmp_path / "sitecustomize.py").write_text("import sys; sys.version_info = (3, 9, 6); sys.version = '3.9.6 (main)'")
+    old = f'PYTHONPATH={tmp_path} exec {shlex.quote(sys.executable)} "$@"'
+    done = shell(f"make {target} VENV={tmp_path}/.venv", ROOT, stand_ins(tmp_path, python3=old))
     assert (done.returncode, done.stdout) == (2, "")
-    assert "needs Python 3.11 or later, and python3 is Python 3.9.6" in done.stderr
+    assert f"needs Python 3.11 or later, and {sys.executable} is Python 3.9.6" in done.stderr
     assert not (tmp_path / ".venv").exists()
 
 

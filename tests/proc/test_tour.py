@@ -1,7 +1,8 @@
-"""A tour that is interrupted leaves no process. test_installed.py runs the whole tour, from a wheel."""
+"""The tour ends as the README says, and one that is interrupted leaves no process."""
 
 from __future__ import annotations
 
+import re
 import signal
 import subprocess
 import sys
@@ -13,14 +14,31 @@ import pytest
 
 from cluster._base.errors import UsageError
 from cluster._world.proc.layout import Layout
-from tests.proc.harness import PATIENCE
+from tests.proc.harness import PATIENCE, until
 from tests.proc.trees import pids, survivors
 
+pytestmark = pytest.mark.proc
 LAUNCH = Path(__file__).resolve().parents[2] / "launch.py"
 
 
+@pytest.mark.fast
+def test_all_expectations_hold_on_real_processes_and_a_second_tour_does_not_disturb_them(tmp_path):
+    (ending,) = re.findall(r"`(\d+ of \d+ expectations held)`", LAUNCH.with_name("README.md").read_text())
+    words = [sys.executable, str(LAUNCH), "tour"]
+    with subprocess.Popen(words, cwd=tmp_path, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as tour:
+        try:
+            until(lambda: tour.poll() is not None or Layout.of(tmp_path / ".capstan/tour").is_up())
+            second = subprocess.run(words, cwd=tmp_path, capture_output=True, text=True)
+            printed = tour.communicate(timeout=3 * PATIENCE)[0]
+        finally:
+            tour.terminate()
+    assert (tour.returncode, ending in printed) == (0, True), printed
+    assert "19 components run, each in a process of its own" in printed
+    assert (second.returncode, second.stderr.count("\n")) == (2, 1)
+    assert "another tour is running here" in second.stderr
+
+
 @pytest.mark.soak(command="tour", number=signal.SIGTERM)
-@pytest.mark.proc
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 @pytest.mark.parametrize(
     ("command", "place"), [("tour", "tour"), ("bench idle --minutes 9", "bench-idle/idle")], ids=["tour", "bench"]

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from cluster._base.documents import reader
 from cluster._base.errors import UsageError
+from cluster._base.program import program
 from cluster._entrances.admin.survive import rendering
 from cluster._entrances.admin.survive.left_out import Reason, Unusable
 from cluster._entrances.admin.survive.manifest_files import Reading, invalid, manifest_of, read_rendered
@@ -22,7 +23,7 @@ _PLUGINS = ("generators", "transformers", "validators")
 _LISTS_OF_PATHS = ("resources", "bases", "components", "crds", "configurations", "patchesstrategicmerge", *_PLUGINS)
 _REMOTE = re.compile(r"(git::|gh:)|[a-z+]+://|[\w.-]+@[\w.-]+[:/]|github\.com[:/]", re.IGNORECASE)
 _URL_AS_PATH = re.compile(r"""(^\s*-|\b\w*[pP]aths?"?:)[\s\["']*([\w.-]+=)?https?://""", re.MULTILINE)
-_WAY_ON = "render it yourself, as in `kustomize build {} | capstan survive -`"
+_WAY_ON = "render it yourself, as in `kustomize build {} | {} survive -`"
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,7 +116,7 @@ def file_in(folder: Path) -> Path | None:
 
 
 def _obstacle(reason: Reason, folder: Path, option: str = "") -> Unusable:
-    return Unusable(reason, reason.words, place=str(folder), remedy=_WAY_ON.format(f"{option}{folder}"))
+    return Unusable(reason, reason.words, place=str(folder), remedy=_WAY_ON.format(f"{option}{folder}", program()))
 
 
 def _in_small_letters(value: object) -> Object:

@@ -73,6 +73,13 @@ def test_command_lines_are_quoted_and_absolute(named, tmp_path, monkeypatch):
     assert cluster_command(Path("/a/.capstan/x"), "exec", "p", "--", "ls") == "capstan -C /a exec p --cluster x -- ls"
 
 
+def test_a_launch_script_that_was_typed_in_the_clusters_folder_needs_no_option_c(named, monkeypatch):
+    monkeypatch.chdir(ROOT)
+    called_as("python3 launch.py")
+    assert cluster_command(ROOT / ".capstan/dev", "down") == "python3 launch.py down"
+    assert cluster_command(Path("/a/.capstan/dev"), "down") == "python3 launch.py -C /a down"
+
+
 def test_a_command_works_in_the_folder_of_option_c(tmp_path, monkeypatch):
     (tmp_path / "a b/c").mkdir(parents=True)
     shutil.copy(ROOT / "scenarios/minority-with-leader.yaml", tmp_path / "a b/c/mine.yaml")
