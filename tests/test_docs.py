@@ -74,6 +74,7 @@ def test_pictures_are_small_and_shown():
     assert [file for file in DOCS.rglob("*.png") if file not in shown or file.stat().st_size > 200_000] == []
 
 
+@pytest.mark.slow
 def test_the_site_builds_with_every_page_link_and_a_search(tmp_path):
     pytest.importorskip("mkdocs")
     command = [sys.executable, "-m", "mkdocs", "build", "--strict", "--site-dir", tmp_path]

@@ -1,5 +1,6 @@
-"""`make test` runs every test file, and `make quick` chooses what a change concerns and fails when a test fails."""
+"""`make test-all` runs every lane, and `make quick` chooses what a change concerns and fails when a test fails."""
 
+import itertools
 import os
 import re
 import shutil
@@ -8,7 +9,9 @@ import sys
 
 import pytest
 
-from tests import lanes, quick, record_durations, skips, soak
+from tests import lanes, quick, record_durations, skips
+
+pytestmark = pytest.mark.slow
 
 PASSES, FAILS = "def test_it():\n    assert 1 + 1 == 2\n", "def test_it():\n    assert 1 + 1 == 3\n"
 # The names of markers are put together here, so that this file is not taken for one that has them.
@@ -22,7 +25,7 @@ def project(tmp_path):
     for path in (lanes.ROOT / "tests").glob("*.py"):
         if not path.match("test_*.py"):
             shutil.copy(path, tmp_path / "tests")
-    for name in ("store/__init__.py", "durations.txt", soak.RECORD.name):
+    for name in ("store/__init__.py", "durations.txt"):
         (tmp_path / "tests" / name).touch()
     shutil.copy(lanes.ROOT / "pyproject.toml", tmp_path)
     return tmp_path
@@ -38,54 +41,43 @@ def python(project, *words):
 
 
 def recipes_of(target):
-    environment = {name: value for name, value in os.environ.items() if not name.startswith(("MAKE", "SEEDS"))}
+    environment = {
+        name: value for name, value in os.environ.items() if not name.startswith(("MAKE", "SEEDS", "TIERS", "VENV"))
+    }
     return subprocess.check_output(["make", "--dry-run", target], cwd=lanes.ROOT, env=environment, text=True)
 
 
-def test_make_soak_runs_ten_seeds():
-    assert re.findall(r"--seeds (\d+) --lane (\w+)", recipes_of("soak")) == [
-        ("10", "plain"),
-        ("10", "pure"),
-        ("10", "proc"),
-    ]
+def runs_of(target):
+    return sorted(re.findall(r"--tier (\w+) +--lane (\w+)", recipes_of(target)))
 
 
-def test_make_test_runs_every_lane_and_some_lane_imports_each_file():
-    assert set(re.findall(r"--lane (\w+)", recipes_of("test"))) == set(lanes.LANES)
-    assert "--cov-fail-under 100" in recipes_of("test")
+def test_make_test_runs_ruff_and_the_fast_tier_without_a_compiler():
+    assert runs_of("test") == sorted(("fast", lane) for lane in lanes.LANES)
+    assert re.findall(r"ruff \w+|mypy|compiled\.build|install dev", recipes_of("test")) == ["ruff check", "ruff format"]
+
+
+def test_make_test_all_runs_every_lane_of_two_tiers_once_and_some_lane_imports_each_file():
+    assert runs_of("test-all") == sorted((tier, lane) for tier in ("fast", "slow") for lane in lanes.LANES)
+    assert re.search(r"(?s)/mypy\n.*--cov-fail-under 100|--cov-fail-under 100.*/mypy\n", recipes_of("test-rest"))
     files = lanes.all_files()
     assert len(files) > 400
     assert [file for file in files if not lanes.lanes_of_file(file) & set(lanes.LANES)] == []
 
 
-def test_the_lanes_together_run_every_test(project):
-    (project / "tests/test_architecture.py").write_text(PASSES)
+@pytest.mark.parametrize("is_compiled", [True, False])
+def test_the_lanes_together_run_every_test(is_compiled, project):
+    with (project / "tests/conftest.py").open("a") as conftest:
+        conftest.write(f"compiled.in_use = lambda: {is_compiled}\n")
+    repeated = [("core", "it[0]")] if is_compiled else []
     (project / "tests/test_mixed.py").write_text(MARKED("proc") + PASSES)
     (project / "tests/test_patching.py").write_text(MARKED("plain"))
     (project / "tests/store/test_core.py").write_text("def test_it(seed):\n    pass\n")
     found = {lane: python(project, "pytest", "-q", "--co", "--seeds=2", "--lane", lane)[1] for lane in lanes.LANES}
     assert {lane: sorted(re.findall(r"test_(\w+)\.py::test_(\S+)", text)) for lane, text in found.items()} == {
-        "check": [("architecture", "it")],
         "plain": [("core", "it[0]"), ("patching", "marked")],
-        "pure": [("core", "it[0]"), ("core", "it[1]"), ("mixed", "it")],
+        "pure": [*repeated, ("core", "it[1]"), ("mixed", "it")],
         "proc": [("mixed", "marked")],
     }
-
-
-def test_what_is_left_to_make_soak_exists_and_runs_there(project):
-    for file, name, *_ in soak.ROWS:
-        assert f"def test_{name}" in (lanes.ROOT / "tests" / file).read_text(), file
-    cases = ("[0]", "[1]", "_of_mine[1]")
-    assert [soak.is_long(f"tests/proc/test_python_page.py::test_example{case}") for case in cases] == [
-        True,
-        False,
-        False,
-    ]
-    (project / "tests/bench").mkdir()
-    (project / "tests/bench/test_smoke.py").write_text(PASSES + "def test_raftos():\n    pass\n")
-    usual, soaking = (python(project, "pytest", "-q", "--lane", "pure", *more)[1] for more in ((), ("--seeds=2",)))
-    assert "1 passed, 1 deselected" in usual
-    assert "2 passed in" in soaking
 
 
 def test_a_test_that_its_lane_would_miss_stops_the_run(project):
@@ -120,22 +112,22 @@ def test_another():
 
 
 def test_the_durations_of_every_lane_are_recorded_with_the_cpu_of_daemons(project, monkeypatch):
-    (project / "tests/test_architecture.py").write_text(PASSES)
-    (project / "tests/store/test_core.py").write_text(PASSES)
+    (project / "tests/test_plain.py").write_text(MARKED("plain"))
+    (project / "tests/test_pure.py").write_text(MARKED("slow") + PASSES)
     (project / "tests/test_real.py").write_text("import pytest\npytestmark = pytest.mark.{}\n".format("proc") + DAEMON)
     monkeypatch.setattr(record_durations, "RECORDS", project / "build/durations")
-    for lane in lanes.LANES:
-        with pytest.raises(SystemExit, match=f"run `make {lane}` first"):
+    for tier, lane in itertools.product(("fast", "slow"), lanes.LANES):
+        with pytest.raises(SystemExit, match=f"{tier}-{lane}.txt is missing; run `make test-all` first"):
             record_durations.main()
-        workers = "1" if lane == "proc" else "0"
-        status, text = python(project, "pytest", "-p", "tests.record_durations", "-n", workers, "--lane", lane)
-        assert status == 0, text
+        options = ("-n", "1" if lane == "proc" else "0", "--tier", tier, "--lane", lane)
+        status, text = python(project, "pytest", "-p", "tests.record_durations", *options)
+        is_empty = (tier, lane) in (("fast", "proc"), ("slow", "plain"))
+        assert status == (pytest.ExitCode.NO_TESTS_COLLECTED if is_empty else 0), text
     status, text = python(project, "tests.record_durations")
     rows = [line.split() for line in (project / "tests/durations.txt").read_text().splitlines()[1:]]
     assert [row[2:] for row in rows] == [
-        ["plain", "tests/store/test_core.py"],
-        ["pure", "tests/store/test_core.py"],
-        ["check", "tests/test_architecture.py"],
+        ["plain", "tests/test_plain.py"],
+        ["pure", "tests/test_pure.py"],
         ["proc", "tests/test_real.py"],
     ]
     if record_durations.task_clock() is None:

@@ -22,6 +22,8 @@ import pytest
 from cluster._legacy.paths import STAYING
 from tests import surface
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).resolve().parents[1]
 RELEASES = ("4ea8d34f", "264e5c23", "6f8253fc", "0ca710d", "7bdfb46")
 """The commits whose modules, names, arguments and commands go on working."""

@@ -90,4 +90,5 @@ def test_the_list_names_only_skips_that_exist(test, reason):
 
 
 def test_ci_refuses_skips():
-    assert f"\n{skips.VARIABLE}=1 make test\n" in (ROOT / ".ci/run").read_text()
+    refusing = (ROOT / ".ci/run").read_text().partition(f"\nexport {skips.VARIABLE}=1\n")[2]
+    assert ("\nmake test " in refusing, " make test-rest " in refusing) == (True, True)

@@ -32,6 +32,8 @@ from tests import debian_images
 from tests.proc import harness
 from tests.subnets import SUBNET
 
+pytestmark = pytest.mark.slow
+
 SMALL = {
     bench.api: {"PODS": 20, "WATCHERS": 5, "CONNECTIONS": 4, "KEYS": 5000, "SCHEMA_FIELDS": (200,)},
     bench.check: {"MANY": 400, "FEW": 100, "READ": 200},

@@ -11,6 +11,8 @@ import bench.sim
 import bench.sim_memory
 from bench.rows import Options
 
+pytestmark = pytest.mark.slow
+
 
 def test_what_happens_in_a_run_of_the_store() -> None:
     size = bench.sim.store_run(3)

@@ -28,7 +28,7 @@ from store.engines import ENGINES
 from tests.proc.harness import PATIENCE
 from tests.subnets import SUBNET
 
-pytestmark = pytest.mark.usefixtures("few_keys")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("few_keys")]
 
 
 @pytest.fixture(autouse=True)

@@ -35,6 +35,7 @@ def named(rows: list[Row]) -> dict[str, Row]:
     return {row.what: row for row in rows}
 
 
+@pytest.mark.slow
 def test_every_bar_belongs_to_a_row_and_is_judged() -> None:
     cells = cells_of(PARTS, ())
     assert len(cells) == 5 * len(CLIENTS) + len(WATCHERS)
@@ -43,6 +44,7 @@ def test_every_bar_belongs_to_a_row_and_is_judged() -> None:
         assert rows[what].holds is True, what
 
 
+@pytest.mark.slow
 def test_the_same_bars_are_missed_by_something_slower() -> None:
     cells = cells_of(PARTS, ())
     rows = rows_of(filled(cells, ours=0.5), cells)

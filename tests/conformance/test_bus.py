@@ -15,6 +15,8 @@ from tests.conformance.conftest import Play
 from tests.conformance.probe import Collector
 from tests.proc.harness import PATIENCE
 
+pytestmark = pytest.mark.fast
+
 PROBE = Spec("tests.conformance.probe:run")
 
 

@@ -14,6 +14,8 @@ from cluster._world.rpc import Rpc
 from tests.conformance.conftest import Play
 from tests.proc.harness import PATIENCE
 
+pytestmark = pytest.mark.fast
+
 PROBE = Spec("tests.conformance.probe:run")
 
 

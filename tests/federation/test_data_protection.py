@@ -17,6 +17,8 @@ from tests.federation.harness import simulate
 from tests.federation.placement_objects import AGGREGATED, DYNAMIC, binding, cluster
 from tests.federation.test_placement import placed, policy, ready, weighted
 
+pytestmark = pytest.mark.slow
+
 LABEL = "resourcetemplate.karmada.io/deletion-protected"
 
 

@@ -12,6 +12,8 @@ from cluster._kubernetes.controllers.plan_executor import PlanExecutor
 from cluster._world.interface import eventually
 from tests.federation.harness import simulate
 
+pytestmark = pytest.mark.slow
+
 MEMBERS = ("east", "west")
 WEB = """
 apiVersion: apps/v1

@@ -17,6 +17,8 @@ from cluster._kubernetes.api.meta import condition, deleting, name_of
 from cluster._world.interface import eventually
 from tests.federation.harness import simulate
 
+pytestmark = pytest.mark.slow
+
 LATENCY = 0.2
 """This allows for the requests between a decision and its observation."""
 WEB = """

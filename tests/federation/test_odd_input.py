@@ -3,11 +3,15 @@
 import asyncio
 import json
 
+import pytest
+
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.meta import condition, revision_of, uid_of
 from cluster._kubernetes.client.client import Client
 from tests.federation.harness import simulate
 from tests.federation.test_failover import WEB, copies, events, state, until
+
+pytestmark = pytest.mark.slow
 
 MCS = "multicluster.x-k8s.io/v1alpha1"
 DEFINITION = """

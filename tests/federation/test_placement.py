@@ -13,6 +13,8 @@ from cluster._world.interface import eventually
 from tests.cluster.entrances.cli.seat import Seat
 from tests.federation.harness import simulate
 
+pytestmark = pytest.mark.slow
+
 WEB = """
 apiVersion: apps/v1
 kind: Deployment

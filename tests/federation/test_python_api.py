@@ -21,6 +21,8 @@ from cluster._world.proc.launch import down
 from cluster._world.proc.layout import Layout
 from tests.proc.test_federation import WEB
 
+pytestmark = pytest.mark.slow
+
 
 def test_members_join_are_cut_off_and_leave():
     with capstan.Federation.simulated(members=["east"], workers=1, profile="kubernetes") as federation:

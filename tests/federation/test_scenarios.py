@@ -24,6 +24,8 @@ from cluster._experiments.scenario.generated.json_schema import schema
 from cluster._world.interface import eventually
 from cluster._world.sim import SimWorld
 
+pytestmark = pytest.mark.slow
+
 HEAD = """
 capstan: 1
 checks: [faults-hit]

@@ -2,10 +2,14 @@
 
 import asyncio
 
+import pytest
+
 from cluster._kubernetes.api.federation import names
 from cluster._kubernetes.api.meta import condition, labels_of, name_of
 from cluster._world.interface import eventually
 from tests.federation.harness import simulate
+
+pytestmark = pytest.mark.slow
 
 HTTP, METRICS = {"name": "http", "port": 80}, {"name": "metrics", "port": 90}
 

@@ -10,6 +10,8 @@ from cluster._experiments.history.record import from_text, to_text
 from cluster._experiments.report.summary import summary
 from cluster._experiments.scenario.reader import read
 
+pytestmark = pytest.mark.slow
+
 WEB = """
       - {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}
       - apiVersion: v1

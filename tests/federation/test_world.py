@@ -13,6 +13,8 @@ from cluster._world.interface import eventually
 from cluster.controllers.plan import DONE, Create, Plan
 from tests.federation.harness import simulate
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("world", "hub", "east"),

@@ -10,6 +10,8 @@ from tests.fidelity.applications import draw
 from tests.fidelity.measuring import SECTIONS
 from tests.lanes import ROOT
 
+pytestmark = pytest.mark.slow
+
 
 def compared(seed, applications, faults):
     real = cells.load(cells.file_of(cells.RELEASE, seed), applications)

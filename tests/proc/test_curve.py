@@ -32,7 +32,7 @@ from tests.proc.harness import PATIENCE, until
 from tests.proc.trees import journal, pids, play, tree
 from tests.subnets import free_ports
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.fast]
 
 PROBE = Spec("tests.conformance.probe:run")
 BOTH = ("p", "q")

@@ -22,7 +22,7 @@ from cluster._world.wire import encode
 from tests.proc.harness import PATIENCE, until
 from tests.proc.trees import journal, pids, play, tree
 
-pytestmark = pytest.mark.proc
+pytestmark = [pytest.mark.proc, pytest.mark.fast]
 
 GOOD = encode("some.kind", "p", "p", 1, 1, 0, 0.0, 1, {"a": [1, 2, {"b": "c"}]})
 

@@ -30,7 +30,10 @@ with open(folder / "calls", "a") as calls:
 while (folder / "hold").exists():
     time.sleep(0.01)
 if not (folder / "elsewhere").exists():
-    (packages / "lent.pth").write_text({sysconfig.get_path("purelib")!r})
+    lender = pathlib.Path({sysconfig.get_path("purelib")!r})
+    (packages / "lent.pth").write_text(str(lender))
+    for record in lender.glob("*.dist-info"):
+        (packages / record.name).mkdir(exist_ok=True)
 sys.exit((folder / "offline").exists())
 """
 ONE_INSTALLATION = ["wheel", ".", "raftos==0.2.6"]
@@ -176,7 +179,7 @@ def test_an_interrupted_installation_is_finished_by_the_next_try(number, machine
             130,
             ["error: the installation was interrupted; run the command again to finish it"],
         )
-    half_unpacked = packages_of(machine.venv) / "click-9.dist-info"
+    half_unpacked = packages_of(machine.venv) / "half-9.dist-info"
     half_unpacked.mkdir()
     (machine.venv / "hold").unlink()
     machine.works()

@@ -11,6 +11,8 @@ from cluster._experiments.scenario.parse_context import SHIPPED
 from cluster._kubernetes.topology import ClusterPaths
 from tests.scenarios.twins import objection, twin
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("name", sorted(f"scale/{file.stem}" for file in SHIPPED.glob("scale/*.yaml")))
 def test_it_holds_unless_its_fault_misses(name):

@@ -13,6 +13,8 @@ from cluster._world.faults import Loss
 from nodes._runtime.simulated_load import ANNOTATION
 from tests.scenarios.clusters import Cluster, Object, run_steady
 
+pytestmark = pytest.mark.slow
+
 WEB = {"app": "web"}
 
 

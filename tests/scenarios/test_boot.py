@@ -9,6 +9,8 @@ import pytest
 from cluster._kubernetes.api.meta import condition
 from tests.scenarios.clusters import Cluster, run_scenario
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("rng", range(3))
 def test_boot(rng: int) -> None:

@@ -90,6 +90,7 @@ async def test_while_the_cloud_refuses_a_service_stays_pending_or_terminating(c)
     await c.until(lambda: not c.event_log.one("Service", f"default/{NAME}"), "deleted")
 
 
+@pytest.mark.slow
 @in_a_cloud
 async def test_a_slow_lie_gives_a_late_address_that_leads_nowhere(c):
     of_apiservers = ApiFault(way="error", kinds=("balancer",))

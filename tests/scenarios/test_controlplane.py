@@ -16,6 +16,8 @@ from cluster._world.interface import eventually
 from tests.scenarios.clusters import NGINX, Cluster, run_scenario
 from tests.scenarios.event_log import Object
 
+pytestmark = pytest.mark.slow
+
 MASTERS = ("master-0", "master-1", "master-2")
 
 

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from cluster._kubernetes.api.meta import labels_of, name_of, uid_of
 from cluster._kubernetes.api.views import pod_node, pod_ready, taints
 from cluster._world.faults import Partition
 from tests.scenarios.clusters import Cluster, run_steady
 from tests.scenarios.event_log import Object
+
+pytestmark = pytest.mark.slow
 
 AGENT = {"app": "log-agent"}
 THREE = ["worker-0", "worker-1", "worker-2"]

@@ -12,6 +12,8 @@ from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.meta import deleting, finalizers_of, name_of, owners_of, uid_of
 from tests.scenarios.clusters import NGINX, Cluster, manifest, run_scenario, run_steady
 
+pytestmark = pytest.mark.slow
+
 Object = dict[str, Any]
 
 

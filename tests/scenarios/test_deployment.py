@@ -12,6 +12,8 @@ from cluster._kubernetes.controllers.rollout import undo_patch
 from tests.scenarios.clusters import NGINX, Cluster, run_steady
 from tests.scenarios.event_log import Object
 
+pytestmark = pytest.mark.slow
+
 
 async def running(c: Cluster, replicas: int = 2, **spec: Any) -> None:
     await c.apply("deployment-nginx", replicas=replicas, **spec)

@@ -12,6 +12,8 @@ from cluster._experiments.scenario import files
 from cluster._experiments.scenario.actions import ACTIONS
 from tests.lanes import asked_seeds
 
+pytestmark = pytest.mark.slow
+
 STORE = {"cluster": {"only": "store", "masters": 3}, "workloads": [{"type": "register", "clients": 2, "rate": 10}]}
 ALONE = STORE | {"cluster": {"only": "store", "masters": 1}}
 WEB = {

@@ -22,6 +22,8 @@ from cluster._world.sim import SimWorld
 from store.client.client import StoreClient
 from tests.scenarios.clusters import manifest
 
+pytestmark = pytest.mark.slow
+
 SPEC = ClusterSpec(engine="eventual", runtime="simulated", timing=PROFILES["fast"])
 SETTLING = 3.0
 Scenario = Callable[[SimWorld, Client], Awaitable[None]]

@@ -16,6 +16,8 @@ from cluster._world.interface import eventually
 from cluster._world.sim.host import EPOCH
 from tests.scenarios.clusters import NGINX, Cluster, run_scenario
 
+pytestmark = pytest.mark.slow
+
 MASTERS = ("master-0", "master-1", "master-2")
 
 

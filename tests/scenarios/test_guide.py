@@ -7,6 +7,8 @@ import pytest
 
 from cluster._entrances.cli.main import main
 
+pytestmark = pytest.mark.slow
+
 GUIDE = (Path(__file__).resolve().parents[2] / "docs/guides/scenarios.md").read_text()
 
 

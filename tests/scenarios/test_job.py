@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from cluster._kubernetes.api.meta import condition, deleting, name_of
 from cluster._kubernetes.api.views import pod_phase
 from tests.scenarios.clusters import run_steady
@@ -98,6 +100,7 @@ def test_a_suspended_job_has_no_pods_and_starts_anew():
     run_steady(scenario, masters=1)
 
 
+@pytest.mark.slow
 def test_a_deleted_job_takes_its_pods_with_it():
     async def scenario(c):
         for propagation in ("Background", "Foreground", "Orphan"):
@@ -114,6 +117,7 @@ def test_a_deleted_job_takes_its_pods_with_it():
     run_steady(scenario, masters=1)
 
 
+@pytest.mark.slow
 def test_an_idle_job_writes_nothing():
     async def scenario(c):
         await create(c, command="sleep 600")

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cluster._kubernetes.api.meta import controller_of, key_of, name_of, uid_of
 from cluster._kubernetes.api.views import pod_ip
 from tests.scenarios.clusters import NGINX, Cluster, run_steady
+
+pytestmark = pytest.mark.slow
 
 FREE = {"app": "debug"}
 

@@ -13,6 +13,8 @@ from tests.scenarios.clusters import run_scenario
 from tests.zoo.objects import pod, service, workload
 from tests.zoo.workloads.volumes import claim, mounting
 
+pytestmark = pytest.mark.slow
+
 LOST, OTHER = "worker-0", "worker-1"
 APPS = ("web", "set", "job", "patient", "disk", "local")
 WAYS = ("comes back", "force", "out-of-service", "node deleted")

@@ -14,6 +14,8 @@ from cluster._experiments.scenario import files
 from tests.cluster.experiments.execution.test_verdicts import play
 from tests.cluster.experiments.hunt.plays import play_clean
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.costly
 def test_mixed_faults_over_all_workloads_violate_nothing(seed):

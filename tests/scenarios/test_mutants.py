@@ -14,6 +14,8 @@ from tests.scenarios.mutants import rule
 from tests.scenarios.mutants.experiments import EXPERIMENTS, MANIFEST, manifest
 from tests.scenarios.mutants.operators import mutants, sample
 
+pytestmark = pytest.mark.slow
+
 MUTANTS = mutants("sim")
 SAMPLE = {str(mutant) for mutant in sample(MUTANTS, 10)}
 SIMULATED = {each.name: each for each in EXPERIMENTS if each.world == "sim"}

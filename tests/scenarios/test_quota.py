@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cluster._kubernetes.api.meta import name_of
 from cluster._kubernetes.api.views import pod_terminal
 from tests.scenarios.clusters import NGINX, Cluster, run_steady
 from tests.scenarios.event_log import Object
+
+pytestmark = pytest.mark.slow
 
 
 def used(c: Cluster) -> str:

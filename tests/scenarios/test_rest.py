@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import json
 
+import pytest
+
 from cluster._kubernetes.api.meta import name_of
 from cluster._kubernetes.api.views import pod_node, pod_terminal
 from cluster._kubernetes.apiserver import component
@@ -19,6 +21,8 @@ from cluster._kubernetes.apiserver.rest.http_messages import (
 )
 from cluster._kubernetes.topology import members
 from tests.scenarios.clusters import NGINX, Cluster, run_steady
+
+pytestmark = pytest.mark.slow
 
 ADMIN = UserInfo("kubernetes-admin", ("system:masters", AUTHENTICATED))
 

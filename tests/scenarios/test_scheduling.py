@@ -12,6 +12,8 @@ from cluster._kubernetes.api.meta import annotations_of, name_of
 from cluster._kubernetes.api.views import pod_node
 from tests.scenarios.clusters import Cluster, tell
 
+pytestmark = pytest.mark.slow
+
 WEB = {"app": "web"}
 CLAIM = {
     "metadata": {"name": "data"},

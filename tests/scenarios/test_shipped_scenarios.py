@@ -20,6 +20,8 @@ from cluster._experiments.scenario.generated.gallery import page
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.reader import read
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).resolve().parents[2]
 FILES = {file.stem: file for file in sorted((ROOT / "scenarios").glob("*.yaml"))}
 REAL = {file.stem: file for file in sorted((ROOT / "scenarios" / "real").glob("*.yaml"))}
@@ -35,6 +37,13 @@ PATTERNS = {
     "leaders and requests": "scheduler-split duplicate-bind thundering-herd",
 }
 """Scenarios that have to exist."""
+PROMISED = """
+    minority-with-leader split-three-two partition-one partition-halves partition-one-way partition-bridge quorum-lost
+    eventual-loses-acknowledged-writes old-reads-go-back split-brain
+    leader-paused master-lost node-lost-during-rollout identity-on-a-lost-node
+    daemonset-flapping-node workers-join-and-leave
+""".split()
+"""These show CAP, failover and DaemonSets, which the README promises."""
 
 
 @cache
@@ -48,6 +57,7 @@ def play(scenario: Scenario, seed: int) -> tuple[Run, Verdict]:
     return run, evaluate(run, scenario.checks)
 
 
+@pytest.mark.fast(scenario=PROMISED)
 @pytest.mark.costly
 @pytest.mark.parametrize("scenario", [name for name in FILES if "sim" in load(name).worlds])
 def test_a_shipped_scenario_has_its_expected_outcome(scenario: str, seed: int) -> None:
@@ -88,6 +98,7 @@ def test_every_shipped_scenario_has_a_description() -> None:
     assert len(set(titles)) == len(titles)
 
 
+@pytest.mark.fast
 def test_the_index_of_shipped_scenarios_is_up_to_date(rewrite: bool) -> None:
     """`pytest tests/scenarios/test_shipped_scenarios.py --rewrite` updates it."""
     file = ROOT / "docs/reference/shipped-scenarios.md"

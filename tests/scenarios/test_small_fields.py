@@ -2,9 +2,13 @@
 
 import asyncio
 
+import pytest
+
 from cluster._kubernetes.api.meta import condition, labels_of, name_of
 from tests.releases.record_workloads import WORKLOADS, workload
 from tests.scenarios.clusters import run_steady
+
+pytestmark = pytest.mark.slow
 
 
 def test_names_labels_and_conditions_of_what_controllers_make():

@@ -11,6 +11,8 @@ from cluster._kubernetes.api.meta import deleting, name_of, uid_of
 from cluster._kubernetes.api.views import pod_node, pod_ready
 from tests.scenarios.clusters import Cluster, manifest, run_scenario, run_steady
 
+pytestmark = pytest.mark.slow
+
 WEB = {"app": "web"}
 
 

@@ -13,6 +13,8 @@ from store.client.admin import AdminClient
 from store.client.client import StoreClient
 from tests.scenarios.clusters import NGINX, Cluster, run_scenario
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.costly
 def test_the_cluster_follows_its_store_to_other_members(seed: int) -> None:

@@ -13,6 +13,8 @@ from cluster._experiments.checkers.raft import find_duplicate_leaders
 from cluster._experiments.execution.register import Outcome, Plan, run_register
 from cluster._world.sim import SimWorld
 
+pytestmark = pytest.mark.slow
+
 PLANS: Mapping[str, Plan] = {
     "everything": Plan(),
     "five members": Plan(members=5, clients=4),

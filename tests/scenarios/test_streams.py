@@ -17,6 +17,8 @@ from tests.cluster.kubernetes.apiserver.rest.streaming.test_spdy import Peer, da
 from tests.scenarios.clusters import NGINX, Cluster, run_steady
 from tests.scenarios.test_rest import ADMIN, opened, text_of
 
+pytestmark = pytest.mark.slow
+
 PODS = "/api/v1/namespaces/default/pods"
 
 

@@ -7,6 +7,8 @@ import pytest
 from tests.scenarios.test_shipped_scenarios import FILES, load
 from tests.scenarios.twins import ABOUT_CONNECTIONS, WAYS, for_the_sim, objection, twin
 
+pytestmark = pytest.mark.slow
+
 ANY_LENGTH = ("lost-unsynced-writes", "members-come-and-go", "quota-full", "workers-join-and-leave")
 """About a crash or a change of members, which has happened however soon it is undone."""
 FIRST_HITS = ("crash-between-writes", "duplicate-bind", "full-disk", "job-counted-once", "lying-disks", "torn-write")

@@ -4,6 +4,8 @@ import asyncio
 import json
 from pathlib import Path
 
+import pytest
+
 from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.meta import deleting, generation_of, name_of, uid_of
 from cluster._kubernetes.apiserver.admission.priority import SYSTEM_PRIORITIES
@@ -12,6 +14,8 @@ from cluster._kubernetes.controllers.rollout import revision_number
 from store.mvcc.values import Delete, Put
 from tests.releases.record_workloads import EMPTY_VALUES, WORKLOADS, workload
 from tests.scenarios.clusters import run_scenario
+
+pytestmark = pytest.mark.slow
 
 RECORDED = Path(__file__).resolve().parents[1] / "releases" / "workloads-169d2f06.json"
 """The release 0ca710d stores the very same bytes."""

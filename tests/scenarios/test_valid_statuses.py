@@ -9,6 +9,8 @@ from tests.releases.record_workloads import WORKLOADS, workload
 from tests.scenarios.clusters import run_steady
 from tests.scenarios.test_job import create, has
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_job_can_end_while_it_is_suspended():
     async def scenario(c):

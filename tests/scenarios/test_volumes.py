@@ -23,6 +23,8 @@ from tests.scenarios.clusters import manifest, run_steady
 from tests.zoo.objects import config_map
 from tests.zoo.workloads.volumes import CLAIM, VOLUME, claim, mounting, static_volume
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def run(tmp_path, monkeypatch):

@@ -13,6 +13,8 @@ from cluster._base import compiled
 from cluster._base.compiled.build import SOURCES
 from tests.lanes import asked_seeds
 
+pytestmark = pytest.mark.slow
+
 needs_library = pytest.mark.skipif(bool(compiled.obstacle()), reason="run `make cores`")
 WHICH = "import store.raft.log as m; print('plain' if m.__file__.endswith('.py') else 'compiled')"
 LAYOUT = """

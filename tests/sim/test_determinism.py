@@ -14,6 +14,8 @@ from cluster._world.sim import SimWorld
 from tests.scenarios.clusters import Cluster
 from tests.sim.faulty_cluster import SPEC
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).resolve().parents[2]
 
 

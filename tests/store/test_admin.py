@@ -78,6 +78,7 @@ async def under_writes(world: SimWorld, count: int, work: Callable[[], Awaitable
 # ── who is a member ──────────────────────────────────────────────────────────────────────────────────────────
 
 
+@pytest.mark.slow
 @pytest.mark.costly(seeds=3)
 def test_three_grow_to_five_under_writes_while_one_of_them_dies_and_comes_back(seed: int) -> None:
     async def scenario(world: SimWorld) -> None:

@@ -14,6 +14,7 @@ from tests.store.raft import test_bugs
 from tests.store.raft.bugs import BUGS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bug", "duty"),
     [

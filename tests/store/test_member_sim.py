@@ -544,6 +544,7 @@ def test_a_member_that_stood_still_alone_has_missed_an_election(seed: int) -> No
     play(scenario, seed)
 
 
+@pytest.mark.slow
 def test_an_overloaded_leader_still_ends_leases_and_compacts() -> None:
     """Its own proposals are not limited by `max_pending`."""
 

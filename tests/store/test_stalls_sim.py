@@ -9,9 +9,13 @@ import argparse
 import asyncio
 from random import Random
 
+import pytest
+
 from cluster._world.sim import SimWorld
 from store.client.client import MemberStatus
 from tests.store.workload import leader, members, seat, start, statuses
+
+pytestmark = pytest.mark.slow
 
 EVERY = 1.0
 """Mean seconds between two stalls of a process."""

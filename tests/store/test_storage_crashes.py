@@ -166,6 +166,7 @@ async def story(disk: Disk, model: Model, sent: bytes) -> None:
     await member.sync()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("immediate", [0.0, 1.0])
 def test_a_crash_at_every_step_keeps_what_was_acknowledged_and_invents_nothing(immediate: float) -> None:
     async def work() -> None:
@@ -233,6 +234,7 @@ def test_a_crash_at_every_byte_of_the_last_record(room: int) -> None:
     run(work())
 
 
+@pytest.mark.slow
 def test_a_flipped_bit_anywhere_in_the_log_is_refused_with_file_and_offset() -> None:
     async def work() -> None:
         platter = blank()

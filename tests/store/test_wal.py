@@ -60,6 +60,7 @@ def test_a_crash_at_every_byte_leaves_whole_records(reserved: int) -> None:
 ZEROS = [b"k" + bytes(3000) + b"tail", bytes(512), bytes(5000)]
 
 
+@pytest.mark.slow
 def test_a_flipped_bit_in_a_last_record_that_is_full_of_zeros_is_no_torn_tail() -> None:
     for payload in ZEROS:
         data, starts = segment([b"first", payload])

@@ -12,6 +12,8 @@ from tests.zoo.bugs.store import PROOF
 from tests.zoo.known_seeds import FIXED, KNOWN_SEEDS
 from tests.zoo.search import Found, find, run_healthy
 
+pytestmark = pytest.mark.slow
+
 MORE_SEEDS = 12
 """Seeds to try when the recorded one does not find the bug any more."""
 CLUSTER = [name for name, bug in ALL.items() if bug.scenario != PROOF]

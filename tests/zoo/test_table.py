@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 
+import pytest
+
 from cluster._experiments.checkers.registry import CHECKS
 from tests.test_architecture import ROOT, Module
 from tests.zoo.bugs import ALL
@@ -41,6 +43,7 @@ def test_every_scenario_has_a_bug() -> None:
     assert {bug.scenario for bug in ALL.values()} == {*SCENARIOS, PROOF}
 
 
+@pytest.mark.slow
 def test_nothing_that_is_installed_imports_the_tests() -> None:
     paths = [path for top in ("capstan", "cluster", "store", "nodes", "bench") for path in (ROOT / top).rglob("*.py")]
     suspects = [Module(p.relative_to(ROOT).as_posix(), text) for p in paths if "tests" in (text := p.read_text())]
@@ -49,6 +52,7 @@ def test_nothing_that_is_installed_imports_the_tests() -> None:
         assert not [name for name, _ in module.imports if name.partition(".")[0] == "tests"], module.where
 
 
+@pytest.mark.slow
 def test_the_same_seed_gives_the_same_run() -> None:
     first, second = run_scenario("names", 3), run_scenario("names", 3)
     assert first.digest == second.digest

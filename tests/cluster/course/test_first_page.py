@@ -3,7 +3,11 @@
 import re
 from pathlib import Path
 
+import pytest
+
 from cluster._entrances.cli.main import main
+
+pytestmark = pytest.mark.slow
 
 PAGE = Path(__file__).resolve().parents[3] / "docs/course/README.md"
 

@@ -55,6 +55,7 @@ def test_a_cluster_shows_its_hosts_and_faults_and_then_that_it_is_closed():
     assert Shown(cluster).texts[0] == "closed"
 
 
+@pytest.mark.slow
 def test_showing_a_simulated_cluster_changes_nothing_in_it():
     async def main(cluster, show):
         await cluster.isolate("worker-0", lasting=1)
@@ -69,6 +70,7 @@ def test_showing_a_simulated_cluster_changes_nothing_in_it():
     assert digest(Shown) == digest(lambda cluster: None)
 
 
+@pytest.mark.slow
 def test_a_federation_shows_all_clusters_and_a_member_only_itself():
     with capstan.Federation.simulated(members=["east"], workers=1) as federation:
         federation["east"].kill("kubelet-0")

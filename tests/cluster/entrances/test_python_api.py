@@ -12,6 +12,8 @@ import yaml
 
 import capstan
 
+pytestmark = pytest.mark.slow
+
 WEB = """
     apiVersion: apps/v1
     kind: Deployment

@@ -63,6 +63,7 @@ def forgets_syncs(text, is_crowded):
     return LOST if "poweroff" in text else HOLDS
 
 
+@pytest.mark.slow
 def test_a_hunt_that_is_stopped_twice_keeps_its_finding_and_repeats_no_run(tmp_path):
     parts = Workers(forgets_syncs, 6), Workers(forgets_syncs, 7), Workers(forgets_syncs)
     assert carry_out(tmp_path, parts[0], shrink_seconds=math.inf).tally.statistics.interrupted
@@ -78,6 +79,7 @@ def test_a_hunt_that_is_stopped_twice_keeps_its_finding_and_repeats_no_run(tmp_p
     assert (place / "minimal.yaml").read_text().count("poweroff") == found.size(case.minimal.plan) == 1
 
 
+@pytest.mark.slow
 def test_each_theme_has_a_run_before_any_has_two_also_if_the_hunt_is_stopped(tmp_path):
     parts = Workers(forgets_syncs, 5), Workers(forgets_syncs)
     stopped = carry_out(tmp_path, parts[0], seeds=len(OF_REPLICAS), is_count=True)
@@ -125,6 +127,7 @@ def test_the_search_can_end_at_the_first_finding(tmp_path):
     assert found.tally.findings["lost-writes"].runs == 1
 
 
+@pytest.mark.slow
 def test_an_overloaded_machine_blames_no_application(tmp_path, monkeypatch):
     monkeypatch.delenv("CAPSTAN_OVERLOAD")
     starved = replace(LOST, overload="the machine stood still")

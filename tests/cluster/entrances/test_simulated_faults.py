@@ -6,6 +6,8 @@ import pytest
 
 import capstan
 
+pytestmark = pytest.mark.slow
+
 
 def test_faults_end_by_id_by_time_in_the_old_way_or_all_at_once():
     with capstan.Cluster.simulated(masters=1, workers=2) as cluster:

@@ -20,6 +20,8 @@ from cluster._experiments.survival.study import study
 from tests.cluster.experiments.survival.applications import SimulatedBench, budget, deployment, obj, service
 from tests.kubernetes_binaries import require_kubernetes
 
+pytestmark = pytest.mark.slow
+
 HOOK = {"lifecycle": {"preStop": {"sleep": {"seconds": 5}}}}
 ZONES = {"topologyKey": "zone", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule", "labelSelector": {}}
 WEB = """\

@@ -115,6 +115,7 @@ def test_the_literals_of_a_generator_stay_out_of_the_diff():
     assert "Qz7" not in applied_diff("k", two(), guard())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("values", "edited", "is_needed"),
     [
@@ -147,6 +148,7 @@ def test_an_address_is_masked_in_every_form_of_the_answer(path, form, capsys):
     assert files_with_values() == ["kill.yaml"]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("quoting_study")
 @pytest.mark.parametrize("judge", ["curl -u me:Qz7 web", "t --token Qz7", "curl -H 'Authorization: Bearer Qz7' web"])
 def test_first_settings_leave_out_the_options_with_secrets(judge, capsys):

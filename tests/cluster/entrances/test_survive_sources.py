@@ -20,6 +20,8 @@ from cluster._kubernetes.apiserver.rest.discovery import BUILT_IN_DISCOVERY
 from tests.cluster.experiments.survival.applications import deployment, service
 from tests.kubernetes_binaries import require_kubernetes
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def folder(tmp_path, monkeypatch):

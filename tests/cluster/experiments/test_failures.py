@@ -8,6 +8,8 @@ from cluster._experiments.failures.page import render_page
 from cluster._experiments.failures.table import Cell, Settings, cell_of
 from cluster._experiments.failures.trial import measure
 
+pytestmark = pytest.mark.slow
+
 
 def test_cases_are_the_control_and_every_single_and_double_loss():
     assert [len(case) for case in cases(3)] == [0] + 8 * [1] + 36 * [2]

@@ -186,6 +186,7 @@ def test_the_pods_of_a_large_cache_share_their_equal_parts_and_keep_their_values
     assert len({id(each["status"]["conditions"]) for each in late}) == 1
 
 
+@pytest.mark.slow
 def test_a_rollout_sends_the_same_messages_with_compact_caches(monkeypatch):
     plain = simulate(_rollout, apiservers=2).digest()
     monkeypatch.setattr(watch_cache, "_DECODED", 1)

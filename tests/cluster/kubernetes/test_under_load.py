@@ -92,6 +92,7 @@ def test_a_key_on_hold_waits_without_holding_up_others():
     assert [queue.get(1.0), queue.get(1.0), queue.next_time(1.0), queue.get(2.0)] == ["small", None, 2.0, "large"]
 
 
+@pytest.mark.slow
 def test_a_large_set_writes_its_status_as_it_goes_but_not_for_each_pod():
     async def scenario(real):
         scene = await Scene.open(real)

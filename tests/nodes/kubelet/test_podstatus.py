@@ -48,6 +48,7 @@ class CheckedPlay(Play):
         return outcome
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("policy", ["Always", "OnFailure", "Never"])
 def test_the_apiserver_accepts_every_change_of_a_status(policy: str) -> None:
     for seed in range(40):

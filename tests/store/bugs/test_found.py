@@ -14,6 +14,7 @@ MORE = 70
 """So many other seeds are tried if the recorded one has gone stale."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FOUND)
 def test_the_checks_find_it(name: str) -> None:
     _, seed, needs = FOUND[name]

@@ -315,6 +315,7 @@ def test_transactions(name: str) -> None:
     play(name, scenario)
 
 
+@pytest.mark.slow
 @every_engine("transactions", "concurrent")
 def test_one_of_several_concurrent_creates_at_one_member_succeeds(name: str) -> None:
     async def scenario(stage: Stage, store: Store) -> None:

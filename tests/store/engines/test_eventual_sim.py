@@ -29,6 +29,7 @@ def play(scenario: Scenario, seed: int = 1, *, tolerate_exits: bool = False) -> 
         return world
 
 
+@pytest.mark.slow
 @pytest.mark.costly
 @pytest.mark.parametrize("snapshots", [5, 10_000])
 def test_replicas_converge_without_losing_acknowledged_writes(seed: int, snapshots: int) -> None:
@@ -44,6 +45,7 @@ def test_a_short_grace_period_and_few_hints_lose_nothing(seed: int) -> None:
     assert tale.problems == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [1, 2, 5])
 @pytest.mark.parametrize("rng", range(3))
 def test_any_number_of_replicas(rng: int, count: int) -> None:

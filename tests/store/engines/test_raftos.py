@@ -32,6 +32,7 @@ from tests.store.engines.raftos_cluster import (
 # ── what it keeps ────────────────────────────────────────────────────────────────────────────────────────────
 
 
+@pytest.mark.slow
 def test_the_same_seed_gives_the_same_run() -> None:
     first, second = (Tale(3, "all", seconds=15.0).run() for _ in range(2))
     assert first.digest == second.digest
@@ -349,6 +350,7 @@ def test_a_single_member_accepts_no_writes() -> None:
         world.run(main())
 
 
+@pytest.mark.slow
 def test_reordered_messages_truncate_logs_and_multiply_traffic() -> None:
     """A few seconds of overtaking messages. Each late one cuts the follower's log, each answer begins another chain of
     messages, and the chains cut off what the others have brought: what a majority had is on the leader alone, the
@@ -395,12 +397,14 @@ def found(nemesis: str, clients: int = 3) -> Tale:
     raise AssertionError(f"{nemesis or 'nothing'}: none of 8 seeds")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("nemesis", ["", *sorted(NEMESES)])
 def test_the_linearizability_checker_finds_a_violation(nemesis: str) -> None:
     """Three clients on one register, and one kind of trouble or none: within few seeds it is not linearizable."""
     found(nemesis)
 
 
+@pytest.mark.slow
 def test_the_linearizability_checker_finds_a_violation_with_one_client() -> None:
     """Nothing is concurrent then: restarts alone do it, for a new leader reads what was overwritten."""
     found("restarts", clients=1)

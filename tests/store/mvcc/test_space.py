@@ -56,6 +56,7 @@ def test_limits_orders_and_filters_are_as_the_twin_says(steps: list[Any], querie
         assert outcome(partial(space.range, query)) == outcome(partial(twin.read, query))
 
 
+@pytest.mark.slow
 @settings(max_examples=examples(60), deadline=None)
 @given(STEPS, STEPS, SEGMENTS)
 def test_a_view_of_the_past_stays_true_while_writes_go_on(before: list[Any], after: list[Any], segment: int) -> None:

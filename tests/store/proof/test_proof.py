@@ -17,6 +17,8 @@ from cluster._experiments.scenario.semantics import walk_steps
 from tests.store.proof.random_run import run_seed, store_hunt
 from tests.store.proof.search import moves_of
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.costly(seeds=2)
 def test_all_checks_hold(seed: int) -> None:

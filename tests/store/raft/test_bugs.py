@@ -121,6 +121,7 @@ def test_the_test_of_its_rule_finds_it(name: str, monkeypatch: pytest.MonkeyPatc
             RULES[name]()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", DICE)
 def test_the_fuzzer_finds_it(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     BUGS[name].install(monkeypatch)

@@ -348,6 +348,7 @@ def test_every_seed_that_ever_failed(failed: int) -> None:
     play(failed)
 
 
+@pytest.mark.slow
 def test_random_runs_reach_what_matters() -> None:
     runs = [play(seed) for seed in range(2, 20)]
     assert sum(len(run.acknowledged) for run in runs) > 100

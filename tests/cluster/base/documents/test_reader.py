@@ -58,6 +58,7 @@ def test_a_code_page_is_read_in_comments_only(saved):
         manifests.load([saved(f"# für\n{MAP}".encode("cp1252"))])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "message"),
     [
@@ -111,6 +112,7 @@ WORDS = st.text() | st.text("0189.eExo_+-:yn=<~", max_size=5)
 LEAVES = st.none() | st.booleans() | st.integers(-(2**63), 2**63 - 1) | st.floats(-1e15, 1e15) | WORDS
 
 
+@pytest.mark.slow
 @settings(deadline=None, derandomize=True)
 @given(st.recursive(LEAVES, lambda inner: st.lists(inner) | st.dictionaries(WORDS, inner), max_leaves=10))
 def test_what_is_written_is_read_back(value):

@@ -56,6 +56,7 @@ DAMAGES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("damage", DAMAGES.values(), ids=DAMAGES)
 def test_a_load_mends_a_layer_for_all_images_that_share_it(damage):
     assert load(archive("other:1")) == load(archive()) == 0

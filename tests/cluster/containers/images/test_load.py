@@ -173,6 +173,7 @@ def huge():
     return entry.tobuf()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("data", "message"),
     [

@@ -22,6 +22,8 @@ from tests.cluster.containers.simulated.applications import (
     scenario,
 )
 
+pytestmark = pytest.mark.slow
+
 TABLES = {"followed": FOLLOWED, "guessed": GUESSED, "placeholder": PLACEHOLDER}
 
 

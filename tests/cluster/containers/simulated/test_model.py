@@ -125,6 +125,7 @@ def test_a_malformed_manifest_is_left_to_the_apiserver(spec):
     assert noted(f"apply: {{apiVersion: v1, kind: Pod, metadata: {{name: p}}, spec: {spec}}}") == []
 
 
+@pytest.mark.slow
 def test_nothing_that_is_shipped_needs_a_guess():
     for file in sorted(SCENARIOS.glob("*.yaml")):
         scenario = read(file.read_text(), file.name, file.parent, CHECKS)

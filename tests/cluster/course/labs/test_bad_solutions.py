@@ -13,6 +13,8 @@ from cluster._course.labs.process.client import SolutionError, SolutionProcess
 from cluster._course.labs.simulation import Solution
 from cluster._entrances.cli import exit_status
 
+pytestmark = pytest.mark.slow
+
 TICK = "    def tick(self, now):\n"
 
 

@@ -12,6 +12,8 @@ from cluster._course.labs.trials.raft_duties import CoreDuties
 from cluster.labs.raft import Append, Entry, HardState, Ready, Vote, VoteReply
 from store.raft.messages import SnapshotMeta
 
+pytestmark = pytest.mark.slow
+
 ONE_WRITE_AT_A_TIME = """
 class Node(Node):
     def __init__(self, *args):

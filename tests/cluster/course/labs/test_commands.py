@@ -17,6 +17,8 @@ from cluster._course.labs.definition import shipped_folders, shipped_lab
 from cluster._course.labs.results import CLASSROOM_VARIABLES
 from tests.cluster.course.labs.folders import change, solve
 
+pytestmark = pytest.mark.slow
+
 
 def test_from_the_skeleton_to_full_points(lab, monkeypatch):
     assert "Elect a leader" in lab("list")

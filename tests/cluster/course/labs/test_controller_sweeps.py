@@ -18,6 +18,7 @@ def process():
         yield started
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("number", "wrong", "order"),
     [
@@ -75,6 +76,7 @@ def test_an_endpoint_may_have_any_node_that_a_slice_names_now(process, kept, rul
     assert broken(solution(process, "10", changes), "fields.1.22") == rules
 
 
+@pytest.mark.slow
 def test_a_controller_that_makes_one_write_at_each_look_passes_among_many_nodes(process):
     slow = other_solution(process, "07-daemonset", VARIANTS["07-daemonset"]["one-write-at-each-look"])
     assert broken(slow, "nodes.0.2") == []

@@ -10,6 +10,8 @@ from cluster._course.labs.handins.copies import remarks_on_copies
 from cluster._course.labs.submission import Submission
 from tests.cluster.course.labs.disguises import disguised
 
+pytestmark = pytest.mark.slow
+
 HERE = Path(__file__).parent
 EXCEPT = ", except for names, comments and constants"
 

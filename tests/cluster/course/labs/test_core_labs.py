@@ -9,6 +9,8 @@ from cluster._course.labs.definition import edited, shipped_lab
 from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.simulation import Solution
 
+pytestmark = pytest.mark.slow
+
 SEEDS = int(os.environ.get("CAPSTAN_LAB_SEEDS", "1"))
 """The first seed plays every variant of every case. More seeds, which play all trials, are for work on the cases."""
 

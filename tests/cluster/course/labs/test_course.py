@@ -11,6 +11,8 @@ from cluster._course.labs.simulation import Solution
 from cluster._course.labs.trials.registry import validate
 from cluster._course.labs.verify import verify
 
+pytestmark = pytest.mark.slow
+
 LABS = [folder.name for folder in shipped_folders()]
 
 

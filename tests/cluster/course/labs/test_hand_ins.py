@@ -19,6 +19,8 @@ from cluster._course.labs.submission import read_submission, submission_of
 from cluster._course.labs.trials.registry import TRIALS
 from tests.cluster.course.labs.folders import change, drop_search, solve, write, zipped
 
+pytestmark = pytest.mark.slow
+
 LAB = shipped_lab("6")
 
 

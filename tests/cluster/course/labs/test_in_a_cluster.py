@@ -24,6 +24,8 @@ from cluster._experiments.hunt.drawing import possible_faults
 from cluster._experiments.scenario import files
 from tests.cluster.course.labs.in_a_cluster import parameter, service, solution, workload
 
+pytestmark = pytest.mark.slow
+
 TOLERATION = {"key": "node.kubernetes.io/unreachable", "operator": "Exists", "tolerationSeconds": 2}
 CPU = {"resources": {"requests": {"cpu": "100m"}}}
 WEB = workload("Deployment", "web", replicas=2, container=CPU, tolerations=[TOLERATION | {"effect": "NoExecute"}])

@@ -6,6 +6,8 @@ from cluster._course.labs.process.client import SolutionProcess
 from tests.cluster.course.labs.test_core_labs import JOINT_WITH_LEARNERS, subclass
 from tests.cluster.course.labs.test_sweep import broken, solution
 
+pytestmark = pytest.mark.slow
+
 ONLY_ACCEPTED_APPENDS_COUNT = """
     def step(self, message, now):
         before = self.loyal_until

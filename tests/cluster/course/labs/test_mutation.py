@@ -12,6 +12,8 @@ from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.trials.registry import TRIALS
 from tests.cluster.course.labs.folders import change, drop_search
 
+pytestmark = pytest.mark.slow
+
 LABS = [folder.name for folder in shipped_folders()]
 SAMPLE = 4
 

@@ -7,6 +7,8 @@ from cluster._course.labs.definition import edited, shipped_lab
 from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.simulation import Solution
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def broken(process):

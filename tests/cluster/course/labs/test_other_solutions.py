@@ -30,6 +30,7 @@ def solution(process, name, changes, student="ada"):
     return Solution(lab, edited(files, changes, name), parameters, process, hidden=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "variant"), [(name, variant) for name in VARIANTS for variant in VARIANTS[name]])
 def test_it_breaks_no_rule(process, name, variant):
     right = solution(process, name, VARIANTS[name][variant], student=variant)

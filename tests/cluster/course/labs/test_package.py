@@ -26,6 +26,7 @@ def test_no_file_of_the_course_has_a_long_line_of_a_solution():
         assert [line for line in lines if len(line) > 50 and line not in given and line.encode() in packed] == []
 
 
+@pytest.mark.slow
 def test_a_file_that_imports_ours_goes_on_in_its_lab_and_solves_no_earlier_one(lab, monkeypatch):
     with monkeypatch.context() as package:
         package.setattr("cluster._course.labs.definition.Lab.has_reference", False)

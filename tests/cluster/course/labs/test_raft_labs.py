@@ -14,6 +14,8 @@ from cluster._course.labs.trials.raft_duties import CoreDuties
 from cluster.labs.raft import AppendReply, Entry, HardState, Ready
 from store.raft.messages import SnapshotMeta
 
+pytestmark = pytest.mark.slow
+
 SEEDS = [0]
 """This seed plays every variant of every case."""
 

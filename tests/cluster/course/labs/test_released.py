@@ -8,6 +8,8 @@ from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.simulation import Solution
 from tests.test_moved import sources
 
+pytestmark = pytest.mark.slow
+
 RELEASE, LABS = "0ca710d", range(1, 12)
 
 

@@ -14,6 +14,8 @@ from cluster._course.labs.submission import Submission, grade_submission
 from cluster._course.labs.trials.registry import RULES
 from tests.cluster.course.labs.folders import change, solve
 
+pytestmark = pytest.mark.slow
+
 WRONG = {each.check: name for name, each in shipped_lab("6").wrong.items()}
 
 

@@ -15,6 +15,8 @@ from cluster._course.labs.simulation import Solution
 from tests.cluster.course.labs.folders import change, solve
 from tests.cluster.course.labs.test_raft_labs import RAFTS
 
+pytestmark = pytest.mark.slow
+
 BOOT = "        self.config, self.rng = config, rng\n"
 ACKS_LOG_LENGTH = {"message.src, matched,": "message.src, len(self.log),"}
 

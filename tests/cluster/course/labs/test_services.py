@@ -10,6 +10,8 @@ from cluster._course.labs.process.client import SolutionProcess
 from cluster._course.labs.search import explore
 from cluster._course.labs.simulation import Solution
 
+pytestmark = pytest.mark.slow
+
 PARAMETERS = {"members": 4, "disks": True, "tie_breaker": "store-1", "separator": ",", "shard_digit": "first"}
 
 

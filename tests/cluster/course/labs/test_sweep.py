@@ -15,6 +15,8 @@ from cluster._course.labs.simulation import Solution
 from cluster._course.labs.trials.bounds import ID_BITS, ID_SAMPLES, variety
 from tests.cluster.course.labs.folders import solve
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def process():

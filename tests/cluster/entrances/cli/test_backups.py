@@ -130,6 +130,7 @@ def before_start(where):
 # ── what a backup carries ────────────────────────────────────────────────────────────────────────────────────
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("policy", [POLICY, {}, None])
 def test_the_whole_spec_and_the_audit_policy_come_back(tmp_path, policy):
     spec = replace(SPEC, stores={"store-4": "master-0"}, worker_numbers=(0, 5))
@@ -322,6 +323,7 @@ def store_of(where, *numbers, **options):
         write_disk(where, name, disk_id, voters, machine=holding(thing("ConfigMap", "keep")), **options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("masters", "voters", "started_empty", "can_start"),
     [
@@ -356,6 +358,7 @@ def test_cluster_json_is_corrected_from_the_store(tmp_path, capsys, masters, vot
     assert "default/keep" in objects(stored(where), "configmaps")
 
 
+@pytest.mark.slow
 def test_the_objects_of_a_store_that_an_empty_one_has_hidden_come_back(tmp_path):
     where = cluster(tmp_path)
     store_of(where, 1)
@@ -383,6 +386,7 @@ def test_no_empty_store_is_started_beside_a_disk_that_cannot_be_read(tmp_path):
         before_start(where)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("listed", "has_entries", "learner", "problem", "remedy"),
     [

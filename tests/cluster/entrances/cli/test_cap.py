@@ -12,6 +12,8 @@ import pytest
 from cluster._entrances.cli.main import main
 from cluster._experiments.history.record import from_text
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:

@@ -123,6 +123,7 @@ def test_a_history_that_was_copied_out_of_a_run_is_refused_as_such(
     assert "this is one part of a run's folder; name that folder" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_a_run_of_another_tools_file_is_judged_again(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

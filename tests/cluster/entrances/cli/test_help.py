@@ -47,6 +47,7 @@ def test_all_commands_are_listed_on_demand(printed):
     assert listed(printed("help", "--all")) == list(COMMANDS)
 
 
+@pytest.mark.slow
 def test_help_prints_what_the_option_prints(printed):
     for path in (*paths(), ("strike", "kill")):
         assert printed("help", *path) == printed(*path, "--help"), path
@@ -56,6 +57,7 @@ def test_version_is_a_command_too(printed):
     assert printed("version") == printed("--version")
 
 
+@pytest.mark.slow
 def test_the_reference_has_the_options_of_up_once():
     assert page().count("- `--etcd-cacert ") == 1
     assert "All options of [`up`](#up)" in page().partition("### lab up\n")[2].partition("###")[0]

@@ -56,6 +56,7 @@ def test_the_items_of_a_list_have_places_of_their_own(tmp_path: Path) -> None:
         documents([str(file)])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text", ["\x00", "a: " + "[" * 5000, "a: !!python/object:os.system x\n", "a: *x\n", "a: \ttab\n- b"]
 )

@@ -6,6 +6,8 @@ import pytest
 
 from cluster._entrances.cli.main import main
 
+pytestmark = pytest.mark.slow
+
 JOB = """\
 capstan: 1
 name: job

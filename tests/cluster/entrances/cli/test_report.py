@@ -39,6 +39,7 @@ def test_it_goes_to_the_given_path(made: Path, tmp_path: Path) -> None:
     assert not (made / "report.html").exists()
 
 
+@pytest.mark.slow
 def test_two_folders_make_a_comparison(made: Path, tmp_path: Path) -> None:
     run = store_run(3)
     other = tmp_path / "other"
@@ -47,6 +48,7 @@ def test_two_folders_make_a_comparison(made: Path, tmp_path: Path) -> None:
     assert "Comparison of two runs" in (other / "comparison.html").read_text()
 
 
+@pytest.mark.slow
 def test_a_run_that_goes_on_is_reported_as_incomplete(
     made: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

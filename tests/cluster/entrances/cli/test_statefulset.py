@@ -5,6 +5,8 @@ import pytest
 from tests.cluster.entrances.cli.seat import Seat
 from tests.scenarios.clusters import run_steady
 
+pytestmark = pytest.mark.slow
+
 
 async def rolled_out(seat, words="3 new pods have been updated"):
     lines = (await seat.good("rollout", "status", "sts/web", "--timeout", "60s")).splitlines()

@@ -21,6 +21,8 @@ from cluster._experiments.survival.result import Cell, Survival
 from tests.cluster.experiments.survival.applications import SHIPPED, deployment, service
 from tests.kubernetes_binaries import require_kubernetes
 
+pytestmark = pytest.mark.slow
+
 PAGE = "".join(page.read_text() for page in SHIPPED.parents[1].glob("docs/reference/survive*.md"))
 CHART = "apiVersion: v2\nname: shop\nversion: 1.0.0\n"
 

@@ -10,6 +10,8 @@ from cluster._entrances.admin.survive.cache import Cache
 from cluster._entrances.cli.main import main
 from tests.cluster.experiments.survival.applications import deployment, service
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def folder(tmp_path, monkeypatch):

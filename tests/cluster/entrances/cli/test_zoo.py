@@ -12,6 +12,8 @@ from cluster._base.program import program
 from cluster._entrances.cli.main import main
 from tests.zoo import search
 
+pytestmark = pytest.mark.slow
+
 
 def run_zoo(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, str, str]:
     status = main(["zoo", *words])

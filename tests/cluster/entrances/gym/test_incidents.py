@@ -22,6 +22,8 @@ from cluster._kubernetes.topology import workers
 from cluster._world.sim import SimWorld
 from tests.cluster.entrances.cli.seat import Seat
 
+pytestmark = pytest.mark.slow
+
 BRIEFLY = 1.0
 """Seconds in which a healthy cluster passes its check."""
 

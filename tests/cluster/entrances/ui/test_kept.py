@@ -61,6 +61,7 @@ def read(draft):
     return files.parse(draft.text(), "draft", None, CHECKS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("replicas", "clicks", "outcome"),
     [
@@ -105,6 +106,7 @@ def test_a_worker_is_named_by_the_pods_that_it_runs(entry, placement, saved):
     assert read(Draft(replace(shop(masters=3), zones=("a", "b")), [made], watched=[FRONT])).timeline
 
 
+@pytest.mark.slow
 def test_a_link_between_workers_is_noticed_by_clients_on_them():
     draft = Draft(shop(), [click({"partition": [W0, W1]}, placed(web=[W1]), lasting="4s")], watched=[FRONT])
     scenario = read(draft)
@@ -178,6 +180,7 @@ def test_the_checks_that_fit_come_first_and_all_that_are_offered_can_be_added():
     assert len(read(draft).checks) == len(names) + 2
 
 
+@pytest.mark.slow
 def test_a_draft_never_ends_up_without_a_check():
     draft = Draft(shop(), [click({"isolate": W0})], watched=[FRONT])
     draft.set_checks([])

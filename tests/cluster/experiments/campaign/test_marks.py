@@ -83,6 +83,7 @@ def test_the_marks_that_apply_follow_from_the_cluster(hosts, more, parts):
     assert parts_of(replace(meta, **more)) == tuple(parts.split())
 
 
+@pytest.mark.slow
 def test_a_run_has_the_marks_of_what_happened_and_the_same_digest_without_them(monkeypatch):
     scenario = files.parse(LEADER_CUT_OFF, "leader-cut-off")
     run = simulate(scenario, 0)

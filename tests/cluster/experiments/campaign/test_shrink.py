@@ -78,6 +78,7 @@ def nothing(scenario: Scenario) -> Run:
     return Run(Meta(scenario.name, "", "sim", 0, "raft", 20.0, "", ""), scenario.text)
 
 
+@pytest.mark.slow
 def test_exactly_what_makes_it_fail_is_left() -> None:
     def bad(now: Scenario, task: Task) -> bool:
         actions = {step.action for step in now.timeline}
@@ -110,6 +111,7 @@ def test_what_fails_only_sometimes_is_tried_with_more_seeds_and_schedules() -> N
     assert (found.scenario.timeline, found.schedule) == ((), "pct:3")
 
 
+@pytest.mark.slow
 def test_another_check_that_fails_is_not_the_same_failure() -> None:
     def play(task: Task) -> tuple[Result, tuple[Record, ...]]:
         assert task.variant is not None
@@ -178,6 +180,7 @@ def test_a_scenario_that_waits_for_something_is_not_pinned() -> None:
     assert pin_timeline(told, nothing(told)) is None
 
 
+@pytest.mark.slow
 def test_a_real_failure_becomes_a_file_that_fails_in_the_same_check() -> None:
     told = scenario(EVENTUAL)
     hand = TaskRunner(scenario_job.job(told.text, "x.yaml", "."), "here")

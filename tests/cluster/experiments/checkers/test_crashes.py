@@ -124,6 +124,7 @@ def waits(command, between=()):
     return round(played.meta.seconds - played.meta.phases["timeline"][0]), evaluate(played, scenario.checks)
 
 
+@pytest.mark.slow
 def test_a_dead_program_gets_the_longest_wait_once_and_a_slow_one_gets_every_wait():
     seconds, verdict = waits("echo error: no such table; exit 3")
     assert seconds == 1 + 25
@@ -131,6 +132,7 @@ def test_a_dead_program_gets_the_longest_wait_once_and_a_slow_one_gets_every_wai
     assert waits("sleep 9999")[0] == 1 + 3 * 10 + 25
 
 
+@pytest.mark.slow
 def test_a_dead_program_is_waited_for_anew_after_a_fault():
     assert waits("exit 3", [{"restart": "pod:db-0"}])[0] == 1 + 10 + 25
 

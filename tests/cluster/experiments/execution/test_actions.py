@@ -25,6 +25,8 @@ from tests.cluster.experiments.execution.scenarios import (
     with_nginx,
 )
 
+pytestmark = pytest.mark.slow
+
 Look = Callable[[SimWorld, Runner], None]
 
 

@@ -38,6 +38,7 @@ def test_the_tables_agree():
     assert tuple(checks.CHECKS) == inspection.CHECKS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", WAYS)
 def test_each_way_finds_its_moment_and_leaves_nothing_behind(way):
     for seed in range(12):
@@ -117,6 +118,7 @@ def test_an_ambush_does_not_wait_for_the_election_of_a_member_that_leads():
         assert world.time() == pytest.approx(0.6)
 
 
+@pytest.mark.slow
 def test_a_kill_can_lose_all_unsynced_writes():
     def recovered(disk, seed):
         slow = "disk: {targets: store-1, way: slow, by: 5s}, for: 600ms"
@@ -151,6 +153,7 @@ def test_what_does_not_fit_is_refused_with_a_remedy(entries, parts, words):
         scenario(*entries, **parts)
 
 
+@pytest.mark.slow
 def test_real_processes_cannot_be_inspected():
     with pytest.raises(UsageError, match="only the simulator"):
         check_supported(scenario(workload="register", checks="raft-safety"), "proc")

@@ -14,6 +14,8 @@ from cluster._experiments.scenario.reader import read
 from cluster._experiments.scenario.target import parse
 from cluster._kubernetes.api.meta import name_of
 
+pytestmark = pytest.mark.slow
+
 NAMES = [f"worker-{i}" for i in range(10)]
 
 

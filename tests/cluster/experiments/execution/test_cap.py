@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
+
 from cluster._experiments.execution.cap.clients import spec_of, start_store
 from cluster._experiments.execution.cap.experiment import run_cap
 from cluster._experiments.execution.cap.pacelc import run_latency
@@ -15,6 +17,8 @@ from cluster._experiments.report.cap.text import (
     describe_partition_behaviour,
 )
 from cluster._world.sim import SimWorld
+
+pytestmark = pytest.mark.slow
 
 SEEDS = range(5)
 

@@ -12,6 +12,8 @@ from cluster._experiments.execution import run_directory
 from tests.cluster.experiments.execution.scenarios import NGINX
 from tests.cluster.experiments.scenario.test_chaosmesh import every, expression, resource
 
+pytestmark = pytest.mark.slow
+
 ONE = {"mode": "one", "selector": {"labelSelectors": {"app": "nginx"}}}
 SERVICE = {
     "apiVersion": "v1",

@@ -6,6 +6,8 @@ import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any
 
+import pytest
+
 from cluster._experiments.execution.conditions import SUBJECT
 from cluster._experiments.execution.runner import Runner
 from cluster._experiments.scenario.condition import parse
@@ -13,6 +15,8 @@ from cluster._experiments.scenario.condition_subjects import SUBJECTS
 from cluster._world.interface import eventually
 from cluster._world.sim import SimWorld
 from tests.cluster.experiments.execution.scenarios import make_scenario, simulated, step, with_nginx
+
+pytestmark = pytest.mark.slow
 
 Holds = Callable[[str], Coroutine[Any, Any, bool | None]]
 

@@ -6,6 +6,8 @@ from capstan import Cluster
 from cluster._base.errors import UsageError
 from cluster._world.container_rules import VolumeFault
 
+pytestmark = pytest.mark.slow
+
 PROBE = {"httpGet": {"port": 80}, "periodSeconds": 1, "failureThreshold": 2}
 APP = {"name": "app", "image": "nginx", "readinessProbe": PROBE, "resources": {"limits": {"memory": "64Mi"}}}
 

@@ -7,6 +7,8 @@ import pytest
 import capstan
 from cluster._experiments.execution.cordons import HOLDERS
 
+pytestmark = pytest.mark.slow
+
 ACTIONS = pytest.mark.parametrize("action", ["cordon", "drain"])
 BOTH = ["worker-0", "worker-1"]
 

@@ -99,6 +99,7 @@ def live_states(folder, old, steps):
             yield os.pread(fd, 1 << 20, 0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("states", [recorded_states, live_states])
 @pytest.mark.parametrize("case", CASES)
 def test_all_states_of_whole_pages_appear_and_no_impossible_one(states, case, tmp_path):
@@ -186,6 +187,7 @@ def test_a_state_lasts_until_a_sync_forces_something_that_it_lacks(tmp_path):
     assert digests.of(disk, carried_on(disk, (), 1)) == digest != digests.of(disk, ())
 
 
+@pytest.mark.slow
 def test_two_states_have_one_digest_exactly_if_their_files_are_equal(tmp_path, seed):
     rng, script = Random(seed), Script(tmp_path).create("a").write("a", 0, b"x" * 9000).create("b").begin()
     for _ in range(25):

@@ -83,6 +83,7 @@ def test_a_harm_that_needs_no_loss_is_one_cause_for_as_long_as_it_lasts(tmp_path
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("turns", range(6))
 def test_a_cut_before_a_call_is_preferred_to_its_loss_whichever_has_its_turn_first(turns, tmp_path):
     script = Script(tmp_path).create("db").write("db", 0, b"old").begin()

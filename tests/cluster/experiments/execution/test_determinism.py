@@ -13,6 +13,8 @@ import pytest
 from cluster._experiments.execution.runner import simulate
 from tests.cluster.experiments.execution.scenarios import make_scenario, simulated, step, with_nginx
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).resolve().parents[4]
 SCENARIO = make_scenario(
     step("poweroff", {"targets": "one of nodes-of:app=nginx"}, after=0.5, lasting=3.0),

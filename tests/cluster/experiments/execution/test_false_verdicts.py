@@ -12,6 +12,8 @@ from cluster._experiments.execution.runner import simulate
 from cluster._experiments.scenario.reader import read
 from tests.cluster.experiments.execution.test_verdicts import NGINX, play
 
+pytestmark = pytest.mark.slow
+
 ONE_MASTER = "cluster: {masters: 1, workers: 2}\n"
 SHOP = """\
 cluster:

@@ -17,6 +17,8 @@ from cluster._experiments.scenario import files
 from cluster._experiments.scenario.reader import read
 from tests.cluster.experiments.checkers.runs import run_check
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """
 capstan: 1
 cluster:

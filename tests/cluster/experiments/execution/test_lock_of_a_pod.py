@@ -21,6 +21,7 @@ def pod_on(node):
     return f"apply: {json.dumps(pod)}"
 
 
+@pytest.mark.slow
 def test_the_lock_follows_the_pod():
     entries = pod_on("worker-1"), "wait: 1s", "delete: {kind: Pod, name: db-worker-1}", pod_on("worker-0")
     run, verdict = play(HEAD, *entries, checks="{lock-exclusive: {holders: 2}}")

@@ -27,6 +27,8 @@ from cluster._world.journal import JOURNAL_SPOOLING
 from cluster._world.sim import world
 from tests.allocations import peak_of
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """
 capstan: 1
 name: long

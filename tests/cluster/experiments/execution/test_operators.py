@@ -15,6 +15,8 @@ from cluster._experiments.scenario.parse_context import SHIPPED
 from cluster._experiments.scenario.reader import read
 from cluster._kubernetes.api.coordination.holding_pods import holding_pods
 
+pytestmark = pytest.mark.slow
+
 
 def thing(version, kind, name, **more):
     return {"apiVersion": version, "kind": kind, "metadata": {"name": name}, **more}

@@ -32,6 +32,7 @@ def converted(given):
     return files.parse(yaml.safe_dump(scenario_to_dict(given)), "converted.yaml")
 
 
+@pytest.mark.slow
 def test_a_file_of_chaos_mesh_runs_on_a_cluster_of_one_master():
     with Cluster.simulated(masters=1, workers=1) as cluster:
         cluster.apply(NGINX)
@@ -96,6 +97,7 @@ def test_your_own_image_under_a_built_in_name_could_look_one_up(has_names, tmp_p
     assert has_names(scenario(cluster={"objects": [pod()]}))
 
 
+@pytest.mark.slow
 def test_shipped_scenarios_have_names_only_as_an_add_on(has_names):
     shipped = [files.load(file) for file in files.shipped()]
     assert [each.name for each in shipped if has_names(each)] == ["names-of-yesterday"]

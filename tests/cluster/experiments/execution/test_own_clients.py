@@ -125,6 +125,7 @@ def availability(monkeypatch, *, start, outage, refuses=False):
     return run_check("availability", run(operations=log.recorder.history(), finals=log.finals), atLeast="99%")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("refuses", [False, True])
 @pytest.mark.parametrize("start", [0.01, 3])
 def test_an_outage_counts_in_full_however_slowly_the_program_starts(start, refuses, monkeypatch):

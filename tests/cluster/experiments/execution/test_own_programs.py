@@ -25,6 +25,8 @@ from cluster._experiments.scenario.own_client import program_words
 from cluster._experiments.scenario.reader import read
 from cluster._experiments.scenario.writer import dump
 
+pytestmark = pytest.mark.slow
+
 MINE = """\
 import itertools, random
 def crash(run):

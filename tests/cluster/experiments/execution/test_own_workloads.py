@@ -29,6 +29,8 @@ from cluster._kubernetes.topology import ClusterPaths
 from cluster._world.sim import SimWorld
 from tests.cluster.experiments.checkers.runs import run, strike
 
+pytestmark = pytest.mark.slow
+
 SECONDS, WITHIN = 4, 10
 HANG, DIE = object(), object()
 

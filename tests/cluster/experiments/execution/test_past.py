@@ -22,6 +22,7 @@ def outcomes(found, kind, mode=""):
     return {(o.outcome, o.error) for o in found.operations if (o.kind, o.mode) == (kind, mode)}
 
 
+@pytest.mark.slow
 @pytest.mark.costly
 @pytest.mark.parametrize(
     ("type", "options", "checks"),

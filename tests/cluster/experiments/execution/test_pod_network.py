@@ -55,6 +55,7 @@ def without_veth(monkeypatch):
     monkeypatch.setattr(support, "unavailable", lambda: "there is no veth")
 
 
+@pytest.mark.slow
 def test_the_simulator_has_private_addresses_on_any_machine_and_the_folder_keeps_the_network(tmp_path, without_veth):
     (file := tmp_path / "guarded.yaml").write_text(GUARDED)
     assert capstan.run(file, world="sim").outcome != "holds"
@@ -120,6 +121,7 @@ def test_survive_refuses_private_where_it_is_not_possible(without_veth):
         choose_pod_network("private", "proc")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["hunt/cluster", "hunt/federation"])
 def test_a_seed_draws_the_same_plan_on_both_networks(name):
     hunt = files.load(name, CHECKS)

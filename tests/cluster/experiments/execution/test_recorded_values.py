@@ -32,6 +32,7 @@ def played():
     return play(f"{timeline}, await: operations ok != 0, {HEALED}", checks="availability: {within: 1s}, steady-state")
 
 
+@pytest.mark.slow
 def test_a_simulated_run_has_one_contact_for_all_its_requests(played):
     [contact] = (each for each in played[0].contacts if each.pod)  # the first attempt precedes the proxy's rule
     assert (contact.source, contact.workload, contact.service, contact.pod) == (
@@ -168,6 +169,7 @@ def test_an_address_leads_to_no_pod_once_that_has_lost_it():
     assert found == [replace(stale, until=5), replace(stale, pod="", since=5), fresh]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("entry", "missing"),
     [

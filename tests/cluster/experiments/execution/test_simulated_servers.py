@@ -13,6 +13,8 @@ from cluster._experiments.scenario.reader import read
 from cluster._experiments.scenario.tcp_options import TcpRequest
 from cluster._experiments.scenario.writer import dump
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """
 capstan: 1
 cluster:

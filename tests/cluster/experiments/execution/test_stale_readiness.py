@@ -6,6 +6,8 @@ from cluster._experiments.checkers.registry import CHECKS, evaluate
 from cluster._experiments.execution.runner import simulate
 from cluster._experiments.scenario.reader import read
 
+pytestmark = pytest.mark.slow
+
 CONDITIONS = (
     "pods app=nginx ready = 3",
     "pods app=nginx are Ready",

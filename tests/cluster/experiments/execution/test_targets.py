@@ -18,6 +18,8 @@ from cluster._world.interface import eventually
 from cluster._world.sim import SimWorld
 from tests.cluster.experiments.execution.scenarios import make_scenario, with_nginx
 
+pytestmark = pytest.mark.slow
+
 Resolve = Callable[..., Coroutine[Any, Any, tuple[str, ...]]]
 
 

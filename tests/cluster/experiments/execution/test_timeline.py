@@ -32,6 +32,7 @@ def test_entries_begin_in_order_and_at_their_time() -> None:
     assert run.meta.phases["timeline"][1] - began == pytest.approx(6.0, abs=0.01)
 
 
+@pytest.mark.slow
 def test_an_entry_is_repeated_by_count_until_a_condition_holds_or_to_the_end() -> None:
     counted = simulated(make_scenario(step("restart", {"targets": "store-1"}, every=0.5, repeat=4), seconds=1.0))
     assert len(strikes(counted, "restart")) == 4
@@ -105,6 +106,7 @@ def test_heal_undoes_a_named_fault_or_all() -> None:
     assert [m.outcome for m in run.moments if "heal unknown" in m.text] == ["unknown"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("second", ["kill", "poweroff"])
 @pytest.mark.parametrize("first", ["kill", "poweroff"])
 @pytest.mark.parametrize(("lasting", "end"), [(0.5, 2.0), (2.0, 3.0)])
@@ -131,6 +133,7 @@ def test_a_fault_lasts_as_long_as_written_though_its_target_is_slow_to_find(monk
     assert run.strikes[0].until - run.strikes[0].since == pytest.approx(0.3)
 
 
+@pytest.mark.slow
 def test_the_seed_determines_what_is_left_out_by_chance() -> None:
     scenario = make_scenario(*(step("restart", {"targets": "store-1"}, chance=0.5, after=0.2) for _ in range(12)))
     one, again, other = simulated(scenario, 1), simulated(scenario, 1), simulated(scenario, 2)

@@ -15,6 +15,8 @@ from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.reader import read
 from cluster._world.sim import SimWorld
 
+pytestmark = pytest.mark.slow
+
 NGINX = """\
 cluster: {masters: 1, workers: 2, objects: [deployment-nginx.yaml]}
 steadyState:

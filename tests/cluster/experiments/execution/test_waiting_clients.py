@@ -37,6 +37,7 @@ def outage():
     return play(workloads, "wait: 5s, {partition: master-0 | rest, for: 10s}", "linearizable")
 
 
+@pytest.mark.slow
 def test_an_outage_of_half_the_time_is_half_of_the_requests(outage):
     run, verdict = outage
     assert verdict.outcome == "holds"

@@ -14,6 +14,8 @@ from cluster._experiments.scenario.sections import WORKLOADS as FORMS
 from cluster._experiments.scenario.target import parse as target
 from tests.cluster.experiments.execution.scenarios import CLUSTER, STORE, make_scenario, simulated, step
 
+pytestmark = pytest.mark.slow
+
 CHECKS_OF: dict[str, tuple[ManualCheckRequest, ...]] = {
     "register": (ManualCheckRequest("linearizable"),),
     "keyspace": (ManualCheckRequest("linearizable", {"model": "keyspace"}),),

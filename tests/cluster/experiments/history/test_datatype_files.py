@@ -87,6 +87,7 @@ JEPSEN = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "operations", "status", "words"), JEPSEN)
 def test_a_history_of_jepsen_has_one_verdict_in_every_format(check, model, operations, status, words):
     text = events(*operations)
@@ -180,6 +181,7 @@ def slots(value):
         yield from slots(value[name])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("format", ["jsonl", "edn"])
 @pytest.mark.parametrize("name", FILES)
 def test_another_type_anywhere_is_refused_with_a_line_or_judged(check, name, format):

@@ -145,6 +145,7 @@ def test_progress_goes_to_standard_error(monkeypatch, capsys):
 ODD = ['"nil, :f "', '"a\n{:process 1}\n"', '1 ; "\n', '\\"', "null", "vanilla", "[:r 1 nil]", "[1, 2]", "#_ 1 2", "01"]
 
 
+@pytest.mark.slow
 @settings(deadline=None, derandomize=True)
 @given(st.lists(st.sampled_from(ODD) | plain.filter(lambda v: "{" not in repr(v)).map(edn.write), max_size=6))
 def test_lines_that_go_through_json_mean_the_same(values):
@@ -164,6 +165,7 @@ def test_a_plain_map_is_what_the_reader_makes_of_its_line():
     assert taken > 500
 
 
+@pytest.mark.slow
 def test_a_transaction_takes_less_than_a_kilobyte():
     data = formats.dump(transactions(1, 4000, 10), "edn")
     tracemalloc.start()

@@ -212,6 +212,7 @@ def named(text: str) -> bool:
     return bool(text) and text[0].isalpha() and all(c.isalnum() and c.isascii() for c in text)
 
 
+@pytest.mark.slow
 @settings(max_examples=examples(300), deadline=None)
 @given(plain.filter(lambda v: not isinstance(v, dict) or all(map(named, v))))
 def test_written_edn_is_read_back(value: object) -> None:

@@ -16,6 +16,8 @@ from cluster._experiments.scenario.reader import read
 from cluster._experiments.scenario.semantics import walk_steps
 from cluster._experiments.scenario.writer import dump
 
+pytestmark = pytest.mark.slow
+
 SHOP = """
 cluster:
   objects:

@@ -22,6 +22,8 @@ from cluster._experiments.scenario.semantics import walk_steps
 from tests.cluster.experiments.campaign.here import Here
 from tests.cluster.experiments.hunt.test_drawing import SHOP, scenario
 
+pytestmark = pytest.mark.slow
+
 STORE = """
 capstan: 1
 cluster: {only: store, masters: 3}

@@ -19,6 +19,8 @@ from cluster._experiments.hunt.realizing import faults_of, for_seed, plan_of, re
 from cluster._experiments.hunt.seed_order import order_of
 from cluster._experiments.scenario import reader, writer
 
+pytestmark = pytest.mark.slow
+
 DOWNING = ("kill", "pause", "restart", "poweroff", "delete", "drain")
 OF_REPLICAS = set(THEMES) - {"states"}
 ASKED = 'where "db role" prints master'

@@ -132,6 +132,7 @@ def test_the_members_are_those_that_the_policies_name():
     assert "the Service shop/front, because a federation gets no drawn clients" in notes[1]
 
 
+@pytest.mark.slow
 def test_a_drain_that_a_budget_refuses_names_the_budget_and_the_seed(monkeypatch):
     monkeypatch.setattr(machine, "EVICTION_TIMEOUT", 0.3)
     budget = """  - apiVersion: policy/v1
@@ -149,6 +150,7 @@ settle: 0s
     assert replay == "    replay 3"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("schedule", ["", "pct:2"])
 def test_a_shrunk_plan_needs_no_schedule_but_the_users_which_its_file_names(schedule):
     drawn = for_seed(scenario("cluster: {only: store}\nnemesis: {for: 1s, lanes: 1}"), 0)

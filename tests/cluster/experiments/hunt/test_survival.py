@@ -68,6 +68,7 @@ def answering(monkeypatch, cell):
     return calls
 
 
+@pytest.mark.slow
 def test_a_single_replica_of_an_own_image_is_found_at_the_first_attempt(hunt, jobs, tmp_path):
     status, printed = hunt("--survive kill --seeds 2 --out found")
     order = ["a pod is killed   down for", "app/a.yaml:", "your Services: DOWN", "the seeds:", "2 runs in"]

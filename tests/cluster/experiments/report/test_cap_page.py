@@ -48,6 +48,7 @@ class Balanced(HTMLParser):
         self.text.append(data)
 
 
+@pytest.mark.slow
 def test_the_page_is_well_formed_and_loads_nothing(reports: tuple[CapReport, ...]) -> None:
     html = render(*reports)
     parser = Balanced()

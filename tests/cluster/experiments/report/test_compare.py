@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
+
 from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.compare import _side, compare, differences
@@ -55,6 +57,7 @@ def test_runs_with_other_seeds_differ_in_seed_and_numbers() -> None:
     assert any(change is not None for _, _, change in found.values())
 
 
+@pytest.mark.slow
 def test_runs_of_different_scenarios_can_be_compared() -> None:
     text = compare(store_run(), verdict(OK), cluster_run(), verdict(OK))
     words = read(text).text

@@ -37,6 +37,7 @@ def violating() -> tuple[Run, Finding]:
     raise AssertionError("no seed has a stale read")
 
 
+@pytest.mark.slow
 def test_an_operation_without_a_place_in_the_order_is_shown_with_others_near_it() -> None:
     run, finding = violating()
     (lanes,) = draw({name: finding.evidence[name] for name in ("operations", "order")}, run)
@@ -142,6 +143,7 @@ def test_overlapping_intervals_have_rows_of_their_own() -> None:
     assert (first.bars[0].open, second.bars[0].open) == (False, True)
 
 
+@pytest.mark.slow
 def test_a_pod_is_shown_with_its_versions_and_its_containers() -> None:
     run = cluster_run()
     pod = next(e for e in run.events if e.kind == "Pod" and e.type == "MODIFIED" and e.object["spec"].get("nodeName"))

@@ -73,6 +73,7 @@ def said(run, verdict=FAILED):
 # ── an application that does not start ──
 
 
+@pytest.mark.slow
 def test_the_terminal_advises_quotes_for_a_manifest_that_lacks_them():
     scenario, run = broken()
     run = replace(run, meta=replace(run.meta, problem="env[0].name: Invalid value: false: must be of type string"))
@@ -93,6 +94,7 @@ def test_the_terminal_says_why_an_application_does_not_start():
     assert "violated" not in text.lower()
 
 
+@pytest.mark.slow
 def test_the_folder_keeps_the_logs_and_gives_the_explanation_again(tmp_path, capsys):
     scenario, run = broken()
     verdict = judge(run, scenario, tmp_path)
@@ -155,6 +157,7 @@ def test_a_service_with_a_wrong_label_is_named():
     assert wanted in said(run)
 
 
+@pytest.mark.slow
 def test_a_condition_on_a_deleted_object_says_so():
     rest = (
         "steadyState: {after: 1s, conditions: [deployment web is rolled out]}\nchecks: [steady-state]\nduration: 1s\n"
@@ -315,6 +318,7 @@ def test_the_reason_is_more_than_the_name_of_the_check():
     assert f"Violated availability: {sentence}" in read_page(render_report(run, verdict)).text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("outcome", ["fail", "unknown"])
 def test_a_bad_request_has_one_name_and_one_count(outcome):
     run = asked("api", "HTTP 500", shop().strikes[0].since, 999)

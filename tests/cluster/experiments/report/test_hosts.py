@@ -136,6 +136,7 @@ def test_all_operations_and_messages_are_in_the_page() -> None:
     assert "f1" in fates
 
 
+@pytest.mark.slow
 def test_writes_and_objects_of_a_cluster_are_in_the_page() -> None:
     header, _ = header_of(cluster_run())
     writes = page_data.api_writes(cluster_run())

@@ -72,6 +72,7 @@ def test_a_request_that_the_end_of_the_run_cut_off_is_no_failure():
     assert overview_of(replace(run, operations=(*run.operations, cut))) == overview_of(run)
 
 
+@pytest.mark.slow
 def test_only_the_services_of_the_application_have_a_row():
     assert [gauge.name for gauge in overview_of(crowded()).gauges] == ["web"]
     (db,) = overview_of(shop()).gauges

@@ -179,6 +179,7 @@ def test_the_verdict_and_each_check_name_their_subject_and_what_was_not_tested()
     assert f"linearizable ok as expected about application {EVIL} 264 examined" in words
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("about", "asks_pods", "folded"),
     [("application", True, True), ("store", True, False), ("", True, True), ("", False, False)],
@@ -201,6 +202,7 @@ def test_a_store_without_leaders_is_explained() -> None:
     assert f"{templates.figure(between / answered)} of them between the members of the store" in words
 
 
+@pytest.mark.slow
 def test_a_lost_node_has_its_failover_steps() -> None:
     run = cluster_run()
     words = read(render_report(run, verdict(OK))).text

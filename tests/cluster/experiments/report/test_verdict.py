@@ -46,6 +46,7 @@ def judged() -> st.SearchStrategy[CheckResult]:
     return st.builds(CheckResult, finding=finding, expected=outcomes, reason=st.text())
 
 
+@pytest.mark.slow
 @given(st.lists(judged(), max_size=4), st.sampled_from(["violated", "unknown"]), st.text())
 def test_a_verdict_can_be_written_and_read_again(found: list[CheckResult], outcome: Any, reason: str) -> None:
     given_verdict = Verdict(outcome, reason, tuple(found))

@@ -131,6 +131,7 @@ def read(data: Any) -> Scenario:
     return files.parse(json.dumps(data), "experiment.json")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", files.shipped(), ids=lambda file: file.stem)
 def test_our_own_experiments_are_read_without_loss(file: Any) -> None:
     scenario = files.load(file)
@@ -140,6 +141,7 @@ def test_our_own_experiments_are_read_without_loss(file: Any) -> None:
     )
 
 
+@pytest.mark.slow
 @settings(max_examples=examples(30))
 @given(scenarios())
 def test_so_is_any_scenario(scenario: Scenario) -> None:
@@ -299,6 +301,7 @@ def test_any_resource_is_reported_and_never_a_traceback(kind: str, spec: Any) ->
     assert "mesh.json" in said
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", files.shipped(), ids=lambda file: file.stem)
 def test_chaos_toolkit_finds_our_experiments_valid(file: Any) -> None:
     with warnings.catch_warnings():

@@ -25,6 +25,7 @@ def scenario(workload, more="", folder=None):
     return read(f"capstan: 1\nworkload: {workload}\nchecks: [lost-writes]\n{more}", "s.yaml", folder, CHECKS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "client",
     [

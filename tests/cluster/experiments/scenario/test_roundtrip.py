@@ -21,6 +21,8 @@ from cluster._experiments.scenario.sections import CLUSTER, STEADY, STEP, TOP, W
 from tests.cluster.experiments.scenario.stories import SECONDS, SHARES, scenarios
 from tests.examples import examples
 
+pytestmark = pytest.mark.slow
+
 
 def placeless(scenario: Scenario) -> Scenario:
     def bare(step: Step) -> Step:

@@ -19,6 +19,7 @@ def test_each_system_has_a_weak_and_a_safe_hunt_and_no_manifest_counts_as_one():
     assert set(files.shelf()) == pairs | {"real/redis/sentinel"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", files.shelf())
 def test_a_copy_of_a_hunt_loads_and_leaves_its_faults_to_the_seed(name, tmp_path):
     file = files.find(name)

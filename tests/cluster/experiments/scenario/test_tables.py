@@ -106,10 +106,12 @@ def errors(data: Any) -> list[str]:
     return [f"{list(error.path)}: {error.message}" for error in VALIDATOR.iter_errors(data)]
 
 
+@pytest.mark.slow
 def test_the_schema_is_a_schema() -> None:
     jsonschema.Draft7Validator.check_schema(schema(CHECKS))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", files.listed().values(), ids=lambda file: file.stem)
 def test_shipped_scenarios_fit_the_schema(file: Path) -> None:
     assert errors(yaml.load(file.read_text(), getattr(yaml, "CSafeLoader", yaml.SafeLoader))) == []
@@ -144,6 +146,7 @@ def test_what_the_schema_allows(change: dict[str, Any]) -> None:
     assert errors({**STORY, **change}) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [

@@ -17,6 +17,8 @@ from tests.cluster.experiments.survival.applications import (
     verdict_of,
 )
 
+pytestmark = pytest.mark.slow
+
 SHOWN_BY = {
     "power": ("one-replica", "one-node"),
     "zone": ("one-zone",),

@@ -32,6 +32,8 @@ from tests.cluster.experiments.survival.applications import (
     verdict_of,
 )
 
+pytestmark = pytest.mark.slow
+
 
 def quota(**hard):
     return obj("v1", "ResourceQuota", "team", spec={"hard": hard})

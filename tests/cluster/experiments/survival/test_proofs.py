@@ -1,8 +1,12 @@
 """A proof rests on what the patched application's runs show, and not on what the patch was meant to do."""
 
+import pytest
+
 from cluster._experiments.survival.causes import CAUSES
 from cluster._experiments.survival.causes.kind import Mend
 from tests.cluster.experiments.survival.applications import HASTY, application, deployment, service, survive
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_patch_that_leaves_its_cause_has_not_helped(tmp_path, monkeypatch):

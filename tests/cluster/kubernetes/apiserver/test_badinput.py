@@ -103,6 +103,7 @@ def test_any_body_on_any_verb(kind: str, verb: str, body: Any) -> None:
     assert watch == ""
 
 
+@pytest.mark.slow
 @settings(max_examples=examples(30), deadline=None, suppress_health_check=list(HealthCheck))
 @given(st.lists(damaged(), min_size=10, max_size=10))
 def test_damaged_objects(objects: list[dict[str, Any]]) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -15,6 +16,8 @@ from tests.cluster.kubernetes.apiserver.real import Real, on_real_store
 from tests.cluster.kubernetes.apiserver.test_badinput import GOOD, SUBVERBS, VERBS, bodies, damaged, json
 from tests.cluster.kubernetes.apiserver.test_reading_for_real import Seen
 from tests.examples import examples
+
+pytestmark = pytest.mark.slow
 
 PATHS = st.sampled_from(
     ("/spec", "/metadata/name", "/metadata/labels", "/spec/ports/0", "/spec/containers/-", "/kind", "", "/", "/~2", "x")

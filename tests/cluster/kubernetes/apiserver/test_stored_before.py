@@ -45,6 +45,7 @@ async def has_pods(scene, **counts):
     await scene.until(holds, 120)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.stem)
 def test_stored_workloads_keep_their_pods_and_get_new_ones(release):
     async def scenario(real):

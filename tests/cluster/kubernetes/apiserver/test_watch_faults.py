@@ -14,6 +14,8 @@ from cluster._world.interface import eventually
 from tests.cluster.kubernetes.apiserver.cluster import config_map
 from tests.cluster.kubernetes.apiserver.real import Object, Real, on_real_store
 
+pytestmark = pytest.mark.slow
+
 
 class Resuming:
     """A reader as Kubernetes tells clients to be: watches on from the last revision, lists only when that is gone."""

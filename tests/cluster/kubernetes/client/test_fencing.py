@@ -63,6 +63,7 @@ def leaders(real: Real) -> list[str]:
     return [r[2] for r in real.world.notes("role") if r[5]["role"] == "leader" and r[5].get("name") == "job"]
 
 
+@pytest.mark.slow
 @pytest.mark.costly
 @pytest.mark.parametrize("fault", ["pause", "cut", "deaf", "mute"])
 def test_writers_take_turns(fault: str, seed: int) -> None:

@@ -7,6 +7,8 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Any
 
+import pytest
+
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.client.client import Client
@@ -214,6 +216,7 @@ async def _failover(cluster: Cluster, steps: dict[str, float]) -> None:
         town.cancel()
 
 
+@pytest.mark.slow
 def test_failover_timing() -> None:
     """Unknown after the grace of 40 s, tainted at once, evicted 20 s later (as tolerated), replaced at once."""
     steps: dict[str, float] = {}

@@ -21,6 +21,7 @@ SCENARIOS = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario.__name__.removeprefix("test_"))
 def test_scenarios_on_the_real_store(scenario: Callable[[], None], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(test_manager, "simulate", on_real_store)
@@ -199,6 +200,7 @@ async def tainted(scene: Scene, effect: str) -> list[str]:
     ]
 
 
+@pytest.mark.slow
 def test_zones_and_rates() -> None:
     """Three of five nodes of zone a fall silent: nothing there is evicted, though no pod goes there any more. Two of
     four in zone b fall silent: evicted one after the other, ten seconds apart. All down: called off."""
@@ -249,6 +251,7 @@ def test_zones_and_rates() -> None:
     on_real_store(scenario)
 
 
+@pytest.mark.slow
 def test_a_namespaces_contents_are_deleted_before_it(monkeypatch: pytest.MonkeyPatch) -> None:
     """Pods with grace and finalizers hold it; nothing new gets in; when it is gone the name is free again."""
 

@@ -275,6 +275,7 @@ def test_a_claim_whose_volume_vanished_is_lost_for_good() -> None:
 # ── crashes ──────────────────────────────────────────────────────────────────────────────────────────────────
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", range(40))
 def test_one_claim_gets_one_volume_whenever_managers_stop(number: int) -> None:
     """Caches lag, plans end after any write, leaders change: no volume serves two claims, and none is left over."""

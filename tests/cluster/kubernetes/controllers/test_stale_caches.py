@@ -13,6 +13,7 @@ from tests.cluster.kubernetes.controllers.test_manager import Scene
 from tests.scenarios.test_shipped_scenarios import load, play
 
 
+@pytest.mark.slow
 def test_the_shipped_scenario_fails_without_the_wait(monkeypatch):
     monkeypatch.setattr(Runner, "take_over", Runner.lead)
     _, verdict = play(load("stale-takeover"), 0)

@@ -81,6 +81,7 @@ def test_the_event_tells_of_each_node_what_is_wrong_with_it() -> None:
     on_real_store(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rng", range(3))
 def test_two_that_both_decide_bind_each_pod_once(rng: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """As if their election had failed: each leads by a Lease of its own. The apiserver lets one of them win, no pod

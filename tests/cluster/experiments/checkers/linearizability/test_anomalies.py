@@ -155,6 +155,7 @@ def is_true(anomaly, history):
     return other.outcome == "ok" and other.end < o.start and left_by(other) != found and is_older
 
 
+@pytest.mark.slow
 def test_an_anomaly_is_true_of_its_history_and_no_legal_history_has_one():
     kinds = Counter()
     for seed in range(SEEDS):

@@ -201,6 +201,7 @@ def simulated(rng: Random, count: int, clients: int, lie: bool) -> list[Operatio
     return sorted(history, key=lambda o: o.start)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rng", range(10))
 @pytest.mark.parametrize("lie", [False, True])
 def test_long_histories_of_an_atomic_register_fit_the_budget(rng: int, lie: bool) -> None:
@@ -244,6 +245,7 @@ def test_a_log_of_jepsen_is_read() -> None:
     assert check_history(history).outcome == "ok"
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not RECORDED, reason="CAPSTAN_ETCD_HISTORIES names no folder of recorded histories")
 def test_recorded_histories_have_their_known_results() -> None:
     folder = Path(RECORDED)

@@ -6,12 +6,15 @@ import importlib
 import pkgutil
 
 import lightkube.resources
+import pytest
 
 from cluster._kubernetes.api.conversion import served_versions
 from tests.cluster.kubernetes.apiserver.cluster import config_map
 from tests.cluster.kubernetes.apiserver.rest.counter import Counter, standing
 from tests.cluster.kubernetes.apiserver.rest.test_webhooks import MAPS, RULE, Hooks, register
 from tests.cluster.kubernetes.apiserver.test_verbs import refused
+
+pytestmark = pytest.mark.slow
 
 
 async def names(counter: Counter, kind: str, namespace: str = "") -> list[str]:

@@ -105,6 +105,7 @@ def test_names_types_labels_and_buckets():
     on_real_store(scenario)
 
 
+@pytest.mark.slow
 def test_prometheus_client_is_loaded_at_the_first_scrape_only():
     code = """
 import sys

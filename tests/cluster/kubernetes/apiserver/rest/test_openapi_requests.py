@@ -152,6 +152,7 @@ async def everything_can_be_shown(handlers: Handlers, documents: list[Object]) -
     return problems
 
 
+@pytest.mark.slow
 @pytest.mark.costly
 def test_no_request_breaks_the_apiserver_or_the_cluster(seed: int, tmp_path: Path) -> None:
     (tmp_path / "sa.key").write_bytes(new_signing_key())

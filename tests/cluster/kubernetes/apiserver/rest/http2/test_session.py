@@ -81,6 +81,7 @@ def test_random_blocks_are_refused_or_read_as_hpack_does(seed):
     assert agreed > 100
 
 
+@pytest.mark.slow
 @pytest.mark.soak(seed=[1, 2])
 def test_bodies_arrive_whole_in_both_directions_under_any_windows(seed):
     rng, (client, session, listener) = Random(seed), connected()

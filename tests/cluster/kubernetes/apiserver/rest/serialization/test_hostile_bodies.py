@@ -131,6 +131,7 @@ async def unharmed(browser: Browser) -> None:
     assert made["data"] == {"a": "b"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_a_hostile_body_gets_a_short_status(name: str) -> None:
     method, path, media, data, query, (code, text) = CASES[name]
@@ -181,6 +182,7 @@ def test_a_grace_period_of_many_thousand_years(seconds: int) -> None:
     browse(scenario)
 
 
+@pytest.mark.slow
 def test_an_apply_that_conflicts_in_thirty_thousand_fields() -> None:
     async def scenario(browser: Browser) -> None:
         many = {f"k{i}": "mine" for i in range(30_000)}
