@@ -56,7 +56,7 @@ def _leave_old_python(*program: str) -> None:
     python = os.path.join(_VENV, "bin", "python")
     remedy = "use a newer one, as in `python3.13 launch.py tour` or `make test PYTHON=python3.13`"
     if sys.executable == python:
-        remedy = f"remove {_VENV}, and run the command again with a newer one"
+        remedy = f"remove {_VENV}, and run the command again"
     elif os.access(python, os.X_OK):
         os.environ["CAPSTAN_TYPED_AS"] = f"{os.path.basename(sys.executable)} {shlex.quote(sys.argv[0])}"
         os.execv(python, [python, *program, *sys.argv[1:]])

@@ -20,7 +20,7 @@ from cluster._base.libraries import ROOT, clone_project
 from cluster._entrances.cli.startup import installer, interpreter
 from tests.proc.harness import PATIENCE, until
 
-pytestmark = [pytest.mark.proc, pytest.mark.fast]
+pytestmark = pytest.mark.proc
 
 PIP = f"""
 import pathlib, sys, time
@@ -94,6 +94,7 @@ def machine(tmp_path):
     return Machine(tmp_path)
 
 
+@pytest.mark.fast
 def test_it_installs_once_after_one_line_and_names_itself_as_typed(machine):
     machine.with_pip()
     (line,) = machine.works()
@@ -108,12 +109,14 @@ def test_it_installs_once_after_one_line_and_names_itself_as_typed(machine):
     assert "capstan " not in help_text
 
 
+@pytest.mark.fast
 def test_a_python_with_the_libraries_is_used_as_it_is(machine):
     (packages_of(machine.bare) / "lent.pth").write_text(sysconfig.get_path("purelib"))
     assert machine.works() == []
     assert not machine.venv.exists()
 
 
+@pytest.mark.fast
 def test_an_installed_package_installs_nothing(tmp_path, monkeypatch):
     monkeypatch.setattr("cluster._base.libraries.ROOT", tmp_path)
     monkeypatch.setattr(interpreter, "unmet", list)
@@ -152,11 +155,23 @@ def test_an_environment_whose_python_is_gone_is_left_to_its_owner(machine):
 def test_a_new_environment_without_a_registry_is_finished_by_the_next_try(machine):
     assert "check that it reaches PyPI or your mirror" in machine.refusal()
     assert "No matching distribution" in (machine.venv / "capstan-install.log").read_text()
+    assert (machine.venv / "bin/pip").exists()  # otherwise `pip` is the machine's, also after `activate`
     shutil.rmtree(packages_of(machine.venv) / "pip")
     (packages_of(machine.venv) / "pip.py").write_text(PIP)
     assert len(machine.works()) == 1
 
 
+def test_an_environment_that_was_copied_with_its_clone_works_with_a_warning(machine):
+    machine.with_pip()
+    machine.works()
+    original, copy = machine.venv, machine.venv.with_name("copy")
+    shutil.copytree(original, copy, symlinks=True)
+    machine.environment["CAPSTAN_VENV"] = str(copy)
+    (warning,) = machine.works()
+    assert warning.startswith(f"warning: {copy} was moved or copied from {original}, ")
+
+
+@pytest.mark.fast
 def test_a_failed_installation_is_not_taken_for_finished(machine):
     machine.with_pip("offline")
     assert machine.refusal() == machine.refusal()
@@ -199,6 +214,7 @@ def test_the_second_of_two_first_starts_waits_for_the_first(machine):
     assert machine.calls() == ONE_INSTALLATION
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("version", ["0.1", "3.9.1", "3.12", "26.0.0", "100"])
 @pytest.mark.parametrize("platform", ["linux", "darwin", "win32"])
 def test_the_requirements_are_read_as_pip_reads_them(platform, version, tmp_path, monkeypatch):

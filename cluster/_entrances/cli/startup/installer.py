@@ -10,7 +10,7 @@ import os
 import shutil
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from importlib.util import find_spec
 from pathlib import Path
 from typing import BinaryIO
@@ -46,6 +46,7 @@ class Environment:
         self.python = folder / "bin/python"
         self._log = folder / "capstan-install.log"
         self._unfinished = folder / "capstan-unfinished"
+        self._origin = folder / "capstan-origin"
 
     def is_running(self) -> bool:
         """Returns whether this process runs the environment's Python."""
@@ -54,6 +55,14 @@ class Environment:
     def is_finished(self) -> bool:
         """Returns whether it has a Python, and no installation is under way or was interrupted."""
         return os.path.lexists(self.python) and not os.path.exists(self._unfinished)
+
+    def warn_if_moved(self) -> None:
+        """Warns if the environment lies elsewhere than at its installation, since its scripts hold that path."""
+        with suppress(OSError):
+            origin = os.fsdecode(self._origin.read_bytes())
+            if origin != str(self.folder.resolve()):
+                harm = "to which its `activate`, `pip` and `capstan` still lead"
+                _say(f"warning: {self.folder} was moved or copied from {origin}, {harm}; remove it to get a new one")
 
     def unusable(self) -> InstallError:
         return InstallError(f"{self.folder} is no working virtual environment; remove it, and {_AGAIN}")
@@ -101,7 +110,7 @@ class Environment:
             yield log
 
     def _install(self, log: BinaryIO, extra: str, pip_options: Sequence[str]) -> None:
-        what = f"those of its extra `{extra}`" if extra else "others, about 150 MB"
+        what = f"those of its extra `{extra}`" if extra else "others, about 100 MB"
         _say(f"Installing Capstan's libraries (pyzmq, msgpack, uvloop, raftos and {what}) into {self.folder}.")
         log.truncate(0)
         if self._unfinished.exists():
@@ -109,7 +118,7 @@ class Environment:
         self._unfinished.touch()
         if not self.python.exists():
             self._create()
-        if not self._package_records("pip") and not self._run(log, "ensurepip"):
+        if not self._package_records("pip") and not self._run(log, "ensurepip", "--default-pip"):
             raise self._failure(_lacks_venv(os.path.realpath(self.python)))
         project = ("--no-build-isolation", "--editable", f".[{extra}]" if extra else ".")
         pip = ("pip", "install", "--disable-pip-version-check", "--no-input", "--no-user", "--no-compile", *pip_options)
@@ -119,6 +128,8 @@ class Environment:
                 raise self._failure(InstallError(f"pip could not install the libraries (see {self._log}); {remedy}"))
         # Under PYTHONDONTWRITEBYTECODE each start would compile anew. pip would do this on one core only.
         self._run(log, "compileall", "-qq", "-j0", *_SOURCE, str(self.folder / "lib"))
+        if not self._origin.exists():
+            self._origin.write_bytes(os.fsencode(self.folder.resolve()))
         self._unfinished.unlink()
 
     def _create(self) -> None:
@@ -162,9 +173,8 @@ def _lacks_venv(python: str) -> InstallError:
 def _cannot_write(folder: Path, number: int) -> InstallError:
     is_full = number in (errno.ENOSPC, errno.EDQUOT)
     remedy = "make room there" if is_full else "clone Capstan into a folder that you can write"
-    return InstallError(
-        f"the libraries cannot be installed in {folder} ({os.strerror(number)}); {remedy}, and {_AGAIN}"
-    )
+    problem = f"the libraries cannot be installed in {folder} ({os.strerror(number)})"
+    return InstallError(f"{problem}; {remedy}, and {_AGAIN}")
 
 
 def _say(line: str) -> None:

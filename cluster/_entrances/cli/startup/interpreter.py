@@ -26,6 +26,7 @@ def ensure_libraries(folder: str) -> None:
     with errors_as_exit():
         if environment.is_running():
             if environment.is_finished() and not unmet(requirements):
+                environment.warn_if_moved()
                 return
             _repair(environment, requirements)
         elif not unmet(requirements):
