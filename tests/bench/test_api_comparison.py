@@ -14,6 +14,8 @@ from tests.cluster.kubernetes.apiserver.rest.serialization.test_protobuf import 
 from tests.kubernetes_binaries import require_kubernetes
 from tests.proc import harness
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def small(monkeypatch):

@@ -10,6 +10,8 @@ from cluster._entrances.cli.image import local_registry
 from cluster._entrances.cli.main import main
 from tests.debian_images import Layer, docker_archive
 
+pytestmark = pytest.mark.slow
+
 SCRIPT, SECRET = "echo original\n", "DB_PASSWORD=example"
 
 

@@ -14,6 +14,8 @@ from cluster._course.maelstrom.challenges import CHALLENGES
 from cluster._course.maelstrom.grading import grade_challenge
 from tests.cluster.course.labs.folders import write
 
+pytestmark = pytest.mark.slow
+
 LAB = shipped_lab("6")
 FILES = LAB.files("reference", LAB.parameters_of("ada"))
 SHELL = ["sh", "-c", '"$@"; exit $?', "sh"]
@@ -46,7 +48,6 @@ def test_a_killed_solution_is_graded_again(kill, verb, name):
     assert (grade(FILES).points, signals) == (94, [])
 
 
-@pytest.mark.slow
 def test_a_stopped_solution_is_graded_again(kill, monkeypatch):
     monkeypatch.setattr(client, "SILENT_SECONDS", 1)
     kill("call", [signal.SIGSTOP])
@@ -77,7 +78,6 @@ def test_a_solution_that_ends_its_own_process_has_no_points(line):
     assert (result.points, result.postponed) == (0, False)
 
 
-@pytest.mark.slow
 def test_the_kill_at_the_limit_of_cpu_is_not_from_outside():
     code = "import signal\nsignal.signal(signal.SIGXCPU, signal.SIG_IGN)\nsum(range(10**12))"
     with SolutionProcess(1) as process:
@@ -86,7 +86,6 @@ def test_the_kill_at_the_limit_of_cpu_is_not_from_outside():
             process.ask("call", 1, "cluster._course.labs.shells.once:ClientShell", "boot", [])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("build", [(), ("sh", "run.sh")])
 @pytest.mark.parametrize(("line", "postponed"), [("kill -KILL $$", True), ("kill -SEGV $$", False)])
 def test_a_killed_program_is_not_graded_and_a_crashed_one_is(tmp_path, build, line, postponed):

@@ -10,6 +10,8 @@ from cluster._experiments.history.run import Eviction
 from cluster._experiments.scenario.reader import read
 from cluster._experiments.scenario.writer import dump
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """
 capstan: 1
 cluster:
@@ -58,7 +60,6 @@ def played():
     return run, evaluate(run, scenario.checks)
 
 
-@pytest.mark.slow
 def test_evictions_are_repeated_until_the_budget_has_let_each_pod_go(played):
     run, _ = played
     fault = run.strikes[0]

@@ -13,6 +13,8 @@ from cluster._experiments.report.cap.report import CapReport
 from cluster._experiments.report.cap.text import latency_lines, ledger_lines, outcome_lines
 from tests.cluster.experiments.execution.test_cap import simulated
 
+pytestmark = pytest.mark.slow
+
 ENGINES = ("raft", "eventual", "raftos")
 
 
@@ -48,7 +50,6 @@ class Balanced(HTMLParser):
         self.text.append(data)
 
 
-@pytest.mark.slow
 def test_the_page_is_well_formed_and_loads_nothing(reports: tuple[CapReport, ...]) -> None:
     html = render(*reports)
     parser = Balanced()

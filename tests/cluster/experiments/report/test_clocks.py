@@ -11,6 +11,8 @@ from cluster._experiments.report.failover_clocks import compare_to_prediction, n
 from cluster._experiments.report.messages import match_messages
 from tests.cluster.experiments.report.runs import cluster_run, store_run
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_poweroff_of_a_worker_has_all_failover_steps() -> None:
     run = cluster_run()

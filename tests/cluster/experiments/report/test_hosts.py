@@ -16,6 +16,8 @@ from cluster._experiments.scenario.actions import ACTIONS
 from cluster._world.journal import Record
 from tests.cluster.experiments.report.runs import cluster_run, store_run
 
+pytestmark = pytest.mark.slow
+
 META = Meta("s", "S", "sim", 1, "raft", 10.0, "", "", machines={"store-0": "master-0", "kubelet-0": "worker-0"})
 
 
@@ -136,7 +138,6 @@ def test_all_operations_and_messages_are_in_the_page() -> None:
     assert "f1" in fates
 
 
-@pytest.mark.slow
 def test_writes_and_objects_of_a_cluster_are_in_the_page() -> None:
     header, _ = header_of(cluster_run())
     writes = page_data.api_writes(cluster_run())
