@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 
 import pytest
 
@@ -130,6 +131,25 @@ def test_partitions_both_ways_one_way_and_by_kind_until_healed(play: Play) -> No
         await world.heal()
         await arrives(a, got, "raft.append")
         assert not {"cut", "raft.cut"} & {*got.kinds(), *back.kinds()}
+
+    play(scenario)
+
+
+def test_a_partition_stops_a_message_that_is_under_way(play: Play) -> None:
+    async def scenario(world: World) -> None:
+        a, b, got = await pair(world)
+        await arrives(a, got, "before")
+        seconds, took = 0.1, math.inf
+        while took >= seconds:  # a busy machine needs a longer way, for the cut to begin in time
+            seconds *= 2
+            kind = f"under-way-{seconds}"
+            await world.fault(Delay(dst=("b",), kinds=(kind, "behind"), seconds=seconds))
+            sent = world.time()
+            a.bus.send("b", kind, 1)
+            await world.fault(Partition(src=("left",), dst=("right",), kinds=(kind,)))
+            took = world.time() - sent
+        await arrives(a, got, "behind")
+        assert kind not in got.kinds()
 
     play(scenario)
 

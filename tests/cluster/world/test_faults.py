@@ -52,6 +52,13 @@ def test_a_partition_drops_messages_both_ways_and_is_named() -> None:
     assert made.blocking_partition(BA, "x", 0.0) == "f1"
 
 
+def test_healing_one_of_two_rules_frees_a_link_that_was_in_use() -> None:
+    made = rules(Partition(src=("m0",), id="f1"), Partition(src=("m2",), id="f2"))
+    assert deliveries(made) == ()
+    made.heal("f1")
+    assert deliveries(made) == (0.0,)
+
+
 def test_a_one_way_partition() -> None:
     made = rules(Partition(src=("m0",), dst=("m1",), both=False, id="f1"))
     assert deliveries(made) == ()

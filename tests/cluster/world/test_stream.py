@@ -89,3 +89,9 @@ def test_a_second_serving_does_not_break_a_stream_whose_last_items_are_on_their_
         assert items == one_serving(items), seed
         served_twice += next(servings) > 2
     assert served_twice >= 10
+
+
+def test_a_request_that_is_repeated_while_its_stream_is_open_is_served_once(seed):
+    server, servings = server_of(3, 0.1)
+    assert read(seed, server, [Duplicate(dst=("server",))]) == ([(1, 1), (1, 2), (1, 3)], "ended")
+    assert next(servings) == 2

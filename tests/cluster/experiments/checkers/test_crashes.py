@@ -78,6 +78,7 @@ def test_a_condition_names_only_the_crashes_and_the_crash_points_of_its_own_pods
         ([state(0, "a", ""), state(1, "a", "", status=1), state(2, "a", "", status=1)], [[1]]),
         ([state(0, "a", ""), state(1, "a", "", status=137, reason="OOMKilled")], [[1]]),
         ([state(0, "a", ""), state(1, "a", "", status=137)], []),
+        ([state(0, "a", ""), state(1, "a", "", status=143)], []),
         ([state(0, "a", ""), state(1, "a", "", status=255, reason="Unknown")], []),
         ([state(0, "a", ""), state(1, "a", "", status=1), state(2, "a", "")], []),
         ([state(1, "a", "", status=1)], []),
