@@ -4,15 +4,37 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from functools import lru_cache
 from typing import NamedTuple
 from urllib.parse import unquote_plus
 
 _NAME = re.compile(
-    r"(password|passwd|passphrase|secret|token|credential)s?$"
+    r"(password|passwd|passphrase|requirepass|masterauth|secret|token|credential)s?$"
     r"|(^|[^a-z])(pass|pwd?|auth|authorization|cookie|jwt|sig|signature)$"
     r"|(api|access|secret|private|license|encryption|signing|master|app)[-_.]?key$",
     re.IGNORECASE,
 )
+"""Matches a name whose ending leaves no doubt."""
+_WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
+# The next four patterns are for the result of `_words`.
+_SECRET_WORD = re.compile(
+    r"(password|passwd|passphrase|requirepass|secret|token|credential|\bcred|\bpass|\bpwd"
+    r"|(api|access|secret|private|license|encryption|signing|master|app) ?key)s?\b"
+)
+_SETTING = re.compile(
+    r"\b(name|namespace|ref|path|file|filename|dir|mount|mode|type|kind|class|version|enabled|policy|length|size|count"
+    r"|limit|ttl|timeout|interval|second|ms|expiry|expiration|lifetime|audience|issuer|algorithm|method|format|header"
+    r"|prefix|provider|backend|store|service|host|port|addr|address|username|image|repository|registry|tag)s?$"
+    r"|\b(token|reset) (url|uri|endpoint)$|password key$"
+)
+"""Matches a name that says where a secret is or how it is used, such as `secretName` or `TOKEN_TTL`."""
+_OF_REFERENCES = re.compile(r"existing|pull secret|secret keys$|\b(ref|selector|label|annotation|item)s?$")
+_LOOKUP_KEY = re.compile(
+    r"\b(topology|toleration|taint|affinity|label|annotation|selector|config ?map|secret|public|cache|routing"
+    r"|partition|sort|user|username)s?\b"
+)
+"""Matches the words before a `key` that unlocks nothing."""
+_QUANTITY_OR_FILE = re.compile(r"[\d.]{1,5}(ms|[smhd]|[KMG]i?)?|(/[a-z0-9._-]+){2,}")
 _NAMES_AN_OBJECT = re.compile(r"existing|(pull|tls)[-_]?secret", re.IGNORECASE)
 _REFERENCE = re.compile(r"\$\{|\$\(|\{\{|(^| )\$[A-Z_][A-Z0-9_]*$")
 _SWITCHES = ("", "true", "false", "yes", "no", "on", "off", "none", "null")
@@ -35,10 +57,52 @@ class Credential(NamedTuple):
 
 
 def is_credential(name: str, value: object) -> bool:
-    """Returns whether a field, a variable or a parameter of this name holds a password or a token itself."""
-    if not isinstance(value, str | int) or _NAMES_AN_OBJECT.search(name):
+    """Returns whether a field, a variable or a parameter of this name holds a password or a token itself.
+
+    The name may begin with the keys above it, as in helm's --set: `tokens.github` or `tolerations[0].key`."""
+    if not isinstance(value, str | int) or not is_literal(str(value)):
         return False
-    return bool(_NAME.search(name)) and is_literal(str(value))
+    own = name.rpartition(".")[2]
+    if _NAMES_AN_OBJECT.search(own):
+        return False
+    if _NAME.search(own):
+        return True
+    # The name leaves a doubt, so the value counts too.
+    return _suggests_credential(name) and not _QUANTITY_OR_FILE.fullmatch(str(value))
+
+
+@lru_cache(maxsize=4096)  # each file of a study repeats the same names
+def _suggests_credential(name: str) -> bool:
+    """Returns whether a name or a key above it has a word for a secret, and does not merely refer to one."""
+    *parents, own = map(_words, name.split("."))
+    parent = parents[-1] if parents else ""
+    if _SETTING.search(own) or _OF_REFERENCES.search(parent):
+        return False
+    if own == "key":
+        # In a list, it is the key of a toleration, of a selector's term or of a pair.
+        return bool(parent) and not name.endswith("].key") and not _LOOKUP_KEY.search(parent)
+    if _SECRET_WORD.search(own):
+        return True
+    if own.endswith(" key"):
+        return not _LOOKUP_KEY.search(own)
+    return any(map(_is_group_of_secrets, parents))
+
+
+def _is_group_of_secrets(words: str) -> bool:
+    """The last word decides, since `apiTokens` holds tokens and `tokenService` holds the settings of a program."""
+    return any(match.end() == len(words) for match in _SECRET_WORD.finditer(words))
+
+
+def _words(name: str) -> str:
+    """Returns `db password` for `dbPassword2` and for `DB_PASSWORD`."""
+    return " ".join(_WORD.findall(name)).lower()
+
+
+def is_credential_argument(option: object, value: object) -> bool:
+    """Returns whether two neighbours in a list of arguments are an option and the password or token that it takes."""
+    if not isinstance(option, str) or not re.fullmatch(r"--?[\w.-]+", option):
+        return False
+    return is_credential(option, value) and not str(value).startswith("-")
 
 
 def is_literal(value: str) -> bool:

@@ -26,7 +26,7 @@ from cluster._base.documents import reader
 from cluster._base.documents.composer import Rules
 from cluster._base.documents.dumper import Dumper
 from cluster._base.errors import UsageError
-from cluster._experiments.history.credentials import credentials_in, is_credential, is_literal
+from cluster._experiments.history.credentials import credentials_in, is_credential, is_credential_argument, is_literal
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import (
     EVENT_SPOOLING,
@@ -180,16 +180,16 @@ class Secrets:
 
     # ── finding ──────────────────────────────────────────────────────────────────────────────────────────────
 
-    def _by_place(self, data: Any) -> Any:
-        """Returns a copy in which the values are masked by their place, and learns them."""
+    def _by_place(self, data: Any, path: str = "") -> Any:
+        """Returns a copy in which the values are masked by their place, and learns them. `path` leads to the data."""
         if isinstance(data, str):
             return self._by_place_in_text(data)
         if isinstance(data, list | tuple):
-            return [self._by_place(item) for item in data]
+            return [self._by_place(item, f"{path}[]") for item in data]
         if not isinstance(data, Mapping):
             return data
         self._note_names(data)
-        copy = {key: self._by_place(value) for key, value in data.items()}
+        copy = {key: self._by_place(value, f"{path}.{key}") for key, value in data.items()}
         if data.get("kind") == "Secret":
             return self._as_secret(copy)
         if _NAMES_SECRET.match(str(data.get("object", ""))) and isinstance(data.get("patch"), Mapping):
@@ -307,15 +307,19 @@ class SecretsAndCredentials(Secrets):
             found.update(number for number, line in enumerate(lines) if any(credentials_in(line.partition("#")[2])))
         return found
 
-    def _by_place(self, data: Any) -> Any:
-        copy = super()._by_place(data)
+    def _by_place(self, data: Any, path: str = "") -> Any:
+        copy = super()._by_place(data, path)
+        if isinstance(data, list | tuple):
+            for at, (before, item) in enumerate(pairwise([None, *data])):
+                if is_credential_argument(before, item):
+                    copy[at] = self._hide(item, is_encoded=False)
         if not isinstance(data, Mapping):
             return copy
         if data.get("kind") == "Secret" and isinstance(data.get("data"), Mapping):
             self._hide(data["data"], is_encoded=True)  # the copy has lost those that were masked by their names
         for key, value in data.items():
-            name = data.get("name") if key == "value" else key  # as in a variable of a container
-            if is_credential(str(name), value):
+            name = data.get("name", key) if key == "value" else key  # as in a variable of a container
+            if is_credential(f"{path}.{name}", value):
                 copy[key] = self._hide(value, is_encoded=False)
         if isinstance(data.get("secretGenerator"), list):
             copy["secretGenerator"] = [self._as_generator(generator) for generator in data["secretGenerator"]]

@@ -159,6 +159,7 @@ def test_first_settings_leave_out_the_options_with_secrets(judge, capsys):
     assert "Qz7" not in text + said
     assert "--set 'pin=***'" in text
     assert "lacks --judge" in said
+    assert "has the values of --set replicas. " in said
     assert (yaml.safe_load(text)["set"], yaml.safe_load(text)["urls"]) == (["replicas=1"], ["http://web/?page=2"])
 
 
@@ -196,3 +197,34 @@ def test_a_whole_answer_and_the_report_of_its_scenario(capsys):
     assert main(["run", "answer/delete-web.yaml", "--out=again"]) == 1
     assert not has_value("".join(capsys.readouterr()))
     secret_search.files_with_values(Path("again"))
+
+
+SECRET_NAMES = """env.SECRET_KEY_BASE secretKeyBase env.DB_PASSWORD_PROD env.API_KEY_STRIPE password2 tokens.github
+secrets.db secrets.db.prod redis.requirepass stripe.key STRIPE_KEY dbPass password.value existingDb.password"""
+OTHER_NAMES = """secret.secretName auth.existingSecret existingSecret.key tolerations[0].key topologyKey key tokenizer
+secretKeyRef.key configMapKeyRef.key imagePullSecrets[0].name secret.items[0].key nodeAffinityPreset.key auth.database
+secretKeys.adminPasswordKey DB_PASSWORD_FILE TOKEN_URL tokenService.logLevel serviceAccountToken.audience"""
+
+
+@pytest.mark.parametrize("name", [*SECRET_NAMES.split(), *OTHER_NAMES.split()])
+def test_a_name_means_the_same_in_an_option_and_in_a_file(name):
+    data = "canary-1"
+    for key in reversed(name.split(".")):
+        data = {key.removesuffix("[0]"): [data] if key.endswith("[0]") else data}
+    is_secret = name in SECRET_NAMES.split()
+    assert OutputFilter().assignment(f"{name}=canary-1").endswith("***") == is_secret
+    assert OutputFilter().file("a.yaml", yaml.safe_dump(data)).startswith(WARNING) == is_secret
+
+
+@pytest.mark.parametrize(
+    ("arguments", "is_secret"),
+    [
+        ("--requirepass, Qz7", True),
+        ("--requirepass, $(PW)", False),
+        ("--password, --verbose", False),
+        ("--tls-key, /etc/tls/tls.key", False),
+        ("--token-refresh, 30s", False),
+    ],
+)
+def test_the_argument_after_an_option(arguments, is_secret):
+    assert OutputFilter().file("a.yaml", f"args: [{arguments}]").startswith(WARNING) == is_secret

@@ -132,6 +132,10 @@ class Arguments:
             file.write(text)
         for option in withheld:
             notice(f"{settings.NAME} lacks {option}, which holds a secret value. Give that option each time.")
+        # No list of the names of secrets is complete, so the user has to look at the rest.
+        if names := [assignment.partition("=")[0] for assignment in public["--set"]]:
+            written = ", ".join(map(output.secrets.in_text, names))
+            notice(f"{settings.NAME} has the values of --set {written}. Remove any secret before you share the file.")
 
     def _without_secrets(self, output: OutputFilter) -> tuple[dict[str, list[str]], list[str]]:
         """Returns the values of --set, --url and --judge that a shared file may have, and the others with a mask."""
