@@ -21,6 +21,8 @@ from cluster._course.labs.results import cell
 _NO = re.compile(r"no|non|não|nein?|nee?|nej|nem|nie|nu|ei|ez|hay.r|không|tidak|нет?|ні|όχι|否|いいえ|아니오")
 """Matches a worksheet's answer to whether a grade can be changed."""
 _EXCUSED = "ex"
+_FILLER = re.compile(r"\b(the|lab|assignment|capstan|real|grade|score|(\d+ ?)?(points|pts))\b")
+"""Matches the words of a title that do not make it another assignment's."""
 
 
 class Column(NamedTuple):
@@ -43,14 +45,21 @@ def column_for(lab: Lab, roster: Roster, wanted: str, out_of: float | None = Non
     elif table.worksheet:
         found = table.worksheet.grade
     else:
-        found = [at for at in choices if _names_lab(_without_number(table.titles[at]), lab)]
+        found = [at for at in choices if _mention_of(lab).search(_without_number(table.titles[at]))]
+        if len(found) == 1 and not _names_only(_without_number(table.titles[found[0]]), lab):
+            problem = f"the column {one_line(table.header[found[0]], 60)!r} may not be that of lab {lab.name}"
+            raise _column_needed(problem, table, choices)
     if len(found) == 1:
         return Column(found[0], table.header[found[0]].strip(), out_of or _most(roster, found[0]))
     if found or roster.platform:
-        titles = ", ".join(repr(one_line(table.header[at], 60)) for at in found or choices) or "none"
         problem = f"{'several columns fit' if found else 'no column fits'} {wanted or f'lab {lab.name}'}"
-        raise UsageError(problem, place="--roster", remedy=f"name one with --column; it has {titles}")
+        raise _column_needed(problem, table, found or choices)
     return Column(max(map(len, [table.header, *table.rows])), wanted or f"lab {lab.name}", out_of)
+
+
+def _column_needed(problem: str, table: Table, choices: list[int]) -> UsageError:
+    titles = ", ".join(repr(one_line(table.header[at], 60)) for at in choices) or "none"
+    return UsageError(problem, place="--roster", remedy=f"name one with --column; it has {titles}")
 
 
 def _choices(roster: Roster) -> list[int]:
@@ -66,11 +75,18 @@ def _without_number(title: str) -> str:
     return found["title"] if found else title
 
 
-def _names_lab(title: str, lab: Lab) -> bool:
+def _mention_of(lab: Lab) -> re.Pattern[str]:
     number = lab.name.partition("-")[0]
     numbered = rf"|lab ?0*{int(number)}" if number.isdecimal() else ""
     name = re.escape(lab.name.casefold().replace("_", " "))
-    return bool(re.search(rf"\b({name}{numbered})(?!\w|\.\d)", title))
+    return re.compile(rf"\b({name}{numbered})(?!\w|\.\d)")
+
+
+def _names_only(title: str, lab: Lab) -> bool:
+    """Returns whether all words of a title are the lab's own. "Pre-Lab 1 Quiz" mentions the lab, and is other work."""
+    rest = _FILLER.sub(" ", _mention_of(lab).sub(" ", title))
+    own = normal_title(f"{lab.name} {lab.title}")
+    return set(re.findall(r"\w+", rest)) <= set(re.findall(r"\w+", own))
 
 
 def _stated_maxima(roster: Roster, place: int) -> list[str]:
