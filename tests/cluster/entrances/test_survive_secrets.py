@@ -228,3 +228,15 @@ def test_a_name_means_the_same_in_an_option_and_in_a_file(name):
 )
 def test_the_argument_after_an_option(arguments, is_secret):
     assert OutputFilter().file("a.yaml", f"args: [{arguments}]").startswith(WARNING) == is_secret
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("chart", ["web", "web/charts/db"])
+def test_a_default_password_of_a_chart_is_known_without_its_name(chart):
+    write_chart()
+    write("web/charts/db/Chart.yaml", "apiVersion: v2\nname: db\nversion: 1.0.0\n")
+    write(f"{chart}/values.yaml", "replicas: 1\nauth: {password: canary-1, database: orders}\n")
+    sources = Sources(["web"])
+    sources.read()
+    assert sources.output.file("application.yaml", "args: [canary-1]").startswith(WARNING)
+    assert sources.output.file("application.yaml", "args: [orders]") == "args: [orders]"

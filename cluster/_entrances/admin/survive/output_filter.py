@@ -18,7 +18,7 @@ from typing import Any
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._entrances.admin.survive import kustomizations
-from cluster._entrances.admin.survive.chart_values import VALUES
+from cluster._entrances.admin.survive.chart_values import VALUES, known_values
 from cluster._experiments.history.credentials import is_credential, query_values
 from cluster._experiments.history.secret_values import MASK, SecretsAndCredentials
 from cluster._experiments.report.code_spans import changed
@@ -70,6 +70,11 @@ class OutputFilter:
             if os.path.isfile(file):  # a pipe can be read only once
                 with suppress(UsageError):
                     self.secrets.add_file(read_text(file))
+
+    def learn_chart(self, chart: Path) -> None:
+        """Learns from the defaults of a chart and its subcharts, which a template may render without their names."""
+        defaults = known_values(chart).items()
+        self.secrets.add({".".join(key): value for key, value in defaults if not isinstance(value, Mapping)})
 
     # ── masking ──────────────────────────────────────────────────────────────────────────────────────────────
 

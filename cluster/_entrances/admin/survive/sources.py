@@ -87,6 +87,8 @@ class Sources:
         # The descriptions in a definition speak of tokens, and hold none.
         self.output.secrets.add([obj for obj in objects if obj["kind"] != DEFINITION])
         self.output.learn_files(values)
+        for chart in self.charts:
+            self.output.learn_chart(Path(chart))
         if is_refused:  # an error may quote a file that gave no objects
             self.output.learn_files([*self.paths, *paths])
 
