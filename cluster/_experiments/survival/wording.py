@@ -315,7 +315,7 @@ def ways_of_asking(survival: Survival) -> Iterator[str]:
 def remarks(survival: Survival) -> Iterator[str]:
     """Yields what limits the answer."""
     if survival.files_with_secrets:
-        yield f"Do not publish the files that need a secret value and hold it: {listed(survival.files_with_secrets)}."
+        yield f"These files contain secret values, so do not publish them: {listed(survival.files_with_secrets)}."
     reasons: dict[str, list[str]] = {}
     for fault, why in survival.untried.items():
         reasons.setdefault(why, []).append(FAULTS[fault].title)
