@@ -115,7 +115,25 @@ class Table:
     @cached_property
     def points_rows(self) -> list[list[str]]:
         """The rows that have each column's highest mark in the place of a student's marks."""
-        return [row for row in self.rows if any(map(_POINTS_LABEL.fullmatch, map(normal_title, row)))]
+        labelled = [row for row in self.rows if any(map(_POINTS_LABEL.fullmatch, map(normal_title, row)))]
+        return labelled or self._points_rows_by_place()
+
+    def _points_rows_by_place(self) -> list[list[str]]:
+        """Finds Canvas's row in any language. It stands above the students, and has figures but no student's number."""
+        if "id" not in self.titles:
+            return []
+        assignments = [at for at, title in enumerate(self.titles) if ASSIGNMENT.fullmatch(title)]
+        has_canvas_titles = not {"section", "sis login id", "sis user id"}.isdisjoint(self.titles)
+        found = []
+        for row in self.rows:
+            if _cells(row, [*self.columns.id, *self.columns.logins]):
+                break
+            # Canvas indents the label. In a teacher's own table, the row may be a student who has no number yet.
+            is_of_canvas = has_canvas_titles or row[0][:2].isspace()
+            has_figures = any(text[0].isdecimal() for text in _cells(row, assignments))
+            if is_of_canvas and has_figures and not self.is_summary(row):
+                found.append(row)
+        return found
 
     @cached_property
     def platform(self) -> Platform:

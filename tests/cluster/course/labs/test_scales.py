@@ -18,6 +18,8 @@ FILE = "ada_11_501_once.py"
     [
         CANVAS,
         CANVAS.replace(" ", "\N{NO-BREAK SPACE}"),
+        CANVAS.replace("    Points Possible", ",,,,Publicación manual\nPuntos posibles"),
+        "Student,ID,Abschnitt,Lab 1 (5)\n    Mögliche Punkte,,,20\nAda,11,x,",
         "Section,ID,Student,Lab 1 (5)\n,,Points Possible,20\nx,11,Ada,",
         "name;Lab 1\nMax points;20,0\nAda;",
     ],
@@ -61,3 +63,15 @@ def test_feedback_does_not_take_the_name_of_another_type(tmp_path):
     result = uploaded(tmp_path, CANVAS, "ada_11_501_report.docx")
     assert list(result.feedback) == ["ada.txt"]
     assert "send the feedback yourself" in result.text
+
+
+@pytest.mark.parametrize(
+    "table",
+    [
+        CANVAS.replace("Points Possible", "Average"),
+        CANVAS.replace(POINTS, "") + "Best so far,,,,20",
+        "name,id,Lab 1 (5)\nBo,,20\nAda,11,",
+    ],
+)
+def test_other_rows_with_figures_are_no_scale(tmp_path, table):
+    assert "out of 100; read the warning" in uploaded(tmp_path, table, FILE).text
