@@ -21,6 +21,7 @@ from cluster._course.labs.results import cell
 _NO = re.compile(r"no|non|não|nein?|nee?|nej|nem|nie|nu|ei|ez|hay.r|không|tidak|нет?|ні|όχι|否|いいえ|아니오")
 """Matches a worksheet's answer to whether a grade can be changed."""
 _EXCUSED = "ex"
+_FRACTION = re.compile(r"-?\d+([.,'\s]\d{3})*(?P<mark>[.,])\d\d?")
 _FILLER = re.compile(r"\b(the|lab|assignment|capstan|real|grade|score|(\d+ ?)?(points|pts))\b")
 """Matches the words of a title that do not make it another assignment's."""
 
@@ -149,14 +150,24 @@ def why_closed(table: Table, column: Column, student: Student) -> str:
     return "the worksheet says that the grade cannot be changed" if is_locked else ""
 
 
+def _decimal_mark(table: Table) -> str:
+    """Returns the decimal mark that most numbers in the table have. Canvas imports either one."""
+    if table.platform == "Moodle":
+        return "."  # it reads a comma only if the language of the teacher who uploads has one
+    cells = [text.strip() for row in table.rows for text in row]
+    marks = [found["mark"] for found in map(_FRACTION.fullmatch, cells) if found]
+    return "," if marks.count(",") > marks.count(".") else "."
+
+
 def filled(table: Table, column: Column, grades: Mapping[Student, Grade]) -> str:
     """Returns the table with these students' marks. All other cells keep their values."""
     width = max(column.place + 1, *map(len, [table.header, *table.rows]))
     header, *rows = ([*row, *[""] * (width - len(row))] for row in (table.header, *table.rows))
     header[column.place] = header[column.place] or cell(column.title)
+    decimal_mark = _decimal_mark(table)
     for student, grade in grades.items():
         mark = grade.points * (column.most or grade.most) / grade.most
-        rows[student.row][column.place] = f"{mark:.2f}".rstrip("0").removesuffix(".")
+        rows[student.row][column.place] = f"{mark:.2f}".rstrip("0").removesuffix(".").replace(".", decimal_mark)
     # Students write these cells, and no platform imports them.
     name, first, last, _, logins = table.columns
     typed = [*name, *first, *last, *logins, *(at for at, title in enumerate(table.titles) if title == "online text")]

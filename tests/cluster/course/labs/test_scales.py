@@ -21,7 +21,7 @@ FILE = "ada_11_501_once.py"
         CANVAS.replace("    Points Possible", ",,,,Publicación manual\nPuntos posibles"),
         "Student,ID,Abschnitt,Lab 1 (5)\n    Mögliche Punkte,,,20\nAda,11,x,",
         "Section,ID,Student,Lab 1 (5)\n,,Points Possible,20\nx,11,Ada,",
-        "name;Lab 1\nMax points;20,0\nAda;",
+        "name;Lab 1\nMax points;20.0\nAda;",
     ],
 )
 def test_the_scale_is_found(tmp_path, table):
@@ -75,3 +75,15 @@ def test_feedback_does_not_take_the_name_of_another_type(tmp_path):
 )
 def test_other_rows_with_figures_are_no_scale(tmp_path, table):
     assert "out of 100; read the warning" in uploaded(tmp_path, table, FILE).text
+
+
+@pytest.mark.parametrize(
+    ("table", "mark"),
+    [
+        (CANVAS.replace(",", ";").replace("20.00", "7,50"), "6,3"),
+        (CANVAS.replace("20.00", '"1,001.00"'), "840.84"),
+        ("name;Lab 1\nMax points;20,0\nAda;", "16,8"),
+    ],
+)
+def test_a_sheet_keeps_its_decimal_mark(tmp_path, table, mark):
+    assert uploaded(tmp_path, table, FILE).rows[-1][-1] == mark

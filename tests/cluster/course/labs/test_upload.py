@@ -114,9 +114,9 @@ def test_canvas_gets_its_gradebook_back_and_feedback_in_the_place_of_an_upload(g
     assert marks() == [
         ["Student", "ID", "SIS Login ID", "Section", "Lab 1 (41)", "Lab short (42)", "Current Score"],
         ["    Points Possible", "", "", "", "1.000,00", "20,00", "(read only)"],
-        ["Lovelace, Ada", "11", "ada", "A", "7,5", "18.8", "7,5"],
+        ["Lovelace, Ada", "11", "ada", "A", "7,5", "18,8", "7,5"],
         ["'=Müller, Bo", "12", "bo", "A", "-1", "0", ""],
-        ["Tar, Cy", "13", "cy", "A", "", "18.8", ""],
+        ["Tar, Cy", "13", "cy", "A", "", "18,8", ""],
         ["Absent, Di", "14", "di", "A", "", "5", ""],
         ["Ill, Ed", "15", "ed", "A", "", "EX", ""],
     ]
@@ -175,7 +175,7 @@ def test_a_hand_in_without_one_solution_keeps_its_cell_and_a_replaced_mark_is_na
     both = {"müllerbo_12_503_cache.py": "", "müllerbo_12_504_final.zip": zipped(solution("bo"))}
     write({"in.zip": zipped(twice | both), "class.csv": GRADEBOOK})
     text = grade("--upload out", 2)
-    assert [row[5] for row in marks()[2:4]] == ["", "18.8"]
+    assert [row[5] for row in marks()[2:4]] == ["", "18,8"]
     assert "does not have exactly one readable solution: Lovelace, Ada" in text
     assert "the mark replaces an earlier one: =Müller, Bo" in text
     assert "the command reads this file" in grade("--csv class.csv", 2)
