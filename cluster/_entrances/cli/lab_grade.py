@@ -132,7 +132,9 @@ def grade_command(
     with judging as judge:
         grades = []
         for row, grade in zip(rows, grade_class(lab, rows, judge, has_roster=bool(listed)), strict=True):
-            if not row.is_teammate:
+            if way_back and way_back.is_excused(row) and not row.hand_in:
+                click.echo(f"{grade.student}: excused from lab {lab.name}")
+            elif not row.is_teammate:
                 _show(_with_changes(grade, earlier), is_alone=len(rows) == 1 and not listed)
             grades.append(grade)
     _write_results([_with_changes(grade, earlier) for grade in grades], table, junit, gradescope)

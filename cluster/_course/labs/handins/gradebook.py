@@ -141,10 +141,12 @@ def present_mark(table: Table, column: Column, student: Student) -> str:
     return cell_at(table.rows[student.row], column.place)
 
 
-def why_closed(table: Table, column: Column, student: Student) -> str:
-    """Returns why the gradebook takes no mark for a student, or ""."""
-    if present_mark(table, column, student).casefold() == _EXCUSED:
-        return "the gradebook excuses the student"
+def is_excused(table: Table, column: Column, student: Student) -> bool:
+    return present_mark(table, column, student).casefold() == _EXCUSED
+
+
+def why_closed(table: Table, student: Student) -> str:
+    """Returns why a worksheet takes no mark for a student, or ""."""
     locks = table.worksheet.changeable if table.worksheet else []
     is_locked = any(_NO.fullmatch(cell_at(table.rows[student.row], at).casefold()) for at in locks)
     return "the worksheet says that the grade cannot be changed" if is_locked else ""

@@ -64,9 +64,14 @@ class Upload:
         named = [f"{remark}: {_listed(names)}" for remark, names in remarks.items()]
         return [*self._contents(len(marks), grades[0].most), *named, *self.warnings]
 
+    def is_excused(self, row: Row) -> bool:
+        return row.listed is not None and gradebook.is_excused(self._roster.table, self._column, row.listed)
+
     def _why_no_mark(self, row: Row, grade: Grade, hand_ins: int) -> str:
         if row.listed is None:
             return "the roster has no such student"
+        if self.is_excused(row):
+            return "the gradebook excuses the student"
         if row.submission is None:
             return "nothing was handed in"
         if hand_ins > 1:
@@ -76,7 +81,7 @@ class Upload:
         # This may as well be the wrong export or the wrong lab, so a person decides whether it is worth a zero.
         if grade.lab.trials and row.submission.problem(grade.lab, grade.lab.parameters_of(row.student)):
             return "the hand-in does not have exactly one readable solution"
-        return gradebook.why_closed(self._roster.table, self._column, row.listed)
+        return gradebook.why_closed(self._roster.table, row.listed)
 
     def _contents(self, marks: int, full_points: int) -> list[str]:
         column, (for_marks, for_feedback) = self._column, _WAYS[self._roster.platform]

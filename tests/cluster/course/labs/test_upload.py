@@ -188,3 +188,11 @@ def test_a_workbook_and_a_scale_are_refused_with_a_remedy(grade):
     assert "save it as CSV" in grade("", 2)
     write({"class.csv": WORKSHEET.replace("Maximum Grade", "Scale").replace("50.00", "Fail")})
     assert "give the assignment a number of points" in grade("--upload out", 2)
+
+
+def test_an_excused_student_need_not_hand_in(grade):
+    write({"in.zip": zipped({"lovelaceada_11_501_student.yaml": solution("ada")["student.yaml"]})})
+    write({"class.csv": GRADEBOOK})
+    text = grade("--upload out", 2)
+    assert ("ed: excused from lab" in text, "ed: 0 of" in text) == (True, False)
+    assert "no mark, since the gradebook excuses the student: Ill, Ed" in text
