@@ -155,7 +155,7 @@ def why_closed(table: Table, student: Student) -> str:
 def _decimal_mark(table: Table) -> str:
     """Returns the decimal mark that most numbers in the table have. Canvas imports either one."""
     if table.platform == "Moodle":
-        return "."  # it reads a comma only if the language of the teacher who uploads has one
+        return "."  # it reads a comma only if the teacher's language has one
     cells = [text.strip() for row in table.rows for text in row]
     marks = [found["mark"] for found in map(_FRACTION.fullmatch, cells) if found]
     return "," if marks.count(",") > marks.count(".") else "."

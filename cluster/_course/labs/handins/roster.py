@@ -128,7 +128,7 @@ class Table:
         for row in self.rows:
             if _cells(row, [*self.columns.id, *self.columns.logins]):
                 break
-            # Canvas indents the label. In a teacher's own table, the row may be a student who has no number yet.
+            # Canvas indents the label. In a teacher's own table, the row may be a student without a number.
             is_of_canvas = has_canvas_titles or row[0][:2].isspace()
             has_figures = any(text[0].isdecimal() for text in _cells(row, assignments))
             if is_of_canvas and has_figures and not self.is_summary(row):
