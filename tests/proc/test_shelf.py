@@ -16,6 +16,8 @@ WEAKNESSES = {
     "nats/weak": "set",
     "rabbitmq/weak": "queue",
 }
+ONE_POD = ("redis/weak", "postgres/weak")
+"""The first run of their hunts records the volume, so the check fails in one of its crash states."""
 
 
 @pytest.fixture(autouse=True)
@@ -28,8 +30,13 @@ def patience(monkeypatch):
 def test_a_weak_setting_shows_its_published_weakness(tmp_path, name, check):
     load_images(tmp_path, f"real/{name}")
     options = ("--first", "--shrink-for", "0", "--for", "6m", "--seed", "8")
-    found = harness.Shell(tmp_path).data("hunt", f"real/{name}", *options, status=1)
-    assert found["findings"][0]["kind"] == check
+    if name in ONE_POD:
+        options += ("--jobs", "1")  # of runs side by side, the one that ends first would decide
+    finding = harness.Shell(tmp_path).data("hunt", f"real/{name}", *options, status=1)["findings"][0]
+    if name in ONE_POD:
+        assert (finding["kind"], finding["reason"].split(": ")[1]) == ("crash-states", check)
+    else:
+        assert finding["kind"] == check
 
 
 @pytest.mark.parametrize("plan", [4, 8])
