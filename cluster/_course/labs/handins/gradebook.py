@@ -22,8 +22,10 @@ _NO = re.compile(r"no|non|não|nein?|nee?|nej|nem|nie|nu|ei|ez|hay.r|không|tida
 """Matches a worksheet's answer to whether a grade can be changed."""
 _EXCUSED = "ex"
 _FRACTION = re.compile(r"-?\d+([.,'\s]\d{3})*(?P<mark>[.,])\d\d?")
-_FILLER = re.compile(r"\b(the|lab|assignment|capstan|real|grade|score|(\d+ ?)?(points|pts))\b")
-"""Matches the words of a title that do not make it another assignment's."""
+_OTHER_WORK = re.compile(
+    r"\b(pre|post|prep\w*|quiz\w*|exam|report|write-?up|essay|survey|review|reflection|bonus|extra)\b"
+)
+"""Matches the words of a title that mean work beside the lab."""
 
 
 class Column(NamedTuple):
@@ -47,7 +49,7 @@ def column_for(lab: Lab, roster: Roster, wanted: str, out_of: float | None = Non
         found = table.worksheet.grade
     else:
         found = [at for at in choices if _mention_of(lab).search(_without_number(table.titles[at]))]
-        if len(found) == 1 and not _names_only(_without_number(table.titles[found[0]]), lab):
+        if len(found) == 1 and _may_be_other_work(_without_number(table.titles[found[0]]), lab):
             problem = f"the column {one_line(table.header[found[0]], 60)!r} may not be that of lab {lab.name}"
             raise _column_needed(problem, table, choices)
     if len(found) == 1:
@@ -83,11 +85,10 @@ def _mention_of(lab: Lab) -> re.Pattern[str]:
     return re.compile(rf"\b({name}{numbered})(?!\w|\.\d)")
 
 
-def _names_only(title: str, lab: Lab) -> bool:
-    """Returns whether all words of a title are the lab's own. "Pre-Lab 1 Quiz" mentions the lab, and is other work."""
-    rest = _FILLER.sub(" ", _mention_of(lab).sub(" ", title))
+def _may_be_other_work(title: str, lab: Lab) -> bool:
+    """Returns True for a title such as "Pre-Lab 1 Quiz". A teacher's own subtitle, as in "Lab 1: RPC", is the lab."""
     own = normal_title(f"{lab.name} {lab.title}")
-    return set(re.findall(r"\w+", rest)) <= set(re.findall(r"\w+", own))
+    return not set(_OTHER_WORK.findall(title)) <= set(_OTHER_WORK.findall(own))
 
 
 def _stated_maxima(roster: Roster, place: int) -> list[str]:

@@ -154,6 +154,7 @@ def test_moodle_gets_its_worksheet_back_and_feedback_in_the_folder_of_a_particip
         ("Lab 3 (5),Lab 3 again (6)", "", "several columns fit"),
         ("Essay (5),Lab 3 Current Score", "", "no column fits lab 03-log; name one with --column; it has 'Essay (5)'"),
         ("Pre-Lab 3 Quiz (5),Log (6)", "", "name one with --column; it has 'Pre-Lab 3 Quiz (5)', 'Log (6)'"),
+        ("Week 5 Lab 3: Raft (5)", "", "Week 5 Lab 3: Raft (5)"),
         ("Lab 3: Quiz (5)", "", "may not be that of lab 03-log"),
         ("Lab 3: Quiz (5)", "Lab 3: Quiz", "Lab 3: Quiz (5)"),
         ("Lab 3 - Replicate one log (20 pts) (5)", "", "Lab 3 - Replicate one log (20 pts) (5)"),
