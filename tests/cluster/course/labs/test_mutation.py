@@ -45,7 +45,7 @@ def test_a_sample_of_mutants_loses_points(name, process):
 
 @pytest.mark.soak
 @pytest.mark.timeout(3600)
-@pytest.mark.parametrize("name", LABS)
+@pytest.mark.parametrize("name", [name for name in LABS if name != "11-find-it"])  # its reference has no Python
 def test_all_mutants_together_meet_the_bar(name, lab):
     assert "the bar is 98 %" in lab(f"verify {name} --mutants-only")
 
