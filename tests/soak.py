@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from cluster._base import compiled
 from tests import lanes
-from tests.soak_batch import FAILED, PASSED, SKIPPED
+from tests.soak_batch import FAILED, PASSED, SKIPPED, STOP
 
 NOT_RUN = "not run"
 
@@ -115,7 +115,7 @@ def start(soak, batch, tests):
             stdin=subprocess.DEVNULL,
             stdout=log,
             stderr=log,
-            process_group=0,  # Ctrl-C reaches it once, from `run`; a second one would cut its clean-up short
+            process_group=0,  # Ctrl-C reaches it through `run`, after STOP
         )
 
 
@@ -135,7 +135,9 @@ def run(soak, waiting, jobs):
                 print(f"{batch.file} {ending}. {counts(soak)}", flush=True)
     finally:
         for process in running.values():
-            process.send_signal(signal.SIGINT)
+            process.send_signal(STOP)
+            with suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGINT)  # the commands that a test has started clean up too
         for process in running.values():
             process.wait()
     return is_well

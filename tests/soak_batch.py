@@ -2,6 +2,7 @@
 
 import json
 import os
+import signal
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,8 @@ import pytest
 from tests import lanes
 
 PASSED, FAILED, SKIPPED = "passed", "failed", "skipped"
+STOP = signal.SIGUSR1
+"""This signal precedes Ctrl-C. A command that a test calls takes Ctrl-C for itself, and the test would merely fail."""
 
 
 def pytest_addoption(parser):
@@ -37,6 +40,11 @@ class Batch:
         # It is opened now, because some files of tests run under an account that could not open it.
         self._record = os.open(record, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o666)
         self._reports = []
+        self._is_stopped = False
+        signal.signal(STOP, self._stop)
+
+    def _stop(self, number, frame):
+        self._is_stopped = True
 
     @pytest.hookimpl(trylast=True)
     def pytest_collection_modifyitems(self, items):
@@ -46,7 +54,9 @@ class Batch:
         self._reports.append(report)
 
     def pytest_runtest_logfinish(self, nodeid):
-        """Records a test after its teardown, which can fail too. An interrupted test does not get here."""
+        """Records a test after its teardown, which can fail too. An interrupted test has no outcome."""
+        if self._is_stopped:
+            raise KeyboardInterrupt
         reports, self._reports = self._reports, []
         seconds = round(sum(report.duration for report in reports), 1)
         result = self._common | {"test": nodeid, "outcome": _outcome(reports), "seconds": seconds}

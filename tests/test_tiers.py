@@ -36,8 +36,11 @@ def test_a(): pass
 def test_b(leak): pass
 def test_c():
     if os.path.exists("stop"):
-        os.kill(os.getppid(), signal.SIGINT)
-        time.sleep(600)
+        try:
+            os.kill(os.getppid(), signal.SIGINT)
+            time.sleep(600)
+        except KeyboardInterrupt:  # as a command does that runs in this process
+            assert False
 def test_d(): pytest.skip("no server")
 """
 
