@@ -137,6 +137,8 @@ def _serve(sock):
     woken, wake = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
     signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
     signal.signal(signal.SIGCHLD, lambda number, frame: None)
+    # After Ctrl-C the server is still needed, since the tests stop their clusters with a command.
+    on_interrupt = signal.signal(signal.SIGINT, lambda number, frame: None)
     while True:
         if woken in select.select([woken, sock], [], [])[0]:
             os.read(woken, 4096)
@@ -148,6 +150,7 @@ def _serve(sock):
         *theirs, pipe = fds
         if (pid := os.fork()) == 0:
             signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+            signal.signal(signal.SIGINT, on_interrupt)
             signal.set_wakeup_fd(-1)
             for fd in (woken, wake, pipe, *reports.values()):
                 os.close(fd)
