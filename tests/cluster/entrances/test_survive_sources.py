@@ -12,6 +12,7 @@ import yaml
 
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
+from cluster._base.program import program
 from cluster._entrances.admin.survive import rendering, standing
 from cluster._entrances.admin.survive.choice import MOST_RENDERED
 from cluster._entrances.admin.survive.sources import InputFile, Sources
@@ -252,7 +253,7 @@ def test_a_kustomization_that_needs_the_network_is_not_rendered(fields, commands
 def test_a_named_kustomization_may_have_a_remote_base_but_no_chart(commands):
     write("remote/kustomization.yaml", {"resources": ["https://example.test/app.yaml"]})
     write("inflating/kustomization.yaml", {"helmCharts": [{"name": "redis"}]})
-    assert "kustomize build --enable-helm inflating | capstan survive -" in refusal("inflating")
+    assert f"kustomize build --enable-helm inflating | {program()} survive -" in refusal("inflating")
     assert list(read("remote")[0]) == ["Deployment/rendered"]
 
 
