@@ -126,9 +126,10 @@ class Environment:
             if not self._run(log, *pip, *arguments):
                 remedy = f"check that it reaches PyPI or your mirror, and {_AGAIN}"
                 raise self._failure(InstallError(f"pip could not install the libraries (see {self._log}); {remedy}"))
-        # Under PYTHONDONTWRITEBYTECODE each start would compile anew. pip would do this on one core only.
-        self._run(log, "compileall", "-qq", "-j0", *_SOURCE, str(self.folder / "lib"))
         if not self._origin.exists():
+            # Under PYTHONDONTWRITEBYTECODE each start would compile anew. pip would do this on one core only. An extra
+            # that comes later is left out, since most of its files are never imported.
+            self._run(log, "compileall", "-qq", "-j0", *_SOURCE, str(self.folder / "lib"))
             self._origin.write_bytes(os.fsencode(self.folder.resolve()))
         self._unfinished.unlink()
 
