@@ -11,7 +11,7 @@ import pytest
 
 from cluster._world.proc.launch import down
 from tests.proc.harness import PATIENCE, running
-from tests.proc.transcripts import clone_in, steps_of
+from tests.proc.transcripts import Step, clone_in, steps_of
 
 pytestmark = pytest.mark.proc
 ROOT = Path(__file__).resolve().parents[2]
@@ -28,10 +28,20 @@ TYPED = {
 @pytest.mark.fast
 def test_the_whole_page_works_without_kubectl(tmp_path):
     """As the page advises, `capstan get` takes the place of kubectl. The next test has the one line that needs it."""
+    swapped = {}
+
+    def as_typed(line):
+        line = line.replace("kubectl get", "capstan get")
+        single = r"(?<!,)(worker|kubelet|proxy)-(\d)"  # a list of all workers keeps its order
+        return re.sub(single, lambda name: f"{name[1]}-{swapped.get(name[2], name[2])}", line)
+
     with clone_in(tmp_path) as clone:
-        for step in steps_of("docs/start/getting-started.md"):
-            if not step.command.startswith("kubectl --context"):
-                printed = clone.follow(step._replace(command=step.command.replace("kubectl get", "capstan get")))
+        for command, shown in steps_of("docs/start/getting-started.md"):
+            if not command.startswith("kubectl --context"):
+                printed = clone.follow(Step(as_typed(command), list(map(as_typed, shown))))
+            if command == "kubectl get pods -o wide":  # the reader is to power off a worker that has a pod
+                used = re.search(r"worker-(\d)", printed)[1]
+                swapped |= {"1": used, used: "1"}
     assert "HOLDS" in printed
 
 

@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from tests.proc.harness import until
 from tests.proc.transcripts import Step, clone_in, missing_lines, steps_of
 
 pytestmark = [pytest.mark.proc, pytest.mark.fast]
@@ -12,8 +13,13 @@ pytestmark = [pytest.mark.proc, pytest.mark.fast]
 def test_the_three_experiments_print_what_the_readme_shows(tmp_path):
     *steps, survive = steps_of("README.md")
     assert " survive " in survive.command
+    printed = {}
     with clone_in(tmp_path) as clone:
-        printed = {step.command: clone.follow(step) for step in steps}
+        for step in steps:
+            if " create " in step.command:
+                # On a busy machine a node can miss its lease during the cut. It recovers while a reader reads on.
+                until(lambda: '"NoSchedule"' not in clone.follow(Step("capstan get nodes -o json", [])))
+            printed[step.command] = clone.follow(step)
         assert not (tmp_path / ".capstan/dev").exists()
     cap = printed["python3 launch.py cap"]
     assert "`python3 launch.py cap --world sim`" in cap
