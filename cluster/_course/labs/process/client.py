@@ -11,6 +11,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, Self
@@ -27,7 +28,7 @@ SILENT_SECONDS = 50.0
 ANSWER_BYTES = 8 << 20
 STDERR_BYTES = 1 << 20
 _CPU_DRIFT = 0.85
-"""A process that the kernel kills at its limit of CPU may show only this share of it, since two clocks count."""
+"""Below a wrapper that forks, only `getrusage` shows a process's CPU, which may lag behind the clock of its limit."""
 
 
 class SolutionError(Exception):
@@ -50,6 +51,15 @@ def _cpu_of_children() -> float:
     """Returns the seconds of CPU of all child processes that have been waited for."""
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
     return usage.ru_utime + usage.ru_stime
+
+
+def _charged_cpu(pid: int) -> float:
+    """Returns the CPU seconds that Linux holds against the limit of a child that has not been waited for, or 0."""
+    profiling_clock = ~pid << 3
+    try:
+        return time.clock_gettime(profiling_clock)
+    except OSError:
+        return 0.0
 
 
 class SolutionProcess:
@@ -164,7 +174,7 @@ class SolutionProcess:
     def _cause_of_end(self) -> SolutionError | KilledError:
         """Returns why the process has closed the pipe for its answers."""
         assert self._process is not None
-        cpu_before = _cpu_of_children()
+        charged, cpu_before = _charged_cpu(self._process.pid), _cpu_of_children()
         try:
             # It has to end by itself, or the SIGKILL of `close` would look like one from outside.
             status = self._process.wait(SILENT_SECONDS)
@@ -176,7 +186,9 @@ class SolutionProcess:
             cause = "crashed Python" if "Fatal Python error" in text else "one call does not return: an endless loop?"
             return SolutionError(f"{found[1]}:{found[2]}: {cause}")
         sent = outside_signal(status)
-        if sent == signal.SIGKILL and cpu >= _CPU_DRIFT * (self._seconds + GRACE_SECONDS):
+        limit = self._seconds + GRACE_SECONDS
+        is_used_up = charged >= limit or cpu >= _CPU_DRIFT * limit
+        if sent == signal.SIGKILL and is_used_up:
             return SolutionError(f"too slow: all runs together may take {self._seconds} s of CPU")
         if sent:
             return KilledError(sent)

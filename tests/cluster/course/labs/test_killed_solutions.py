@@ -78,7 +78,9 @@ def test_a_solution_that_ends_its_own_process_has_no_points(line):
     assert (result.points, result.postponed) == (0, False)
 
 
-def test_the_kill_at_the_limit_of_cpu_is_not_from_outside():
+def test_the_kill_at_the_limit_of_cpu_is_not_from_outside(monkeypatch):
+    # On a busy machine, `getrusage` can show much less than the kernel has charged.
+    monkeypatch.setattr("cluster._course.labs.process.client._cpu_of_children", lambda: 0.0)
     code = "import signal\nsignal.signal(signal.SIGXCPU, signal.SIG_IGN)\nsum(range(10**12))"
     with SolutionProcess(1) as process:
         process.ask("begin", {"once.py": code}, [])
