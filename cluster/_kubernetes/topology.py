@@ -255,7 +255,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
         "etcd": None if etcd is None else asdict(etcd),
         "encryption": {"configuration": EXERCISE_KEYS},
     }
-    common = {"apiservers": apiservers(spec, i), "timing": timing}
+    common = {"apiservers": (f"apiserver-{i}",), "timing": timing}  # only their own machine's, as under kubeadm
     manager: dict[str, Any] = dict(common)
     scheduler: dict[str, Any] = dict(common)
     if spec.scheduler_config:
@@ -308,7 +308,8 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
         hosts.append(Placement(f"cloud-controller-manager-{i}", machine, cloud))
     if spec.federation is not None:
         manager["hub"] = True
-        config = {**common, "settings": asdict(spec.federation.settings(spec.profile))}
+        settings = asdict(spec.federation.settings(spec.profile))
+        config = {"apiservers": apiservers(spec, i), "timing": timing, "settings": settings}
         hosts[2] = Placement(f"federation-manager-{i}", machine, Spec(f"{FEDERATION}:run_manager", config))
     return _as_chosen(spec, hosts)
 
