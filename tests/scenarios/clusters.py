@@ -18,6 +18,7 @@ from cluster._experiments.checkers.kubernetes.daemonsets import find_duplicate_d
 from cluster._experiments.checkers.kubernetes.scheduling import find_rebound_pods
 from cluster._experiments.checkers.raft import find_duplicate_leaders
 from cluster._experiments.execution.cluster_hosts import connect_client, start_cluster_hosts, wait_nodes_ready
+from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.api.meta import condition, controller_of, deleting, key_of, name_of, revision_of, uid_of
 from cluster._kubernetes.api.views import pod_node, pod_ready, pod_terminal
 from cluster._kubernetes.client.client import Client
@@ -213,7 +214,7 @@ class Cluster:
 
     async def holder(self, lease: str) -> str:
         """The holder of a Lease such as "kube-scheduler"."""
-        return str((await self.lease(lease))["spec"]["holderIdentity"])
+        return holder_of(await self.lease(lease))
 
     async def store_leader(self) -> str:
         for member in members(self.spec):

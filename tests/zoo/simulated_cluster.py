@@ -16,6 +16,7 @@ from cluster._base.errors import StatusError
 from cluster._experiments.execution.cluster_hosts import connect_client, wait_nodes_ready
 from cluster._experiments.history.record import Recorder
 from cluster._experiments.history.run import Meta, Run
+from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import apiservers, masters, members, placements, workers
 from cluster._world.faults import Partition, Rule
@@ -155,7 +156,7 @@ class SimulatedCluster:
     def leader(self, lease: str) -> str:
         """The holder of a Lease in kube-system, as the store has it; "" if there is none."""
         found = self.observer.objects_of("Lease").get(f"kube-system/{lease}") or {}
-        return str((found.get("spec") or {}).get("holderIdentity") or "")
+        return holder_of(found)
 
 
 def observer_only(activity: Activity) -> Activity:

@@ -23,6 +23,7 @@ from cluster._experiments.report.fault_bands import Band
 from cluster._experiments.report.hosts import HostTimeline, leaders_by_term
 from cluster._experiments.report.latency import OUTCOMES, Series
 from cluster._experiments.report.messages import Message
+from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.api.meta import condition, deleting, key_of
 from cluster._kubernetes.api.views import pod_node, pod_phase, pod_ready
 
@@ -227,7 +228,7 @@ def summarize_object(event: ObjectEvent) -> Any:
         ready = str((condition(obj, "Ready") or {}).get("status", "Unknown"))
         return {"ready": ready, "off": bool(spec.get("unschedulable")), "taints": taints}
     if event.kind == "Lease":
-        return f"held by {(obj.get('spec') or {}).get('holderIdentity', '')}"
+        return f"held by {holder_of(obj)}"
     if event.kind in ("EndpointSlice", "Endpoints"):
         count = sum(bool((e.get("conditions") or {}).get("ready")) for e in obj.get("endpoints") or ())
         count += sum(len(s.get("addresses") or ()) for s in obj.get("subsets") or ())

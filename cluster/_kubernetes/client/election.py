@@ -4,13 +4,17 @@
 
     Rule 1: a candidate takes the Lease from its holder only if it has not changed for `leader_lease` seconds. They are
             measured on the candidate's own monotonic clock, so clocks are never compared.
-    Rule 2: the leader stops `leader_renew_deadline` seconds after it sent its last successful renewal. This is shorter
-            than `leader_lease`, so it has stopped before another candidate starts.
+    Rule 2: a renewal is due `leader_retry` seconds after the last successful one was sent, and the leader stops if it
+            has not succeeded `leader_renew_deadline` seconds later. Together they are shorter than `leader_lease`, so
+            it has stopped before another candidate starts.
     Rule 3: every write of the Lease is conditional on the resourceVersion that was read.
     Rule 4: the client given to `lead` sends a write only while rule 2 allows it. After a pause, a process could
             otherwise write before its event loop cancels the work.
     Rule 5: a leader under load stretches both times by one factor, and writes the longer duration into the Lease. It
             relies on a longer one once that write has succeeded, and on a shorter one as soon as it is sent.
+    Rule 6: a component that starts, or has lost its Lease, is a new candidate with a new identity, since Kubernetes'
+            programs exit at that loss. It waits for its own former Lease as for any other. Its work keeps no memory
+            and no timer from one leadership to the next.
 
 As in Kubernetes, a clock that is slower than another by more than the ratio of the two times breaks rule 2.
 """
@@ -25,14 +29,17 @@ from typing import Any
 
 from cluster._base.config import Timing
 from cluster._base.errors import StatusError
-from cluster._kubernetes.api.meta import Object, micro_timestamp
+from cluster._kubernetes.api.coordination.holder import holder_of
+from cluster._kubernetes.api.meta import Object, micro_timestamp, new_uid
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.workload import Patience
 from cluster._world.host import Host
 
 NAMESPACE = "kube-system"
 JITTER_FACTOR = 1.2
-"""A retry waits for leader_retry times a random factor in [1, JITTER_FACTOR)."""
+"""A standby waits for leader_retry, and up to so many times that in addition. A leader renews without jitter."""
+_EVENT_SOURCES = {"kube-scheduler": "default-scheduler"}
+"""The components whose Events do not carry the name of their Lease."""
 
 
 @dataclass(slots=True)
@@ -43,6 +50,7 @@ class Candidate:
     lease_duration: float
     """Seconds without a change after which the holder may be replaced."""
     renew_deadline: float
+    """Seconds for which it leads after it has sent a successful renewal."""
     observed: Object | None = None
     observed_at: float = 0.0
     leading_since: float | None = None
@@ -136,13 +144,21 @@ class Elector:
     ) -> None:
         self._pods, self._nodes = pods, nodes
         self._patience = Patience(timing.leader_lease, timing.leader_renew_deadline)
-        self.candidate = Candidate(host.name, timing.leader_lease, timing.leader_renew_deadline)
-        self._client = client.with_timeout(timing.leader_renew_deadline / 3)
+        self._client = client.with_timeout(timing.leader_renew_deadline / 2)
         self._client.fence = None
         self._host = host
         self._name = name
         self._timing = timing
+        self._become_new_candidate()
         client.fence = self._fence
+
+    def _become_new_candidate(self) -> None:
+        self.candidate = self._new_candidate(f"{self._host.name}_{new_uid(self._host.rng)}")
+
+    def _new_candidate(self, identity: str) -> Candidate:
+        timing = self._timing
+        leads_for = min(timing.leader_retry + timing.leader_renew_deadline, timing.leader_lease)
+        return Candidate(identity, timing.leader_lease, leads_for)
 
     def _fence(self) -> str:
         # The loop's time may be that of the start of its turn, before a pause.
@@ -154,11 +170,13 @@ class Elector:
         while True:
             await self._acquire()
             self._note("leader")
+            self._announce()
             if await self._while_leading(work):
                 await self._release()
                 return
             self._host.mark("leadership-lost")
             self._note("standby")
+            self._become_new_candidate()
 
     async def _acquire(self) -> None:
         seen = None
@@ -166,7 +184,12 @@ class Elector:
             if self.candidate.holder != seen:
                 seen = self.candidate.holder
                 self._note("standby")
-            await self._wait_retry_period()
+            await asyncio.sleep(self._timing.leader_retry * (1 + JITTER_FACTOR * self._host.rng.random()))
+
+    def _announce(self) -> None:
+        lease, message = self.candidate.observed or {}, f"{self.candidate.identity} became leader"
+        source = _EVENT_SOURCES.get(self._name, self._name)
+        self._client.event(lease, "Normal", "LeaderElection", message, source=source)
 
     async def _while_leading(self, work: Callable[[], Awaitable[None]]) -> bool:
         """True if `work` has returned, False if leadership is lost and `work` was cancelled."""
@@ -192,56 +215,49 @@ class Elector:
 
     async def _renew(self) -> None:
         """Returns when leadership is lost: the renew deadline is over, or another candidate holds the Lease."""
-        loop = asyncio.get_running_loop()
-        while True:
+        loop, candidate = asyncio.get_running_loop(), self.candidate
+        period = self._timing.leader_retry
+        due = loop.time() + period
+        while loop.time() < candidate.leading_until() and candidate.holder in ("", candidate.identity):
             try:
-                async with asyncio.timeout_at(self.candidate.leading_until()):
-                    await self._wait_retry_period()
-                    while not await self._try_acquire_or_renew():
-                        if self.candidate.holder != self._host.name:
-                            return
-                        await self._wait_retry_period()
+                async with asyncio.timeout_at(candidate.leading_until()):
+                    await asyncio.sleep(due - loop.time())
+                    due = loop.time() + period  # the time that a failed attempt took counts as waiting
+                    if await self._try_acquire_or_renew():
+                        due = loop.time() + period
             except TimeoutError:
                 return
-            if loop.time() >= self.candidate.leading_until():
-                return
-
-    async def _wait_retry_period(self) -> None:
-        await asyncio.sleep(self._timing.leader_retry * self._host.rng.uniform(1.0, JITTER_FACTOR))
 
     async def _try_acquire_or_renew(self) -> bool:
         """One attempt to take or renew the Lease; False if another candidate holds it, or the request failed."""
         loop = asyncio.get_running_loop()
         candidate, began = self.candidate, loop.time()
         stretch = self._patience.stretch(self._pods(), self._nodes())
-        self._client.timeout = self._timing.leader_renew_deadline * stretch / 3
+        self._client.timeout = self._timing.leader_renew_deadline * stretch / 2
         try:
-            # A leader knows what it wrote, and needs no read.
-            if candidate.leading_since is None:
-                candidate.observe(await self._read(), loop.time())
-                if not candidate.may_take(loop.time()):
-                    return False
-            sent = loop.time()
-            lease = candidate.next_lease(self._name, self._host.clock.now(), stretch)
-            write = self._client.update if candidate.observed else self._client.create
-            takes_over = candidate.holder not in ("", self._host.name)
-            candidate.record_renewal(await write(lease), sent, loop.time())
-            if takes_over:
-                self._host.mark("leadership-taken-over")
-            return True
-        except StatusError as error:
-            if candidate.leading_since is not None and error.reason in ("Conflict", "NotFound", "Timeout"):
-                await self._refresh_lease()
+            # A leader knows what it wrote, and reads only after a write has failed.
+            if candidate.leading_since is not None and await self._try_write(stretch):
+                return True
+            candidate.observe(await self._read(), loop.time())
+            return candidate.may_take(loop.time()) and await self._try_write(stretch)
+        except StatusError:
             return False
         finally:
             self._patience.observe(loop.time() - began)
 
-    async def _refresh_lease(self) -> None:
-        """After a write that failed, or whose outcome is unknown."""
+    async def _try_write(self, stretch: float) -> bool:
+        loop, candidate = asyncio.get_running_loop(), self.candidate
+        sent = loop.time()
+        lease = candidate.next_lease(self._name, self._host.clock.now(), stretch)
+        write = self._client.update if candidate.observed else self._client.create
+        takes_over = candidate.holder not in ("", candidate.identity)
         try:
-            self.candidate.observe(await self._read(), asyncio.get_running_loop().time())
+            candidate.record_renewal(await write(lease), sent, loop.time())
         except StatusError:
-            return
+            return False
+        if takes_over:
+            self._host.mark("leadership-taken-over")
+        return True
 
     async def _read(self) -> Object | None:
         try:
@@ -254,7 +270,7 @@ class Elector:
     async def _release(self) -> None:
         """Frees the Lease, so that the next leader need not wait; best effort."""
         observed = self.candidate.observed
-        if observed is None or self.candidate.holder != self._host.name:
+        if observed is None or self.candidate.holder != self.candidate.identity:
             return
         spec = {**observed["spec"], "holderIdentity": "", "renewTime": micro_timestamp(self._host.clock.now())}
         try:
@@ -263,4 +279,4 @@ class Elector:
             return
 
     def _note(self, role: str) -> None:
-        self._host.note("role", {"name": self._name, "role": role, "holder": self.candidate.holder})
+        self._host.note("role", {"name": self._name, "role": role, "holder": holder_of(self.candidate.observed)})

@@ -219,7 +219,7 @@ def _refuse(plan: PlanBuilder, volume: str, pods: list[Object], holders: list[Ob
 
 
 def observe(memory: Memory, kind: str, old: Object | None, new: Object | None, monotonic: float) -> None:
-    """Also on a standby, so that a new leader does not count the six minutes from its own start."""
+    """Notes since when no pod needs a volume. A new leader counts the six minutes from its own start."""
     obj = new or old or {}
     if kind == CLAIM and new is None:
         for place in [place for place in memory.unused_since if place[0] == meta.key_of(obj)]:

@@ -28,7 +28,7 @@ class Failure:
 @dataclass(frozen=True, slots=True)
 class Context:
     """`now`: seconds since 1970, for timestamps. `monotonic`: seconds that never jump, for the times of observations.
-    `memory`: the result of the controller's `memory()`, which lives as long as the process."""
+    `memory`: the result of the controller's `memory()`, which lasts for one leadership."""
 
     now: float
     timing: Timing
@@ -55,7 +55,7 @@ def _observe_nothing(memory: Any, kind: str, old: Object | None, new: Object | N
 
 @dataclass(frozen=True, slots=True)
 class Controller:
-    """`observe` is called for every change, also on a standby, so that a new leader knows the past."""
+    """A leader makes a new `memory`, and calls `observe` for each existing object and then for every change."""
 
     name: str
     kinds: tuple[str, ...]

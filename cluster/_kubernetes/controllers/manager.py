@@ -1,6 +1,7 @@
 """The controller manager: runs all controllers on the master that holds the Lease.
 
 Informers run on every master, so that a standby takes over with warm caches; queues and workers run on the leader only.
+A controller's memory and timers last for one leadership, since Kubernetes' manager exits when it loses its Lease.
 In a large cluster a standby starts its informers when it first leads, as in Kubernetes.
 The response to each write goes into the cache, so that the next reconciliation sees it; Kubernetes' controllers need
 expectations for this. Failed keys are retried with backoff.
@@ -9,9 +10,11 @@ expectations for this. Failed keys are retried with backoff.
 from __future__ import annotations
 
 import asyncio
+from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
+from typing import Any
 
 from cluster._base.backoff import Backoff
 from cluster._base.config import Timing
@@ -187,7 +190,9 @@ class Runner:
         self._timing = timing
         self._cache = cache
         self._executor = executor
-        self._memory = controller.memory()
+        self._memory: Any = None
+        self._unobserved: deque[tuple[str, Object | None, Object | None]] | None = None
+        """The changes that wait while a new memory is being filled."""
         self._failures: dict[str, Failure] = {}
         self._observes = controller.observes
         self._leading = False
@@ -207,10 +212,13 @@ class Runner:
         rest.on_change(self._changed)
 
     def _changed(self, kind: str, old: Object | None, new: Object | None) -> None:
+        if self._unobserved is not None:
+            self._unobserved.append((kind, old, new))
+        if not self._leading:
+            return
         if self._observes:
             self.controller.observe(self._memory, kind, old, new, self._host.clock.monotonic())
-        if self._leading:
-            self._enqueue(kind, old, new)
+        self._enqueue(kind, old, new)
 
     def _enqueue(self, kind: str, old: Object | None, new: Object | None) -> None:
         for key in self.controller.keys(self._cache, kind, old, new):
@@ -231,13 +239,30 @@ class Runner:
         self._takeover_revision = revision
         self._queue.clear()
         self._failures.clear()
-        self._leading = True
+        self._memory = self.controller.memory()
         try:
+            if self._observes:
+                await self._observe_cache()
+            self._leading = True
             async with asyncio.TaskGroup() as group:
                 group.create_task(self._resync())
                 await self._dispatch(group)
         finally:
             self._leading = False
+            self._memory = self._unobserved = None
+
+    async def _observe_cache(self) -> None:
+        """Shows the new memory each cached object as an addition, as an informer's first list would."""
+        self._unobserved = changes = deque()
+        for kind in self._resynced_kinds():
+            changes.extend((kind, None, obj) for obj in self._cache.list(kind))
+        working = TimeSlice(self._host.clock.monotonic)
+        while changes:
+            with working:
+                self.controller.observe(self._memory, *changes.popleft(), self._host.clock.monotonic())
+            if working.is_over():
+                await asyncio.sleep(0)
+        self._unobserved = None
 
     async def _resync(self) -> None:
         while True:

@@ -12,6 +12,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import program
 from cluster._entrances.admin.session import STORE_TIMEOUT, Session
 from cluster._experiments.scenario.target import LEASES
+from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.topology import members
 
 ANEW = f"`{program()} down --wipe` and `up` begin anew"
@@ -76,7 +77,7 @@ async def _holder(session: Session, word: str) -> str:
             raise UsageError(f"{name} is a real etcd's process, not one of this cluster", place=word, status=1)
     elif role == "leader" and what in LEASES:
         lease = await (await session.client()).get("Lease", LEASES[what], "kube-system")
-        name = lease.get("spec", {}).get("holderIdentity")
+        name = holder_of(lease)
     elif role == "node-of":
         name = (await (await session.client()).get("Pod", what, "default")).get("spec", {}).get("nodeName")
     else:

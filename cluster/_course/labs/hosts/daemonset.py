@@ -27,13 +27,12 @@ FIGURES = ("desiredNumberScheduled", "currentNumberScheduled")
 
 
 def controllers(seam: Seam) -> tuple[Controller, ...]:
-    sets: dict[str, StudentDaemonSet] = {}
-
     def keys(view: View, kind: str, old: Object | None, new: Object | None) -> list[str]:
         """A new set is reconciled at once, and from then on every second."""
         return [meta.key_of(new)] if kind == "DaemonSet" and new and not old else []
 
     def reconcile(view: View, key: str, ctx: Context) -> Plan:
+        sets: dict[str, StudentDaemonSet] = ctx.memory
         daemonset = view.get("DaemonSet", *meta.split_key(key))
         if daemonset is None:
             sets.pop(key, None)
@@ -44,7 +43,7 @@ def controllers(seam: Seam) -> tuple[Controller, ...]:
             sets[key] = StudentDaemonSet(seam, ctx.rng.getrandbits(32))
         return sets[key].reconcile(view, daemonset, ctx)
 
-    return (Controller(ours.CONTROLLER.name, ("DaemonSet", "Pod", "Node"), keys, reconcile),)
+    return (Controller(ours.CONTROLLER.name, ("DaemonSet", "Pod", "Node"), keys, reconcile, memory=dict),)
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,6 +13,7 @@ from cluster._course.labs.hosts.seam import Seam
 from cluster._course.labs.shells import Object
 from cluster._course.labs.shells.lease import LeaseShell
 from cluster._kubernetes.api import meta
+from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.election import Candidate, Elector
 from cluster._world.host import Host
@@ -38,10 +39,13 @@ class StudentElector(Elector):
     def __init__(self, seam: Seam, client: Client, host: Host, name: str, timing: Timing, *sizes: Any) -> None:
         factor = max(1.0, LEAST_DURATION / timing.leader_lease)
         duration, deadline = factor * timing.leader_lease, factor * timing.leader_renew_deadline
-        super().__init__(client, host, name, replace(timing, leader_lease=duration, leader_renew_deadline=deadline))
-        self.candidate = StudentCandidate(host.name, duration, deadline)
         self._seam, self._shell = seam, LeaseShell(seam.load)
-        seam.ask(self._shell.boot, host.name, duration, deadline)
+        super().__init__(client, host, name, replace(timing, leader_lease=duration, leader_renew_deadline=deadline))
+
+    def _new_candidate(self, identity: str) -> StudentCandidate:
+        duration, deadline = self._timing.leader_lease, self._timing.leader_renew_deadline
+        self._seam.ask(self._shell.boot, identity, duration, deadline)
+        return StudentCandidate(identity, duration, deadline)
 
     async def _try_acquire_or_renew(self) -> bool:
         now, candidate = asyncio.get_running_loop().time, self.candidate
@@ -62,7 +66,7 @@ class StudentElector(Elector):
         takes = seam.ask(self._shell.may_take, _shown(lease) if lease and holder else None, now)
         waits = -inf if holder in ("", candidate.identity) else candidate.lease_duration - unchanged
         if takes and waits > ROUNDING:
-            text = f"takes the Lease of {holder} after {unchanged:.3f} s without a change"
+            text = f"takes the Lease of {holder_of(lease)} after {unchanged:.3f} s without a change"
             seam.broken("one-holder-per-lease", f"{text}, although it lasts {candidate.lease_duration:g} s")
         if not takes and waits < -ROUNDING:
             state = f"has not changed for {unchanged:.3f} s" if waits > -inf else "is its own" if holder else "is free"

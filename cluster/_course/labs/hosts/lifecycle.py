@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from functools import partial
 from math import inf
 from typing import Any, cast
 
@@ -29,17 +30,16 @@ WHOLE_CLUSTER = "/"
 
 
 def controllers(seam: Seam) -> tuple[Controller, ...]:
-    student = StudentLifecycle(seam)
-
     def reconcile(view: View, key: str, ctx: Context) -> Plan:
+        student: StudentLifecycle = ctx.memory
         return student.reconcile(view, ctx) if key == WHOLE_CLUSTER else _taints(view, key, ctx)
 
     def evict_for_other_taints(view: View, key: str, ctx: Context) -> Plan:
         return tainteviction.reconcile(cast(View, _WithoutUnreachable(view)), key, ctx)
 
-    ours = nodelifecycle.CONTROLLER
+    ours, memory = nodelifecycle.CONTROLLER, partial(StudentLifecycle, seam)
     return (
-        Controller(ours.name, (*ours.kinds, "Pod"), ours.keys, reconcile, extra_keys=(WHOLE_CLUSTER,)),
+        Controller(ours.name, (*ours.kinds, "Pod"), ours.keys, reconcile, memory=memory, extra_keys=(WHOLE_CLUSTER,)),
         replace(tainteviction.CONTROLLER, reconcile=evict_for_other_taints),
     )
 

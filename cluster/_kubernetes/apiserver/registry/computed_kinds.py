@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any
 
 from cluster._base.errors import StatusError
+from cluster._kubernetes.api.coordination.holder import holder_of
 from cluster._kubernetes.api.kind import Kind
 from cluster._kubernetes.api.meta import Object, parse_time, set_condition, timestamp
 from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache
@@ -85,7 +86,7 @@ class ComputedKinds:
 def lease_health(lease: Object | None, now: float) -> tuple[str, str]:
     """(error, message): is there a leader, and has it renewed the Lease in time?"""
     spec = (lease or {}).get("spec") or {}
-    holder, renewed = spec.get("holderIdentity"), spec.get("renewTime")
+    holder, renewed = holder_of(lease), spec.get("renewTime")
     if not holder or not renewed:
         return "there is no leader", ""
     age = now - parse_time(renewed)
