@@ -110,6 +110,24 @@ class Timing:
     raft_heartbeat: float = 0.1
     raft_election: float = 1.0
     """Shortest election timeout; each is drawn from [1, 2) of it (Raft thesis 3.4, 9.3)."""
+    store_proposal_timeout: float = 7.0
+    """A member of the store gives up a write after this long (etcd: 5 s and two election timeouts)."""
+    store_write_timeout: float = 34.0
+    store_read_timeout: float = 60.0
+    """An apiserver waits so long for the store on behalf of a write, and of a read."""
+    store_health_timeout: float = 2.0
+    """/livez and /readyz fail if the store has not answered a read after this long (--etcd-healthcheck-timeout)."""
+    store_watch_retry: float = 30.0
+    """An apiserver keeps its watch cache for so long after the store has ended its watch for want of a leader."""
+    store_reconnect_start: float = 1.0
+    store_reconnect_max: float = 120.0
+    """The first and the longest wait before an apiserver dials its killed member again (gRPC's back-off)."""
+    balancer_check: float = 2.0
+    """The pause between two checks that decide whether an apiserver keeps its clients (haproxy: inter)."""
+    endpoint_reconcile: float = 10.0
+    """An apiserver renews its place among the endpoints of the Service `kubernetes` this often."""
+    kubelet_dial_timeout: float = 30.0
+    """An apiserver waits so long for a kubelet from which it needs a log or a session."""
     node_ttl_gc: float = 20.0
     """The garbage collector sweeps, and looks for pods of deleted nodes, this often."""
     disruption_timeout: float = 120.0
@@ -166,6 +184,11 @@ class Timing:
         floor = {
             "raft_heartbeat": 0.05,
             "raft_election": 0.2,
+            "store_proposal_timeout": 2.0,
+            "store_write_timeout": 3.0,
+            "store_health_timeout": 0.5,
+            "balancer_check": 0.25,
+            "endpoint_reconcile": 2.0,
             "watch_keepalive": 0.5,
             "request_timeout": 1.0,
             "queue_backoff_start": 0.005,
