@@ -30,6 +30,7 @@ MOVED: dict[str, tuple[str, str]] = {
     "cluster.checkers.linearizability.models": ("", "RevisionedKey=@unused_checks"),
     "cluster.cli.faults": ("", "UNDONE=@fault_commands"),
     "cluster.controllers": ("", ""),
+    "cluster.controllers.tainteviction": ("cluster._kubernetes.controllers.nodelifecycle_pods", ""),
     "cluster.controllers.controller": ("cluster._kubernetes.controllers.view", ""),
     "cluster.experiments.cluster_setup": ("cluster._experiments.execution.cluster_hosts", ""),
     "cluster.experiments.nemesis.machine": ("cluster._experiments.execution.nemesis.power", ""),

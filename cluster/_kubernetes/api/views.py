@@ -316,20 +316,19 @@ def untolerated_taint(
 def eviction_delay(node_taints: Iterable[Taint], pod_tolerations: Sequence[Toleration]) -> float | None:
     """Seconds until a pod must leave because of these NoExecute taints: 0.0 at once, None never.
 
-    The shortest tolerationSeconds of all matching tolerations applies (Kubernetes: taint-eviction-controller).
+    Each taint takes the first toleration that matches it, and the shortest of these applies (Kubernetes:
+    GetMatchingTolerations).
     """
     delay: float | None = None
     for taint in node_taints:
         if taint.get("effect") != "NoExecute":
             continue
-        used = [t for t in pod_tolerations if tolerates(t, taint)]
-        if not used:
+        used = next((t for t in pod_tolerations if tolerates(t, taint)), None)
+        if used is None:
             return 0.0
-        for toleration in used:
-            seconds = toleration.get("tolerationSeconds")
-            if seconds is not None:
-                seconds = max(0.0, float(seconds))
-                delay = seconds if delay is None else min(delay, seconds)
+        if used.get("tolerationSeconds") is not None:
+            seconds = max(0.0, float(used["tolerationSeconds"]))
+            delay = seconds if delay is None else min(delay, seconds)
     return delay
 
 

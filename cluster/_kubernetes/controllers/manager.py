@@ -42,6 +42,7 @@ from cluster._kubernetes.controllers import (
     marks,
     namespace,
     nodelifecycle,
+    nodelifecycle_pods,
     persistentvolume,
     persistentvolume_ephemeral,
     persistentvolume_protection,
@@ -74,6 +75,7 @@ YIELD_EVERY = 32
 """Reconciliations with an empty plan before other tasks get their turn."""
 CONTROLLERS = (
     nodelifecycle.CONTROLLER,
+    nodelifecycle_pods.CONTROLLER,
     tainteviction.CONTROLLER,
     deployment.CONTROLLER,
     replicaset.CONTROLLER,

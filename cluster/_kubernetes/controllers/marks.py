@@ -8,7 +8,6 @@ from cluster.controllers.plan import Delete, Elsewhere, Emit, Plan
 
 MARK_OF_REASON = {
     "NodeNotReady": "node-not-ready",
-    "TaintManagerEviction": "pod-evicted",
     "ClusterNotReachable": "member-unreachable",
     "ScheduleBindingFailed": "workload-unplaced",
     "EvictWorkloadFromClusterSucceed": "workload-evicted",
@@ -17,6 +16,7 @@ MARK_OF_REASON = {
 }
 """Maps the reason of an Event to its mark."""
 MARK_OF_DELETION = {
+    "taint-eviction-controller": "pod-evicted",
     "pod-garbage-collector": "pod-collected",
     "garbage-collector": "dependent-collected",
     "execution-controller": "copy-removed",

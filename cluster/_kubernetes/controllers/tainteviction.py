@@ -1,170 +1,111 @@
-"""Marks the pods of unhealthy nodes as not ready, and evicts them when their tolerations end.
+"""Evicts pods from nodes with NoExecute taints when their tolerations end (Kubernetes: taint-eviction-controller).
 
-`nodelifecycle` sets the nodes' conditions and taints. (Kubernetes: taint-eviction-controller, and MarkPodsNotReady of
-the node-lifecycle-controller.)
+A pod's timer starts when this controller first sees the pod and a taint together, and exists only in its memory. So a
+taint's timeAdded does not count, a pod that comes later has its whole toleration, and a new leader starts every timer
+again. Further taints and changed seconds do not move a timer that runs.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterable
+from dataclasses import dataclass
 
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.policy import disruption
 from cluster._kubernetes.controllers import indexes
 from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
+from cluster._kubernetes.controllers.nodelifecycle_pods import conditions_patch
 from cluster._kubernetes.controllers.view import View
-from cluster.controllers.plan import DONE, Delete, Emit, Object, Patch, Plan, PlanBuilder
-
-READY_GRACE_SHARE = 0.5
-"""Share of the node's grace period for which a pod stays ready that the kubelet of an Unknown node has reported as
-ready; then the kubelet must have updated its node too. (In Kubernetes the pod stays ready until the node's next
-change.)"""
+from cluster.controllers.plan import Delete, Emit, Object, Plan, PlanBuilder
 
 TARGET_MESSAGE = "Taint manager: deleting due to NoExecute taint"
 
 
 @dataclass(slots=True)
-class ReadinessObservations:
-    """Monotonic seconds since when nodes have been Unknown, and pods ready."""
+class _Timer:
+    """The eviction of one pod, with the pod and the taints as they were when it was last decided."""
 
-    node_unknown_since: dict[str, float] = field(default_factory=dict)
-    pod_ready_since: dict[str, float] = field(default_factory=dict)
-
-
-def observe(memory: ReadinessObservations, kind: str, old: Object | None, new: Object | None, monotonic: float) -> None:
-    key = meta.key_of(new or old or {})
-    if kind == "Node":
-        if _unknown(new):
-            memory.node_unknown_since.setdefault(key, monotonic)
-        else:
-            memory.node_unknown_since.pop(key, None)
-    elif new is None or not views.pod_ready(new):
-        memory.pod_ready_since.pop(key, None)
-    elif old is not None and not views.pod_ready(old):
-        memory.pod_ready_since[key] = monotonic
+    pod: Object
+    taints: list[views.Taint]
+    due: float
+    """In monotonic seconds."""
+    has_fired: bool = False
 
 
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
-    """One pod; again when its toleration ends."""
-    pod = view.get("Pod", *meta.split_key(key))
-    if pod is None or not views.pod_node(pod) or meta.deleting(pod):
-        return DONE
-    node = view.get("Node", "", views.pod_node(pod))
-    if node is None:
-        return DONE
+    """Starts, cancels or fires the timer of one pod."""
+    timers: dict[str, _Timer] = ctx.memory if isinstance(ctx.memory, dict) else {}  # older programs pass no timers
     plan = PlanBuilder()
-    conditions = (pod.get("status") or {}).get("conditions") or []
-    changed = conditions
-    if _is_wrongly_ready(pod, node):
-        left = _ready_grace_left(key, views.pod_node(pod), ctx)
-        if left > 0:
-            plan.requeue_in(left)
-        else:
-            changed = _not_ready(pod, changed, ctx.now)
-    due = eviction_time(pod, node, ctx.now)
-    evict = due is not None and due <= ctx.now
-    if evict:
-        stamp = meta.timestamp(ctx.now)
-        changed = meta.set_condition(
-            changed, disruption.TARGET, "True", "DeletionByTaintManager", TARGET_MESSAGE, stamp
-        )
-    if changed != conditions:
-        plan.add(_conditions_patch(pod, changed))
-    if evict:
-        plan.add(Emit(pod, "Normal", "TaintManagerEviction", f"Marking for deletion Pod {key}"))
-        plan.add(Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod)))
-    elif due is not None:
-        plan.requeue_in(due - ctx.now)
+    pod = view.get("Pod", *meta.split_key(key))
+    if key in timers and meta.uid_of(timers[key].pod) != meta.uid_of(pod or {}):
+        _cancel(plan, timers, key)
+    if pod is None:
+        return plan.build()
+    node = view.get("Node", "", views.pod_node(pod))
+    if node is not None:  # the deletion of a Node stops no timer
+        _set_timer(plan, timers, pod, node, ctx.monotonic)
+    if key in timers:
+        _evict_when_due(plan, timers[key], pod, ctx)
     return plan.build()
 
 
 def eviction_time(pod: Object, node: Object, now: float) -> float | None:
-    """When the pod must be evicted (seconds since 1970); None: never. A taint without timeAdded counts from now; of
-    several taints the earliest decides."""
-    ends: list[float] = []
-    for taint in views.taints(node):
-        if taint.get("effect") == "NoExecute":
-            delay = views.eviction_delay([taint], views.tolerations(pod))
-            if delay == 0.0:
-                return now
-            if delay is not None:
-                since = taint.get("timeAdded")
-                ends.append((meta.parse_time(str(since)) if since else now) + delay)
-    return min(ends, default=None)
+    """Returns when a timer that starts now would evict the pod, or None if the pod may stay for ever."""
+    delay = views.eviction_delay(views.taints(node), views.tolerations(pod))
+    return None if delay is None else now + delay
 
 
-def _is_wrongly_ready(pod: Object, node: Object) -> bool:
-    """Whether a ready pod must be marked as not ready. On an Unknown node this is every pod. A NotReady node still has
-    a kubelet that reports its pods: only those that became ready before the node became NotReady are marked."""
-    ready, pod_ready = meta.condition(node, "Ready"), meta.condition(pod, "Ready")
-    if ready is None or pod_ready is None or pod_ready.get("status") != "True":
-        return False
-    if ready.get("status") == "Unknown":
-        return True
-    since, before = ready.get("lastTransitionTime"), pod_ready.get("lastTransitionTime")
-    return bool(ready.get("status") == "False" and since and before) and (
-        meta.parse_time(str(before)) < meta.parse_time(str(since))
-    )
+def _set_timer(plan: PlanBuilder, timers: dict[str, _Timer], pod: Object, node: Object, now: float) -> None:
+    """Decides anew after a change of the taints or the tolerations (Kubernetes: processPodOnNode)."""
+    key, taints, tolerations = meta.key_of(pod), _no_execute(node), views.tolerations(pod)
+    timer = timers.get(key)
+    if timer is not None and timer.taints == taints and views.tolerations(timer.pod) == tolerations:
+        return
+    due = eviction_time(pod, node, now)
+    if due is None:
+        _cancel(plan, timers, key)
+        return
+    if views.untolerated_taint(taints, tolerations) is not None:
+        _cancel(plan, timers, key)
+    elif timer is not None and not timer.has_fired:
+        due = timer.due
+    timers[key] = _Timer(pod, taints, due)
 
 
-def _ready_grace_left(pod: str, node: str, ctx: Context) -> float:
-    """Seconds for which the pod stays ready, because its kubelet has reported it since the node became Unknown: either
-    the kubelet is back and about to update the node, or it was connected for a moment only."""
-    memory: ReadinessObservations = ctx.memory
-    unknown, ready = memory.node_unknown_since.get(node), memory.pod_ready_since.get(pod)
-    if unknown is None or ready is None or ready < unknown:
-        return 0.0
-    return ready + READY_GRACE_SHARE * ctx.timing.node_monitor_grace - ctx.monotonic
+def _cancel(plan: PlanBuilder, timers: dict[str, _Timer], key: str) -> None:
+    timer = timers.pop(key, None)
+    if timer is not None and not timer.has_fired:
+        plan.add(Emit(timer.pod, "Normal", "TaintManagerEviction", f"Cancelling deletion of Pod {key}"))
 
 
-def _not_ready(pod: Object, conditions: Sequence[Object], now: float) -> list[Object]:
-    old = meta.condition(pod, "Ready") or {}
-    return meta.set_condition(
-        conditions,
-        "Ready",
-        "False",
-        str(old.get("reason") or ""),
-        str(old.get("message") or ""),
-        meta.timestamp(now),
-    )
+def _evict_when_due(plan: PlanBuilder, timer: _Timer, pod: Object, ctx: Context) -> None:
+    """A pod that is terminating already gets the Event and the condition too."""
+    if ctx.monotonic < timer.due:
+        plan.requeue_in(timer.due - ctx.monotonic)
+        return
+    if not timer.has_fired:
+        timer.has_fired = True
+        plan.add(Emit(pod, "Normal", "TaintManagerEviction", f"Marking for deletion Pod {meta.key_of(pod)}"))
+    elif meta.deleting(pod) and ctx.failure is None:
+        return
+    before, stamp = (pod.get("status") or {}).get("conditions") or [], meta.timestamp(ctx.now)
+    after = meta.set_condition(before, disruption.TARGET, "True", "DeletionByTaintManager", TARGET_MESSAGE, stamp)
+    if after != before:
+        plan.add(conditions_patch(pod, after))
+    plan.add(Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod)))
 
 
-def _conditions_patch(pod: Object, conditions: list[Object]) -> Patch:
-    # The patch replaces the whole list: conditions that the kubelet has written meanwhile must not get lost.
-    patch = {
-        "metadata": {"resourceVersion": pod["metadata"].get("resourceVersion", "")},
-        "status": {"conditions": conditions},
-    }
-    return Patch("Pod", meta.namespace_of(pod), meta.name_of(pod), patch, "status")
+def _no_execute(node: Object | None) -> list[views.Taint]:
+    return [taint for taint in views.taints(node or {}) if taint.get("effect") == "NoExecute"]
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterable[str]:
     if kind == "Pod":
-        if new is None:
-            return []
-        became_ready = old is not None and views.pod_ready(new) and not views.pod_ready(old)
-        if fields_changed(old, new, "spec.nodeName", "spec.tolerations") or (
-            became_ready and _unknown(view.get("Node", "", views.pod_node(new)))
-        ):
-            return [meta.key_of(new)]
+        is_changed = fields_changed(old, new, "metadata.uid", "spec.nodeName", "spec.tolerations")
+        return [meta.key_of(new or old or {})] if is_changed else []
+    if new is None or (old is not None and _no_execute(old) == _no_execute(new)):
         return []
-    if new is None or not (_is_unhealthy(old) or _is_unhealthy(new)):
-        return []
-    if not fields_changed(old, new, "spec.taints", "status.conditions"):
-        return []
-    name = meta.name_of(new)
-    return [meta.key_of(pod) for pod in indexes.on_node(view, "Pod", name)]
-
-
-def _unknown(node: Object | None) -> bool:
-    return node is not None and (meta.condition(node, "Ready") or {}).get("status") == "Unknown"
-
-
-def _is_unhealthy(node: Object | None) -> bool:
-    return node is not None and (
-        not views.node_ready(node) or any(t.get("effect") == "NoExecute" for t in views.taints(node))
-    )
+    return [meta.key_of(pod) for pod in indexes.on_node(view, "Pod", meta.name_of(new))]
 
 
 CONTROLLER = Controller(
@@ -172,7 +113,6 @@ CONTROLLER = Controller(
     kinds=("Pod", "Node"),
     keys=_keys,
     reconcile=reconcile,
-    memory=ReadinessObservations,
-    observe=observe,
+    memory=dict,
     workers=8,
 )

@@ -20,6 +20,7 @@ from cluster._kubernetes.controllers import (
     endpointslice,
     garbage,
     namespace,
+    nodelifecycle_pods,
     replicaset,
     rollout,
     tainteviction,
@@ -336,7 +337,7 @@ def toleration_seconds_ignored(patch: Patch) -> None:
     check="no-dead-endpoints",
 )
 def pods_of_the_silent_stay_ready(patch: Patch) -> None:
-    patch.setattr(tainteviction, "_is_wrongly_ready", lambda pod, node: False)
+    patch.setattr(nodelifecycle_pods, "_is_wrongly_ready", lambda pod, node: False)
 
 
 # ── leader election ────────────────────────────────────────────────────────────────────────────────────────────

@@ -97,7 +97,8 @@ def test_untolerated_taint() -> None:
         ([{"key": "a", "operator": "Exists"}], None),
         ([{"key": "a", "operator": "Exists", "tolerationSeconds": 30}], 30.0),
         ([{"key": "a", "operator": "Exists", "tolerationSeconds": -1}], 0.0),
-        ([{"operator": "Exists"}, {"key": "a", "operator": "Exists", "tolerationSeconds": 5}], 5.0),
+        ([{"operator": "Exists"}, {"key": "a", "operator": "Exists", "tolerationSeconds": 5}], None),
+        ([{"key": "a", "operator": "Exists", "tolerationSeconds": 5}, {"operator": "Exists"}], 5.0),
         ([{"key": "a", "operator": "Exists", "effect": "NoSchedule"}], 0.0),
     ],
 )

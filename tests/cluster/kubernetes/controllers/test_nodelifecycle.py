@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from cluster._kubernetes.api import meta
-from cluster._kubernetes.controllers import tainteviction
+from cluster._kubernetes.controllers import nodelifecycle_pods
 from cluster._kubernetes.controllers.nodelifecycle import (
     CONTROLLER,
     LEASE_NAMESPACE,
@@ -15,9 +15,9 @@ from cluster._kubernetes.controllers.nodelifecycle import (
     observe,
     reconcile,
 )
-from cluster._kubernetes.controllers.tainteviction import ReadinessObservations
+from cluster._kubernetes.controllers.nodelifecycle_pods import ReadinessObservations
 from cluster._kubernetes.controllers.zones import ZoneState, zone_state
-from cluster.controllers.plan import DONE, Delete, Emit, Object, Patch, Plan, Update, Verify
+from cluster.controllers.plan import DONE, Emit, Object, Patch, Plan, Update, Verify
 from tests.cluster.kubernetes.controllers.objects import NOW, ctx, make, node, of, pod, stamp, view
 
 NOT_READY, UNREACHABLE = "node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"
@@ -254,76 +254,32 @@ def test_a_node_that_left_is_forgotten() -> None:
 # ── pods ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def bad(*taints: tuple[str, float], ready: str = "True") -> Object:
-    """A node with these NoExecute taints, each so many seconds old."""
-    return node("n", ready, taints=[{"key": k, "effect": "NoExecute", "timeAdded": stamp(age)} for k, age in taints])
-
-
-def tolerant(*tolerations: tuple[str, float | None]) -> Object:
-    p = pod("p", "n", ready=True)
-    p["spec"]["tolerations"] = [
-        {"key": k, "operator": "Exists", "effect": "NoExecute"} | ({} if s is None else {"tolerationSeconds": s})
-        for k, s in tolerations
-    ]
-    return p
-
-
-EVICTIONS: list[tuple[str, Object, Object, float | None]] = [
-    ("no taint", tolerant(), bad(), None),
-    ("not tolerated", tolerant(), bad((UNREACHABLE, 5)), 0),
-    ("tolerated for 300 s", tolerant((UNREACHABLE, 300)), bad((UNREACHABLE, 5)), 295),
-    ("time is up", tolerant((UNREACHABLE, 300)), bad((UNREACHABLE, 300)), 0),
-    ("tolerated for ever", tolerant((UNREACHABLE, None)), bad((UNREACHABLE, 5000)), None),
-    ("never tolerated long", tolerant((UNREACHABLE, -3)), bad((UNREACHABLE, 0)), 0),
-    ("the first end counts", tolerant(("a", 100), ("b", 50)), bad(("a", 70), ("b", 10)), 30),
-    ("one is not tolerated", tolerant(("a", 100)), bad(("a", 70), ("b", 10)), 0),
-]
-
-
-@pytest.mark.parametrize(("why", "p", "where", "left"), EVICTIONS, ids=[row[0] for row in EVICTIONS])
-def test_eviction(why: str, p: Object, where: Object, left: float | None) -> None:
-    plan = tainteviction.reconcile(view(p, where), "default/p", ctx())
-    if left == 0:
-        assert [d.uid for d in of(plan, Delete)] == ["pod-p"], why
-        assert of(plan, Emit)[0].reason == "TaintManagerEviction"
-        assert [type(action) for action in plan.actions] == [Patch, Emit, Delete]
-        target = plan.actions[0].patch["status"]["conditions"][-1]
-        assert (target["type"], target["status"], target["reason"], target["message"]) == (
-            "DisruptionTarget", "True", "DeletionByTaintManager", "Taint manager: deleting due to NoExecute taint"
-        )  # fmt: skip
-    else:
-        assert plan.actions == ()
-        assert plan.requeue_after == left
-
-
-def test_pods_of_an_unknown_node_are_not_ready() -> None:
-    p = tolerant(("x", None))
-    plan = tainteviction.reconcile(view(p, node("n", "Unknown")), "default/p", ctx(memory=ReadinessObservations()))
+@pytest.mark.parametrize("metadata", [{}, {"deletionTimestamp": stamp()}])
+def test_pods_of_an_unknown_node_are_not_ready(metadata: Object) -> None:
+    p = pod("p", "n", ready=True, **metadata)
+    plan = nodelifecycle_pods.reconcile(view(p, node("n", "Unknown")), "default/p", ctx(memory=ReadinessObservations()))
     (patch,) = of(plan, Patch)
     assert (patch.subresource, patch.patch["status"]["conditions"][0]["status"]) == ("status", "False")
     assert patch.patch["metadata"]["resourceVersion"]
+    assert [(e.type, e.reason) for e in of(plan, Emit)] == [("Warning", "NodeNotReady")]
 
 
 def test_pods_that_a_live_kubelet_reports_stay_ready() -> None:
-    down = node("n", "False")  # since 60 s; the pod has been ready for 600 s
-    p = tolerant(("x", None))
-    assert of(tainteviction.reconcile(view(p, down), "default/p", ctx(memory=ReadinessObservations())), Patch)
-    p["status"]["conditions"][0]["lastTransitionTime"] = stamp(30)
-    assert tainteviction.reconcile(view(p, down), "default/p", ctx()) == DONE
+    assert nodelifecycle_pods.reconcile(view(pod("p", "n", ready=True), node("n", "False")), "default/p", ctx()) == DONE
 
 
 def test_a_pod_reported_by_a_briefly_connected_kubelet_stays_ready_for_half_a_grace_period() -> None:
     """It called its pod ready again, and fell silent before it could say so of its node."""
     silent, memory = node("n", "Unknown"), ReadinessObservations()
     quiet, speaks = pod("p", "n", ready=False), pod("p", "n", ready=True)
-    tell: Any = tainteviction.CONTROLLER.observe
-    keys: Any = tainteviction.CONTROLLER.keys
+    tell: Any = nodelifecycle_pods.CONTROLLER.observe
+    keys: Any = nodelifecycle_pods.CONTROLLER.keys
     tell(memory, "Node", node("n"), silent, 100.0)
     tell(memory, "Pod", quiet, speaks, 103.0)
     assert keys(view(speaks, silent), "Pod", quiet, speaks) == ["default/p"]
 
     def look(at: float) -> Plan:
-        return tainteviction.reconcile(view(speaks, silent), "default/p", ctx(memory=memory, monotonic=at))
+        return nodelifecycle_pods.reconcile(view(speaks, silent), "default/p", ctx(memory=memory, monotonic=at))
 
     assert (look(103.0).actions, look(103.0).requeue_after) == ((), 20.0)
     assert (look(122.0).actions, look(122.0).requeue_after) == ((), 1.0)
@@ -333,26 +289,11 @@ def test_a_pod_reported_by_a_briefly_connected_kubelet_stays_ready_for_half_a_gr
 def test_readiness_from_before_the_node_became_unknown_does_not_count() -> None:
     silent, memory = node("n", "Unknown"), ReadinessObservations()
     quiet, speaks = pod("p", "n", ready=False), pod("p", "n", ready=True)
-    tell: Any = tainteviction.CONTROLLER.observe
+    tell: Any = nodelifecycle_pods.CONTROLLER.observe
     tell(memory, "Pod", quiet, speaks, 99.0)
     tell(memory, "Node", node("n"), silent, 100.0)
-    plan = tainteviction.reconcile(view(speaks, silent), "default/p", ctx(memory=memory, monotonic=100.0))
+    plan = nodelifecycle_pods.reconcile(view(speaks, silent), "default/p", ctx(memory=memory, monotonic=100.0))
     assert of(plan, Patch)
     tell(memory, "Node", silent, node("n"), 101.0)
     tell(memory, "Pod", speaks, None, 101.0)
     assert memory == ReadinessObservations()
-
-
-def test_unbound_and_terminating_pods_are_left_alone() -> None:
-    leaving = tolerant()
-    leaving["metadata"]["deletionTimestamp"] = stamp()
-    for p in (pod("p"), leaving):
-        assert tainteviction.reconcile(view(p, bad((UNREACHABLE, 5))), "default/p", ctx()) == DONE
-
-
-def test_keys_of_an_unhealthy_node_are_its_pods() -> None:
-    cache = view(pod("p", "n", ready=True), pod("q", "m", ready=True))
-    keys: Any = tainteviction.CONTROLLER.keys
-    assert list(keys(cache, "Node", node("n"), bad((UNREACHABLE, 0)))) == ["default/p"]
-    assert list(keys(cache, "Node", bad((UNREACHABLE, 0)), node("n"))) == ["default/p"]
-    assert list(keys(cache, "Node", node("n"), node("n", label="x"))) == []
