@@ -68,6 +68,7 @@ GROUND = (
     "cluster._world.journal",
     "cluster._world.journal_text",
     "cluster._world.power",
+    "cluster._world.refusals",
     "cluster._world.ruleset",
     "cluster._world.interface",
 )

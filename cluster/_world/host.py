@@ -63,6 +63,38 @@ class Bus(Protocol):
         """Send now what would go out at the end of the turn: before work that blocks the loop."""
 
 
+class Refusal(NamedTuple):
+    """The machine of `peer` says that the host's process has ended. The request `id` was never delivered. With
+    `is_reset`, it concerns all requests to `peer` up to `id` instead, and they may have been delivered."""
+
+    peer: Address
+    id: int
+    is_reset: bool
+
+
+class Ports(Protocol):
+    """Tells RPC of processes that have ended (cluster/_world/refusals.py). The bus itself tells nothing of them."""
+
+    def refuse(self, dst: Address, kind: str) -> int:
+        """Returns 0 if a request is to be sent. If it meets a closed port, this returns its id in place of
+        `Bus.send`, and a `Refusal` follows unless a fault stops that."""
+
+    def on_refusal(self, receiver: Callable[[Refusal], None]) -> None:
+        """Calls `receiver` for every refusal and reset, in the loop."""
+
+
+class SilentPorts:
+    """`Ports` of a host that never hears a refusal."""
+
+    __slots__ = ()
+
+    def refuse(self, dst: Address, kind: str) -> int:
+        return 0
+
+    def on_refusal(self, receiver: Callable[[Refusal], None]) -> None:
+        return None
+
+
 VOLATILE = "containers/"
 """Files with this prefix stand for processes: they survive a crash of their host, but not their machine's power-off."""
 
@@ -204,6 +236,7 @@ class Host:
     mark: Callable[[str], None] = ignore_mark
     """Counts a rare state that the component has reached, by its name in cluster/_experiments/campaign/marks.py. Only
     the simulator keeps marks, and they are no part of the journal."""
+    ports: Ports = SilentPorts()
 
 
 Component = Callable[[Host], Awaitable[None]]

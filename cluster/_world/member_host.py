@@ -9,7 +9,7 @@ from functools import lru_cache, partial
 from typing import Any
 
 from cluster._base import cluster_names as names
-from cluster._world.host import Address, Bus, Envelope, Host, Links, Receiver
+from cluster._world.host import Address, Bus, Envelope, Host, Links, Ports, Receiver, Refusal
 
 _NAMES_KEPT = 1024
 
@@ -25,6 +25,7 @@ def as_member(host: Host) -> Host:
         machine=machine,
         bus=_MemberBus(cluster, name, host.bus),
         links=_MemberLinks(cluster, host.links),
+        ports=_MemberPorts(cluster, host.ports),
         power=lambda machine: host.power(names.in_world(cluster, machine)),
     )
 
@@ -56,6 +57,22 @@ class _MemberBus:
 
     def flush(self) -> None:
         self._bus.flush()
+
+
+class _MemberPorts:
+    def __init__(self, cluster: str, ports: Ports) -> None:
+        self._cluster = cluster
+        self._ports = ports
+        self._outward = lru_cache(_NAMES_KEPT)(partial(names.in_world, cluster))
+
+    def refuse(self, dst: Address, kind: str) -> int:
+        return self._ports.refuse(self._outward(dst), kind)
+
+    def on_refusal(self, receiver: Callable[[Refusal], None]) -> None:
+        def receive(refusal: Refusal) -> None:
+            receiver(refusal._replace(peer=names.seen_from(self._cluster, refusal.peer)))
+
+        self._ports.on_refusal(receive)
 
 
 class _MemberLinks:

@@ -15,6 +15,9 @@ A reply belongs to its request: it is matched by id and by the boot that sent th
 call ends with StatusError Timeout, which is indefinite. A request is executed once for each message that arrives; the
 bus may repeat messages, a server does not remember them, and callers see the first reply.
 
+If the server's process has ended and its machine answers (refusals.py), nobody waits: a new call ends with
+ServiceUnavailable, which is definite, a call in flight with Timeout, and a stream with StreamBroken.
+
 Streams: every item has a sequence number. A gap that is not filled within a quarter of a keep-alive, or silence for
 three keep-alives, breaks the stream (StatusError StreamBroken), and the reader opens a new one from its last revision.
 The reader pings; a server without a ping for three keep-alives closes its side, and answers a ping for a stream that it
@@ -34,8 +37,16 @@ from fnmatch import fnmatchcase
 from typing import Any, NamedTuple
 
 from cluster._base.errors import StatusError
-from cluster._world.host import Address, Envelope, Host, Receiver
-from cluster._world.rpc_batching import BATCH_SUFFIX, REPLY_SUFFIX, BatchHandler, BatchingClient, RequestBatch, complete
+from cluster._world.host import Address, Envelope, Host, Receiver, Refusal
+from cluster._world.rpc_batching import (
+    BATCH_SUFFIX,
+    REPLY_SUFFIX,
+    BatchHandler,
+    BatchingClient,
+    RequestBatch,
+    complete,
+    fail_if_refused,
+)
 from cluster._world.stream import (
     CLOSE,
     ITEM,
@@ -107,7 +118,7 @@ class Rpc:
     def __init__(self, host: Host, *, keepalive: float = 2.0) -> None:
         self.host = host
         self.keepalive = keepalive
-        self._pending: dict[int, asyncio.Future[Any]] = {}
+        self._pending: dict[int, tuple[asyncio.Future[Any], Address]] = {}
         self._fast: dict[str, FastHandler] = {}
         self._cast_receivers: dict[str, Receiver] = {}
         self._batches: dict[str, BatchHandler] = {}
@@ -118,6 +129,7 @@ class Rpc:
         self._tasks: set[asyncio.Task[Any]] = set()
         self._serial = host.boot << 32
         self._servings = 0
+        host.ports.on_refusal(self._refused)
         # After this turn: messages that came early must find the handlers that are about to be registered.
         asyncio.get_running_loop().call_soon(host.bus.listen, self._receive)
 
@@ -219,10 +231,11 @@ class Rpc:
     # ── calling ───────────────────────────────────────────────────────────────────────────────────────────────
 
     async def call(self, dst: Address, kind: str, body: Any, *, timeout: float) -> Any:
-        """The answer's body. Raises the server's StatusError, or Timeout (indefinite) after `timeout` seconds."""
+        """The answer's body. Raises the server's StatusError, ServiceUnavailable if its port is closed, or Timeout
+        (indefinite) after `timeout` seconds or when its process ends."""
         future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
-        id = self.host.bus.send(dst, kind, body, timeout=timeout)
-        self._pending[id] = future
+        id = self.host.ports.refuse(dst, kind) or self.host.bus.send(dst, kind, body, timeout=timeout)
+        self._pending[id] = (future, dst)
         handle = asyncio.get_running_loop().call_later(timeout, _time_out, future, dst, kind, timeout)
         try:
             return await future
@@ -260,9 +273,9 @@ class Rpc:
             if kind.endswith(ITEMS):
                 self._streams.deliver_shared(envelope.body, envelope.boot)
                 return
-            future = self._pending.get(corr)
-            if future is not None:
-                complete(future, envelope.body)
+            pending = self._pending.get(corr)
+            if pending is not None:
+                complete(pending[0], envelope.body)
             else:
                 self._batching.receive(corr, kind, envelope.body)
             return
@@ -272,6 +285,12 @@ class Rpc:
             self._closed(envelope)
         else:
             self._dispatch(envelope)
+
+    def _refused(self, refusal: Refusal) -> None:
+        for id, (future, dst) in self._pending.items():
+            fail_if_refused([future], dst, id, refusal)
+        self._batching.refused(refusal)
+        self._streams.refused(refusal)
 
     def _dispatch(self, envelope: Envelope) -> None:
         kind = envelope.kind

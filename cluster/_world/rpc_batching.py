@@ -15,7 +15,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from cluster._base.errors import StatusError
-from cluster._world.host import Address, Host
+from cluster._world.host import Address, Host, Refusal
 from cluster._world.wire import pack
 
 BATCH_SUFFIX: Final = ".many"
@@ -46,12 +46,13 @@ class BatchingClient:
 
     def __init__(self, host: Host) -> None:
         self._bus = host.bus
+        self._ports = host.ports
         self._loop = asyncio.get_running_loop()
         self._batches: dict[tuple[Address, str, float], PendingBatch] = {}
-        self._open: dict[int, tuple[list[Waiter], asyncio.TimerHandle]] = {}
+        self._open: dict[int, tuple[list[Waiter], asyncio.TimerHandle, Address]] = {}
 
     def call(self, dst: Address, kind: str, body: Any, timeout: float) -> Waiter:
-        """The answer's body, the server's StatusError, or Timeout (indefinite) after `timeout` seconds."""
+        """Returns a future of the answer's body, which fails as `Rpc.call` does."""
         waiter: Waiter = self._loop.create_future()
         key = (dst, kind, timeout)
         batch = self._batches.get(key)
@@ -78,11 +79,12 @@ class BatchingClient:
 
     def _send_part(self, batch: PendingBatch, bodies: list[Any], waiters: list[Waiter]) -> None:
         timeout = batch.timeout
+        kind = batch.kind
+        body: Any = bodies[0]
+        if len(bodies) > 1:
+            kind, body = kind + BATCH_SUFFIX, bodies
         try:
-            if len(bodies) == 1:
-                id = self._bus.send(batch.dst, batch.kind, bodies[0], timeout=timeout)
-            else:
-                id = self._bus.send(batch.dst, batch.kind + BATCH_SUFFIX, bodies, timeout=timeout)
+            id = self._ports.refuse(batch.dst, kind) or self._bus.send(batch.dst, kind, body, timeout=timeout)
         except (TypeError, ValueError, OverflowError) as error:
             # A body that msgpack cannot pack: a bug in its caller.
             for waiter in waiters:
@@ -90,21 +92,27 @@ class BatchingClient:
                     waiter.set_exception(error)
             return
         timer = self._loop.call_later(timeout, self._give_up, id, batch)
-        self._open[id] = (waiters, timer)
+        self._open[id] = (waiters, timer, batch.dst)
 
     def _give_up(self, id: int, batch: PendingBatch) -> None:
-        waiters, _ = self._open.pop(id)
+        waiters = self._open.pop(id)[0]
         for waiter in waiters:
             if not waiter.done():
                 text = f"no answer from {batch.dst} to {batch.kind} within {batch.timeout:g} s"
                 waiter.set_exception(StatusError("Timeout", text, {"asked": [batch.dst]}))
+
+    def refused(self, refusal: Refusal) -> None:
+        for id, (waiters, timer, dst) in list(self._open.items()):
+            if fail_if_refused(waiters, dst, id, refusal):
+                timer.cancel()
+                del self._open[id]
 
     def receive(self, corr: int, kind: str, body: Any) -> bool:
         """An answer; False if it belongs to no request of this client."""
         found = self._open.get(corr)
         if found is None:
             return False
-        waiters, timer = found
+        waiters, timer, _ = found
         if not kind.endswith(BATCH_SUFFIX + REPLY_SUFFIX):
             if len(waiters) == 1:
                 complete(waiters[0], body)
@@ -146,6 +154,22 @@ def complete(waiter: Waiter, body: Any) -> None:
         waiter.set_exception(StatusError.from_body(body["error"]))
     else:
         waiter.set_exception(StatusError("InternalError", "the answer has neither `ok` nor `error`"))
+
+
+def fail_if_refused(waiters: list[Waiter], dst: Address, id: int, refusal: Refusal) -> bool:
+    """Fails those who wait for the answer to the message `id`, if the refusal concerns it. Returns whether it does."""
+    if dst != refusal.peer:
+        return False
+    if refusal.is_reset and id <= refusal.id:
+        reason, text = "Timeout", f"no answer from {dst}, whose process has ended"
+    elif id == refusal.id:
+        reason, text = "ServiceUnavailable", f"the connection to {dst} was refused"
+    else:
+        return False
+    for waiter in waiters:
+        if not waiter.done():
+            waiter.set_exception(StatusError(reason, text, {"asked": [dst]}))
+    return True
 
 
 def _complete_each(waiters: list[Waiter], rows: list[Any]) -> None:

@@ -135,6 +135,14 @@ class RuleSet:
                 state.passed += 1
         return PASS if deliveries is DELIVER and not (touched or kill) else MessageVerdict(deliveries, touched, kill)
 
+    def transit(self, link: Link, kind: str, now: float, rng: Random) -> float | None:
+        """Returns the delay of a packet that is no message, or None if it is lost. No rule counts it."""
+        deliveries = DELIVER
+        for rule, _ in self.on(link):
+            if rule.matches_kind(kind) and not 0 < rule.expires <= now:
+                deliveries = rule.apply(deliveries, 0, LinkState(), now, rng)
+        return min(deliveries) if deliveries else None
+
     def blocking_partition(self, link: Link, kind: str, now: float, *, count: bool = False) -> str:
         """Id of the partition that forbids this delivery, or "". Receivers check messages that were under way, and
         `count` them; proxies check their streams."""

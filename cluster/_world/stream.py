@@ -16,7 +16,7 @@ from math import inf
 from typing import Any
 
 from cluster._base.errors import StatusError
-from cluster._world.host import Address, Host
+from cluster._world.host import Address, Host, Refusal
 
 ITEM, PING, CLOSE = ".item", "stream.ping", "stream.close"
 ITEMS = ".items"
@@ -126,9 +126,15 @@ class StreamMultiplexer:
             return
         # Without those just opened: the ping must not overtake the request that opens them.
         ids = [stream.id for stream in read if now - stream.opened >= self.keepalive / 2]
-        if ids:
+        if ids and not self.host.ports.refuse(server, PING):
             self.host.bus.send(server, PING, ids)
         asyncio.get_running_loop().call_later(self.keepalive, self._ping, server)
+
+    def refused(self, refusal: Refusal) -> None:
+        """Breaks the streams that were opened until then. So a refused ping ends those whose reset was lost."""
+        for stream in self.readers.values():
+            if stream.dst == refusal.peer and stream.id <= refusal.id:
+                stream.server_ended()
 
     def deliver_shared(self, body: Any, boot: int) -> None:
         """One item for several streams, whose readers must not change it; or an item of its own for each."""
@@ -165,7 +171,8 @@ class Stream:
         self._last = 0.0
 
     async def __aenter__(self) -> Stream:
-        self.id = self._streams.host.bus.send(self.dst, self.kind, self._body)
+        host = self._streams.host
+        self.id = host.ports.refuse(self.dst, self.kind) or host.bus.send(self.dst, self.kind, self._body)
         self.opened = self._last = asyncio.get_running_loop().time()
         self._streams.add(self)
         return self
@@ -195,6 +202,10 @@ class Stream:
         if not self._over and now - self._last > MAX_MISSED_KEEPALIVES * self._streams.keepalive:
             self._finish(StatusError("StreamBroken", f"{self.dst} has been silent on {self.kind}"))
         return not self._over
+
+    def server_ended(self) -> None:
+        if not self._over:
+            self._finish(StatusError("StreamBroken", f"the process of {self.dst} has ended"))
 
     def deliver(self, body: Any, boot: int) -> None:
         """Takes a message from this `boot` of the server. The first one decides which serving the reader follows."""

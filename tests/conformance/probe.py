@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster._world.host import Envelope, Host
-from cluster._world.rpc import Request, Rpc
+from cluster._world.rpc import Request, Rpc, Sender
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +60,8 @@ async def run(host: Host, config: Config) -> None:
                     return disk.read(name)
                 except FileNotFoundError:
                     return None
+            case ["hang"]:
+                await asyncio.Event().wait()
             case ["clock"]:
                 return [host.clock.now(), host.clock.monotonic()]
             case ["boot"]:
@@ -69,7 +71,12 @@ async def run(host: Host, config: Config) -> None:
             case body:
                 return body
 
+    async def echo_and_stay(request: Request, sender: Sender) -> None:
+        sender.send(request.body)
+        await asyncio.Event().wait()
+
     rpc.serve("do", do)
+    rpc.serve_stream("follow", echo_and_stay)
     has_ended = config.ends_once and host.disk.names("ended")
     await asyncio.sleep(config.ends_after if config.ends_after and not has_ended else 1e6)
     if config.ends_once:

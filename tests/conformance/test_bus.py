@@ -82,7 +82,7 @@ def test_a_message_to_an_unknown_host_is_lost(play: Play) -> None:
         await world.start("p", "right", PROBE)
         rpc = Rpc(a)
         assert await rpc.call("p", "do", 1, timeout=PATIENCE) == 1
-        await world.crash("p")
+        await world.remove("p")
         with pytest.raises(StatusError, match="no answer") as caught:
             await rpc.call("p", "do", 1, timeout=0.3)
         assert (caught.value.reason, caught.value.definite) == ("Timeout", False)

@@ -69,7 +69,7 @@ def test_a_client_that_knew_one_member_finds_the_others_before_it_needs_them() -
                 await one.put(b"k", b"3")
                 break
             except StatusError as error:
-                unless(error, "Timeout")
+                unless(error, "Timeout", "ServiceUnavailable")
 
     play(scenario)
 

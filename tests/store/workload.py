@@ -41,9 +41,9 @@ async def seat(world: SimWorld, name: str, count: int = 3, machine: str = "desk"
     return StoreClient(Rpc(host, keepalive=0.5), members(count), **options)
 
 
-def unless(error: StatusError, expected: str) -> None:
+def unless(error: StatusError, *expected: str) -> None:
     """Raise it on, unless it is what must be expected while things are broken."""
-    if error.reason != expected:
+    if error.reason not in expected:
         raise error
 
 
@@ -61,7 +61,7 @@ async def leader(client: StoreClient) -> str:
             try:
                 found.append(await client.status(name, timeout=0.1))
             except StatusError as error:
-                unless(error, "Timeout")
+                unless(error, "Timeout", "ServiceUnavailable")
         term = max((status.term for status in found), default=0)
         found[:] = [status for status in found if status.role == "leader" and status.term == term]
         return bool(found)
@@ -77,7 +77,7 @@ async def agree(client: StoreClient, within: float = 10) -> None:
         try:
             return len({(s.applied, s.revision, s.compacted) for s in await statuses(client)}) == 1
         except StatusError as error:
-            unless(error, "Timeout")
+            unless(error, "Timeout", "ServiceUnavailable")
             return False
 
     await eventually(same, within=within, what="all members at the same revision")

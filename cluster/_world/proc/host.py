@@ -129,6 +129,7 @@ def build_host(
         clock=ProcClock(network),
         rng=Random(f"{seed}/{name}/{boot}"),
         bus=bus,
+        ports=bus,
         disk=disk,
         links=ProcLinks(network, Path(settings["control"])),
         note=note,

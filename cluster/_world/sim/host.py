@@ -6,6 +6,7 @@ Bodies are packed when they are sent and unpacked when they arrive, so hosts sha
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextvars import Context
 from dataclasses import dataclass, field
 from random import Random
 from typing import Any, Final
@@ -14,8 +15,9 @@ from cluster._base.spool import Spool
 from cluster._world.api_faults import ApiFaultInjector
 from cluster._world.disk_faults import DiskFaultInjector
 from cluster._world.faults import Link
-from cluster._world.host import Address, Envelope, Host, Receiver, ignore_mark, power_of
+from cluster._world.host import Address, Envelope, Host, Receiver, Refusal, ignore_mark, power_of
 from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, SEND, Digest, Record
+from cluster._world.refusals import Refusals
 from cluster._world.ruleset import RuleSet
 from cluster._world.sim.disk import DiskState, SimDisk
 from cluster._world.sim.loop import SimLoop
@@ -51,6 +53,7 @@ class Machine:
     """World time since when `rate` applies."""
     drift: float = 1.0
     """Rate of the monotonic clock and of all timers."""
+    is_off: bool = False
 
     def wall(self, now: float) -> float:
         return EPOCH + now + self.offset + (now - self.since) * (self.rate - 1.0)
@@ -64,12 +67,13 @@ class Boot(Owner):
     """One incarnation, the owner of its callbacks. `run_as` runs a function as this owner; None for a scenario's own
     host."""
 
-    __slots__ = ("disk", "early", "ids", "lamport", "number", "receiver", "run_as")
+    __slots__ = ("disk", "early", "ids", "lamport", "number", "receiver", "refusals", "run_as")
 
     def __init__(self, name: str, number: int, rate: float = 1.0) -> None:
         super().__init__(name, rate)
         self.number = number
         self.receiver: Receiver | None = None
+        self.refusals: Refusals | None = None
         self.run_as: Callable[..., Any] | None = None
         self.early: list[Envelope] = []
         self.disk: SimDisk | None = None
@@ -264,6 +268,20 @@ class SimNetwork:
         for message in messages:
             self.loop.post(self.loop.now + self.travel(wire), message)
 
+    def reset_callers(self, ended: SimHost) -> None:
+        """Tells the hosts that have sent to `ended` that its process is gone."""
+        if ended.machine.is_off:
+            return
+        for host in self.hosts.values():
+            boot, wire = host.boot, host.links.get(ended.name)
+            if boot is None or boot.refusals is None or wire is None:
+                continue
+            back = ended.links.get(host.name)
+            under_way = 0.0 if back is None else max(0.0, back.last - self.loop.now)
+            # This may be the turn of the host that has ended, whose timers never fire.
+            run_as: Callable[..., Any] = boot.run_as or Context().run
+            run_as(boot.refusals.reset, wire.link, boot.ids, under_way)
+
     def rules_changed(self) -> None:
         for host in self.hosts.values():
             boot = host.boot
@@ -331,6 +349,32 @@ class SimBus:
         """Nothing to do: every message leaves when it is sent."""
 
 
+class SimPorts:
+    def __init__(self, network: SimNetwork, host: SimHost, boot: Boot) -> None:
+        self._network = network
+        self._host = host
+        self._boot = boot
+
+    def refuse(self, dst: Address, kind: str) -> int:
+        peer = self._network.hosts.get(dst)
+        if peer is None or peer.boot is not None or peer.machine.is_off:
+            return 0
+        boot, network, host = self._boot, self._network, self._host
+        link, id = Link(host.name, host.machine.name, dst, peer.machine.name), boot.ids + 1
+        if boot.dead or boot.refusals is None or not boot.refusals.refuse(link, kind, id):
+            return 0
+        boot.ids = id
+        boot.lamport += 1
+        now = network.loop.now
+        network.record((now, boot.lamport, host.name, boot.number, SEND, kind, dst, id, 0, 0))
+        network.record((now, boot.lamport, host.name, boot.number, DROP, kind, dst, id, "host is down"))
+        return id
+
+    def on_refusal(self, receiver: Callable[[Refusal], None]) -> None:
+        network = self._network
+        self._boot.refusals = Refusals(receiver, network.rules, network.true_time, network.rng)
+
+
 class SimClock:
     def __init__(self, loop: SimLoop, machine: Machine) -> None:
         self._loop = loop
@@ -381,6 +425,7 @@ def make_host(
         bus=SimBus(network, host, boot),
         disk=boot.disk,
         links=SimLinks(network, host, boot),
+        ports=SimPorts(network, host, boot),
         note=note,
         power=power,
         mark=_mark,

@@ -214,6 +214,7 @@ class SimWorld:
         """Simulated containers store no data, so no volume loses any."""
         for name in self._on(machine):
             host = self._host(name)
+            host.machine.is_off = True
             if host.boot is not None:
                 self.network.note(host, host.boot, "poweroff", {"machine": machine})
             await self.crash(name)
@@ -328,6 +329,7 @@ class SimWorld:
         if len(self._releasable) >= enough and self.time() >= self._released_at + RELEASE_INTERVAL:
             self._release()
         host = self._host(name)
+        host.machine.is_off = False
         host.boots += 1
         boot = host.boot = Boot(name, host.boots, host.machine.drift)
         context = copy_context()
@@ -373,6 +375,7 @@ class SimWorld:
             end.set_result(None)
         host.boot = None
         host.watching.clear()
+        self.network.reset_callers(host)
         if host.name in self._isolated:
             self._releasable.append(self.loop.tasks_of(boot))
         else:

@@ -165,7 +165,7 @@ class Replicator:
                     await self._reconcile(queue)
                     due = self._loop.time() + config.gossip * rng.uniform(0.5, 1.0)
             except StatusError as error:
-                if error.reason not in ("Timeout", "TooManyRequests", "MethodNotAllowed"):
+                if error.reason not in ("Timeout", "ServiceUnavailable", "TooManyRequests", "MethodNotAllowed"):
                     self._member.host.note("peer-refuses", {"peer": queue.peer, "error": str(error)})
                 await self._mark_silent(queue)
                 due = self._loop.time() + config.retry

@@ -63,7 +63,7 @@ async def statuses(client: StoreClient) -> list[MemberStatus]:
         try:
             found.append(await client.status(name, timeout=0.1))
         except StatusError as error:
-            if error.reason != "Timeout":
+            if error.reason not in ("Timeout", "ServiceUnavailable"):
                 raise
     return found
 

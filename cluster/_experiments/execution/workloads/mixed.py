@@ -251,7 +251,7 @@ class _User:
                 if error.reason == "Compacted":
                     self._skip(error.details["compacted"])
                 else:
-                    await asyncio.sleep(0.001)
+                    await asyncio.sleep(0.02)  # members that are all down refuse at once
 
     async def _watch_once(self, watched: Watched, leaves: float) -> None:
         inspector, name = self._inspector, watched.client

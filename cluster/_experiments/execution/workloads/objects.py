@@ -128,7 +128,7 @@ async def observe(client: WorkloadClient, collection: ObjectCollection) -> None:
         except StatusError as error:
             if error.reason == "Expired":
                 since = 0
-            await asyncio.sleep(RETRY_DELAY)
+        await asyncio.sleep(RETRY_DELAY)
 
 
 async def _watch_once(client: WorkloadClient, collection: ObjectCollection, since: int) -> int:

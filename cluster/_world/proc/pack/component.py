@@ -42,6 +42,7 @@ class Pack(Commons):
         self.network.lossless = True
         self.network.on_directive = self._directives.put_nowait
         self.network.on_peers(self._peer_changed)
+        self.network.on_peer_ended(self._peer_ended)
         self.network.on_rules(self._rules_changed)
 
     async def obey(self) -> None:
@@ -100,6 +101,10 @@ class Pack(Commons):
         if old is not None and old != new:
             for guest in self.guests.values():
                 guest.bus.peer_changed(name)
+
+    def _peer_ended(self, name: Address) -> None:
+        for guest in self.guests.values():
+            guest.bus.peer_ended(name)
 
     def _rules_changed(self) -> None:
         for guest in self.guests.values():

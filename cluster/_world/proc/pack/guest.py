@@ -114,7 +114,9 @@ class Guest:
         disk_faults = DiskFaultInjector(*scope, Random(f"{seed}/disk/{name}/{boot}"))
         self._disk = GuestDisk(Path(settings["data"]), pack.volatile.setdefault(name, {}), disk_faults)
         rng, faults = Random(f"{seed}/{name}/{boot}"), ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}"))
-        self.host = Host(name, machine, boot, self.clock, rng, self.bus, self._disk, self.links, self._note, faults)
+        self.host = Host(
+            name, machine, boot, self.clock, rng, self.bus, self._disk, self.links, self._note, faults, ports=self.bus
+        )
         self._log.info("started (boot %d, in %s, pid %d)", boot, pack.host.name, os.getpid())
         self._note("boot", {})
         pack.report(name, {"op": "running"})

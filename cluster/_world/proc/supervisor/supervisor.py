@@ -23,6 +23,7 @@ from cluster._world.proc.layout import Layout
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.retention import Retention, clear_old
 from cluster._world.proc.supervisor.broadcast import Broadcaster, FaultRegistry
+from cluster._world.proc.supervisor.closed_ports import ClosedPorts
 from cluster._world.proc.supervisor.containers import kill_group
 from cluster._world.proc.supervisor.control_protocol import FrameProtocol, Message
 from cluster._world.proc.supervisor.event_log import SUPERVISOR, EventLog
@@ -68,6 +69,7 @@ class Supervisor:
         self.broadcaster = Broadcaster(self.registry, VersionPage(self.layout.page), self.event_log)
         self.broadcaster.to_containers = lambda request: self.fork.call("container-faults", **request)
         self.faults = FaultRegistry(self.broadcaster, self.event_log, self.time, drifting=context.config.drifting)
+        self._closed_ports = ClosedPorts(self.broadcaster)
         self._seed = context.config.seed or os.urandom(8).hex()
         self._containers: dict[str, int] = {}
         self._by_pid: dict[int, HostRecord] = {}
@@ -163,6 +165,7 @@ class Supervisor:
             "lamport": self.event_log.lamport,
             "peers": {} if record.pack else self.registry.table(),
             "rules": [] if record.pack else self.faults.data(),
+            "closed_ports": [] if record.pack else sorted(self._closed_ports.names - {record.name}),
             "skew": self.faults.skew_of(record.machine),
             "log": str(self.layout.log(record.name)),
             "log_level": self.config.log_level,
@@ -224,6 +227,7 @@ class Supervisor:
         """Crash it; remove its address and its disk."""
         await self.crash(name)
         record = self.registry.forget(name)
+        self._closed_ports.forget(name)
         self._note(record, "remove", {})
         self.on_change(record, "remove")
         if not keep_disk:
@@ -257,6 +261,7 @@ class Supervisor:
         records = self.registry.on_machine(machine)
         self.event_log.add("poweroff", {"machine": machine})
         self._off.add(machine)
+        self._closed_ports.power_off(machine)
         cutting = asyncio.ensure_future(self.fork.call("poweroff", machine=machine, forget=False, cut=cut or {}))
         await asyncio.gather(cutting, *(self.crash(r.name) for r in records))
         for record in records:
@@ -397,6 +402,7 @@ class Supervisor:
         self.guests.follow_pauses(record.machine)
         if event:
             self._note(record, event, {"pid": record.pid, **(data or {})})
+        self._closed_ports.follow(record)
         self.on_change(record, event)
 
     def _note(self, record: HostRecord, event: str, data: Mapping[str, Any]) -> None:

@@ -21,7 +21,7 @@ import zmq
 
 from cluster._base.errors import UsageError
 from cluster._world.faults import Corrupt, Link
-from cluster._world.host import Address, Envelope, Receiver
+from cluster._world.host import Address, Envelope, Receiver, Refusal
 from cluster._world.journal import DELIVER, SEND
 from cluster._world.proc.journal import Journal
 from cluster._world.proc.transport.curve_auth import OVERHEAD, CurveAuth, SocketAuth
@@ -29,6 +29,7 @@ from cluster._world.proc.transport.curve_keys import KeyPair
 from cluster._world.proc.transport.local_end import LocalEnd
 from cluster._world.proc.transport.network_state import NetworkState, PeerAddress
 from cluster._world.proc.transport.peer_socket import NOBLOCK, QUEUE, SHARED_QUEUE, Outlet, PeerSocket, SharedWay
+from cluster._world.refusals import Refusals
 from cluster._world.wire import MAX_FRAME, WireError, decode, encode
 
 BATCH = 1000
@@ -37,6 +38,8 @@ SEND_EVERY = 64
 """After so many deliveries, what their receiver has sent goes out."""
 BACKLOG, GATHER = 2, 0.01
 """With `batch`: after so many messages at once, the next gather for so many seconds. Together they cost less."""
+RESET_AFTER = 2 * GATHER
+"""Seconds in which the last messages of a process are read, since the news of its end comes over another socket."""
 MAX_LAMPORT = 1 << 62
 EVENTS, POLLIN = int(zmq.EVENTS), int(zmq.POLLIN)
 KILL_LINGER = 300
@@ -56,7 +59,7 @@ class BusOptions:
 
 
 class ZmqBus(LocalEnd):
-    """`cluster._world.host.Bus`. UsageError if the address cannot be bound."""
+    """`cluster._world.host.Bus` and `Ports`. UsageError if the address cannot be bound."""
 
     def __init__(
         self,
@@ -81,6 +84,7 @@ class ZmqBus(LocalEnd):
         self.peer_sockets: dict[Address, Outlet] = {}
         self._links_in: dict[Address, Link] = {}
         self._receiver: Receiver | None = None
+        self._refusals: Refusals | None = None
         self._early: deque[Envelope] = deque(maxlen=QUEUE)
         self._closed = False
         self._ending = False
@@ -96,6 +100,7 @@ class ZmqBus(LocalEnd):
         self.loop.add_reader(self._fd, self._drain)
         self.loop.call_soon(self._drain)
         network.on_peers(self.peer_changed)
+        network.on_peer_ended(self.peer_ended)
 
     def _bind(self, me: PeerAddress) -> zmq.Socket[bytes]:
         sock: zmq.Socket[bytes] = self.context.socket(zmq.ROUTER)
@@ -236,6 +241,32 @@ class ZmqBus(LocalEnd):
         if peer_socket is not None and peer_socket.peer != self.network.peers.get(name):
             del self.peer_sockets[name]
             peer_socket.close()
+
+    # ── closed ports ─────────────────────────────────────────────────────────────────────────────────────────
+
+    def on_refusal(self, receiver: Callable[[Refusal], None]) -> None:
+        self._refusals = Refusals(receiver, self.network.rules, self.network.time, self._rng)
+
+    def refuse(self, dst: Address, kind: str) -> int:
+        network = self.network
+        if network.cell[0] != network.version:
+            network.catch_up()
+        if dst not in network.closed_ports or self._refusals is None or self._closed:
+            return 0
+        link, id = Link(self._name, self._machine, dst, network.peers[dst].machine), self._ids + 1
+        if not self._refusals.refuse(link, kind, id):
+            return 0
+        self._ids = id
+        network.lamport += 1
+        if self._journal.messages:
+            self._journal.add((network.time(), network.lamport, self._name, self._boot, SEND, kind, dst, id, 0, 0))
+        self.lost(kind, dst, id, "host is down")
+        return id
+
+    def peer_ended(self, name: Address) -> None:
+        peer_socket = self.peer_sockets.get(name)
+        if peer_socket is not None and self._refusals is not None:
+            self._refusals.reset(peer_socket.link, self._ids, RESET_AFTER)
 
     # ── receiving ────────────────────────────────────────────────────────────────────────────────────────────
 

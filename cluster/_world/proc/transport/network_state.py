@@ -1,9 +1,10 @@
-"""What one process knows of the network: addresses, faults in force, and the skew of its clock.
+"""What one process knows of the network: addresses, closed ports, faults in force, and the skew of its clock.
 
 The supervisor keeps it up to date by directives on the control socket, which no fault affects:
 
     {op: rules, version, lamport, rules: [rule, ...]}      all that are in force (faults.to_data)
     {op: peers, version, lamport, set: {name: [machine, ip, port, key]}, gone: [name, ...]}
+    {op: ports, version, lamport, closed: [name, ...], cleared: [name, ...], ended: name or ""}
     {op: skew,  version, lamport, machine, skew: [offset, rate, since]}
     {op: drift, version, lamport, machine, rate}
     {op: poll,  version, lamport}                          only to be answered
@@ -105,6 +106,7 @@ class NetworkState:
         """`on_end` is called when the supervisor has ended."""
         self.name = self.machine = ""
         self.peers: dict[str, PeerAddress] = {}
+        self.closed_ports: set[str] = set()
         self.keys = AuthorizedKeys()
         self.rejected_peers: Mapping[str, int] = {}
         """Refused connections (curve_auth.py)."""
@@ -131,6 +133,7 @@ class NetworkState:
         self._known_ips: set[str] = set()
         self._on_rules: list[Callable[[], None]] = []
         self._on_peers: list[Callable[[str], None]] = []
+        self._on_peer_ended: list[Callable[[str], None]] = []
         self._loop: asyncio.AbstractEventLoop | None = None
         self._expiry: asyncio.TimerHandle | None = None
         self._reporting: asyncio.TimerHandle | None = None
@@ -167,6 +170,7 @@ class NetworkState:
         self.cell = VersionPage(Path(settings["page"])).cell
         self.lamport = settings["lamport"]
         self._apply({"op": "peers", "set": settings["peers"], "gone": []})
+        self.closed_ports = set(settings.get("closed_ports", ()))  # an earlier release's supervisor sends none
         self.skew = tuple(settings["skew"])
         self.version = self._arrived = settings["version"]
         self._rules(settings["rules"])
@@ -266,6 +270,8 @@ class NetworkState:
                 self.peers.pop(name, None)
                 self.keys.drop(name)
                 self._peer_changed(name)
+        elif op == "ports":
+            self._ports_changed(message)
         elif op == "skew" and message["machine"] == self.machine:
             self.skew = tuple(message["skew"])
         elif op == "drift" and message["machine"] == self.machine and self.drifting_loop is not None:
@@ -278,6 +284,17 @@ class NetworkState:
     def on_peers(self, callback: Callable[[str], None]) -> None:
         """Call back with the name of each host whose address is new, has changed, or was removed."""
         self._on_peers.append(callback)
+
+    def _ports_changed(self, message: Message) -> None:
+        self.closed_ports.update(message["closed"])
+        self.closed_ports.difference_update(message["cleared"])
+        if message["ended"]:
+            for callback in self._on_peer_ended:
+                callback(message["ended"])
+
+    def on_peer_ended(self, callback: Callable[[str], None]) -> None:
+        """Calls back with the name of each host whose process ends on a running machine."""
+        self._on_peer_ended.append(callback)
 
     def knows(self, ip: str) -> bool:
         """Returns whether a host has this IP address, or has had it.
