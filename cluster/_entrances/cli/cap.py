@@ -123,9 +123,8 @@ def compare(wanted: Comparison, where: Path, quiet: bool) -> int:
 
 def print_comparison(reports: Sequence[CapReport], wanted: Comparison) -> None:
     names = [report.engine for report in reports]
-    print(
-        f"G1: one of three members, the leader. G2: the other two. Links between them: cut for {wanted.seconds:g} s.\n"
-    )
+    print("The minority is one of three members: the leader, if there is one. The majority is the other two.")
+    print(f"The links between them are cut for {wanted.seconds:g} s, and the two sides write one key in turn.\n")
     print(out.render_table(["SIDE", "WHAT", "", *names], ledger_lines(reports)))
     print()
     print(out.render_table(["AFTERWARDS", *names], outcome_lines(reports)))

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
 
-ROWS = WRITE, READ, LOCAL_READ = "writes", "reads", "local reads"
+ROWS = WRITE, READ, LOCAL_READ = "writes", "reads", "serializable reads"
 OUTCOMES = ANSWERED, STALE, REFUSED, NO_ANSWER = "answered", "stale", "refused", "no answer"
 KEPT_WRITES = 100_000
 

@@ -50,7 +50,7 @@ function Sides() {
     <button class="quiet" id="clients" disabled=${!mayChange()} onClick=${() => act("clients", { on: !clients })}>${clients ? "Stop" : "Start"} clients</button>`;
   return html`<${Card} id="sides" title=${sides.length > 1 ? "What each side can do" : "What the store's clients get"} tools=${tools}>
     ${sides.map((side) => html`<${Side} side=${side} alone=${sides.length === 1} />`)}
-    ${!model.past?.run && !isMember() && empty(clients ? "A local read asks no majority, so it may be stale."
+    ${!model.past?.run && !isMember() && empty(clients ? "A serializable read asks no majority, so it may be stale."
       : "Clients write and read one key, from each master. They start with your first fault.")}
   <//>`;
 }

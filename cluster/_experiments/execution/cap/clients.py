@@ -15,6 +15,7 @@ from cluster._kubernetes.topology import store_machines, store_spec
 from cluster._world.host import Address
 from cluster._world.interface import World
 from cluster._world.rpc import Rpc
+from cluster._world.sim import SimWorld
 from store.client.client import MemberStatus
 from store.engines import Store, engine
 
@@ -208,6 +209,9 @@ async def start_store(world: World, spec: ClusterSpec, seconds: float) -> CapSet
     """Start all members. Returns the setup of an experiment on them with a partition of `seconds` seconds."""
     machines = store_machines(spec)
     await asyncio.gather(*(world.start(name, machine, store_spec(spec)) for name, machine in machines.items()))
+    if isinstance(world, SimWorld):
+        for name in machines:
+            world.disk_state(name).immediate = 0.0  # or the seed would let some disks sync in no time
     return CapSetup(
         tuple(machines),
         machines,

@@ -139,11 +139,15 @@ class _CapExperiment:
         return [side.keep_reading(REGISTER, pause, mode) for side in self.sides.values() for mode in MODES]
 
     def _writers(self) -> list[Any]:
-        pause = 2 * self.setup.pause
-        return [
-            side.keep_writing(REGISTER, pause, _value_source(LETTERS[side.name], self.report.values))
-            for side in self.sides.values()
-        ]
+        """The sides write in turn. If they wrote at the same instant, microseconds would decide whose write is the
+        later one, and with that which side's reads are all stale."""
+        turn = self.setup.pause
+
+        async def write(side: str, after: float) -> None:
+            await asyncio.sleep(after)
+            await self.sides[side].keep_writing(REGISTER, 2 * turn, _value_source(LETTERS[side], self.report.values))
+
+        return [write("majority", 0.0), write("minority", turn)]
 
     async def _partition(self, before: MemberStatus) -> None:
         """Cut the sides off from each other while clients on both write. `before`: the status of the old leader."""

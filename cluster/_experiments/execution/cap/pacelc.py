@@ -27,7 +27,10 @@ from cluster._world.rpc import Rpc
 MODES = {"raft": ("linearizable", "lease", "serializable")}
 """Read modes. All other engines have linearizable and serializable reads."""
 PAUSE = 0.02
-"""Seconds between two operations of a client."""
+"""Seconds between two writes of a client."""
+READ_PAUSE = 0.0147
+"""Seconds between two reads. At the writers' pace, reads would fall into step with the writes, and chance would decide
+whether most of them come before a write has arrived or after it."""
 SECONDS = 3.0
 """How long clients read and write."""
 ENGINE_SECONDS = {"raftos": 1.5}
@@ -68,7 +71,7 @@ async def run_latency(world: World, setup: CapSetup, *, distance: float = 0.01) 
 
             work.append(sides[side].keep_writing(_key(side), PAUSE, next_value))
             modes = MODES.get(setup.engine, ("linearizable", "serializable"))
-            work += [sides[side].keep_reading(_key(other), PAUSE, mode) for mode in modes]
+            work += [sides[side].keep_reading(_key(other), READ_PAUSE, mode) for mode in modes]
         await run_for([asyncio.ensure_future(w) for w in work], ENGINE_SECONDS.get(setup.engine, SECONDS))
     finally:
         if rule:

@@ -11,7 +11,7 @@ from cluster._experiments.report.availability import Ledger, OperationFate, oper
 from cluster._experiments.report.cap.report import KINDS, SIDES, CapReport
 from cluster._experiments.report.cap.text import SERVER_NAMES
 
-WIDTH, LABEL, LANE, TOP, BOTTOM = 1000.0, 190.0, 30.0, 34.0, 30.0
+WIDTH, LABEL, LANE, TOP, BOTTOM = 1000.0, 230.0, 30.0, 34.0, 30.0
 GAP = 16.0
 """Space between the rows of the two sides."""
 MARK = 5.0
@@ -113,23 +113,23 @@ def server_snapshots(report: CapReport) -> dict[str, Servers]:
     first = next(
         (o for o in report.partition_operations() if (o.site, o.kind, o.outcome) == ("majority", "write", "ok")), None
     )
-    written = "G2 acknowledges no write"
+    written = "the majority acknowledges no write"
     if first is not None and ack is not None:
-        written = f"G2 acknowledges {first.value} after {ack:.2f} s"
+        written = f"the majority acknowledges {first.value} after {ack:.2f} s"
     other = next(
         (o for o in report.partition_operations() if (o.site, o.kind, o.outcome) == ("minority", "write", "ok")), None
     )
     if other is not None:
-        written += f"; G1 acknowledges {other.value} after {other.end - report.cut_from:.2f} s"
+        written += f"; the minority acknowledges {other.value} after {other.end - report.cut_from:.2f} s"
     else:
-        written += "; G1 acknowledges no write"
+        written += "; the minority acknowledges no write"
     begin, end = report.cut_from, report.cut_until
     moment = begin if first is None else first.end
     moment = max(moment, begin if other is None else other.end)
     finals = [report.finals.get(side, "?") or "-" for side in SIDES]
     return {
         "before": Servers(*_last_answers(report, begin), False, "both sides have the same value"),
-        "cut": Servers(*_last_answers(report, begin), True, f"G1 is {report.leader} alone"),
+        "cut": Servers(*_last_answers(report, begin), True, f"the minority is {report.leader} alone"),
         "written": Servers(*_last_answers(report, moment, following=True), True, written),
         "late": Servers(*_last_answers(report, end), True, f"{end - begin:.1f} s after the start of the partition"),
         "healed": Servers(finals[0], finals[1], False, _healed(report)),

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from cluster._experiments.report.cap.drawing import LANE, WIDTH, layout_lanes, server_snapshots
+from cluster._experiments.report.cap.drawing import LABEL, LANE, WIDTH, layout_lanes, server_snapshots
 from cluster._experiments.report.cap.report import CapReport
 from cluster._experiments.report.cap.text import (
     classify_pacelc,
@@ -36,27 +36,28 @@ STEPS = (
     (
         "before",
         "Two sides, one register",
-        "The store has three members and one register, a single key, with the value v0. G1 is one member: the leader, "
-        "if the engine has one. G2 is the other two.",
+        "The store has three members and one register, a single key, with the value v0. The minority is one member: "
+        "the leader, if the engine has one. The majority is the other two. Gilbert and Lynch call them G1 and G2.",
     ),
     (
         "cut",
         "The network is partitioned",
-        "No message gets through between G1 and G2. Neither side can tell whether the other has crashed or cannot be "
+        "No message gets through between the sides. Neither side can tell whether the other has crashed or cannot be "
         "reached.",
     ),
     (
         "written",
         "Clients write on both sides",
-        "Clients write v1, v2, ... on G2 and x1, x2, ... on G1. Which side may acknowledge a write?",
+        "In turn, one client writes v1, v2, ... to the majority, and another writes x1, x2, ... to the minority. "
+        "Which side may acknowledge a write?",
     ),
     (
         "late",
         "Clients continue to read and write",
-        "The circles show the values that the replicas on each side return at the end of the partition. Below them are "
+        "The boxes show the values that the replicas on each side return at the end of the partition. Below them are "
         "all operations.",
     ),
-    ("healed", "The partition heals", "The circles show the values that linearizable reads return afterwards."),
+    ("healed", "The partition heals", "The boxes show the values that linearizable reads return afterwards."),
 )
 
 
@@ -97,6 +98,7 @@ def render_page(content: CapPage) -> str:
         latency=_grouped(list(latency_lines(reports))),
         times=describe_latency_source(content.world, content.distance),
         width=WIDTH,
+        label_width=LABEL,
         lane_height=LANE,
     )
 

@@ -12,8 +12,8 @@ from cluster._experiments.report.cap.latency import LatencyRow
 from cluster._experiments.report.cap.ledger import LedgerRow
 from cluster._experiments.report.cap.report import KINDS, SIDES, CapReport
 
-SERVER_NAMES = {"minority": "G1", "majority": "G2"}
-"""The names of the two sides in Gilbert and Lynch (2002)."""
+SERVER_NAMES = {side: side for side in SIDES}
+"""What tables and diagrams call each side."""
 ALMOST_ALL = 0.95
 
 
@@ -44,10 +44,10 @@ def _partition_choice(report: CapReport) -> tuple[str, str]:
     if report.linearizable != "ok":
         return "", "some operations were not answered, and the others are not known to be linearizable"
     if any(report.row("minority", kind).answered for kind in KINDS[:2]):
-        return "", "G1 answered some writes or linearizable reads without a majority, but not all"
+        return "", "the minority answered some writes or linearizable reads, but not all"
     goes_on = report.row("majority", "write")
     if 2 * goes_on.answered < goes_on.tried:
-        return "", "G2 has a majority, but acknowledged fewer than half of its writes"
+        return "", "the majority acknowledged fewer than half of its writes"
     return "C", ""
 
 
@@ -73,14 +73,14 @@ def describe_partition_behaviour(report: CapReport) -> list[str]:
     """What the engine did during the partition; the first sentence is a summary."""
     choice, reason = _partition_choice(report)
     summary = {
-        "C": f"{report.engine} chose consistency: G1 has no majority and accepted no writes and no linearizable reads.",
+        "C": f"{report.engine} chose consistency: the minority accepted no writes and no linearizable reads.",
         "A": f"{report.engine} chose availability: both sides answered reads and writes.",
         "": f"{report.engine} chose neither: {reason}.",
     }[choice]
     if not choice and report.linearizable == "ok":
         summary += (
-            " The history of this run is linearizable, but choosing consistency takes more: G1 must answer no write "
-            "and no linearizable read, and G2 must go on."
+            " The history of this run is linearizable, but choosing consistency takes more: the minority must answer "
+            "no write and no linearizable read, and the majority must go on."
         )
     details = (_describe_minority(report), _describe_majority(report), describe_after_healing(report))
     return [summary, *details]
@@ -89,14 +89,14 @@ def describe_partition_behaviour(report: CapReport) -> list[str]:
 def _describe_minority(report: CapReport) -> str:
     write, read, old = (report.row("minority", kind) for kind in KINDS)
     if not (write.tried and read.tried):
-        return "There were no operations on G1."
-    text = f"On G1, {write.answered} of {write.tried} writes and {read.answered} of {read.tried} linearizable reads "
-    return text + f"were answered. Of {old.answered} answered serializable reads, {old.stale} were stale."
+        return "There were no operations in the minority."
+    text = f"The minority answered {write.answered} of {write.tried} writes and {read.answered} of {read.tried} "
+    return text + f"linearizable reads. Of {old.answered} answered serializable reads, {old.stale} were stale."
 
 
 def _describe_majority(report: CapReport) -> str:
     write = report.row("majority", "write")
-    text = f"On G2, {write.answered} of {write.tried} writes were acknowledged"
+    text = f"The majority acknowledged {write.answered} of {write.tried} writes"
     if report.new_leader_seconds is not None:
         return f"{text}; {report.new_leader} became the leader after {report.new_leader_seconds:.2f} s."
     return f"{text}; no new leader was elected." if _partition_choice(report)[0] != "A" else f"{text}."
@@ -114,7 +114,7 @@ def describe_after_healing(report: CapReport) -> str:
         return f"{text} No acknowledged write was lost."
     sides = [SERVER_NAMES[s] for s in SIDES if report.row(s, "write").lost]
     reported = sum(conflict["writes"] for conflict in report.conflicts)
-    lost = f"{len(report.lost)} acknowledged writes on {' and '.join(sides)} were lost"
+    lost = f"{len(report.lost)} acknowledged writes of the {' and the '.join(sides)} were lost"
     return f"{text} {lost}; the store reported {reported or 'none'} of them as conflicts."
 
 
@@ -135,7 +135,9 @@ def describe_normal_behaviour(report: CapReport) -> str:
         "L": f"{report.engine} does not wait for the other side",
         "": _describe_mixed_latency(report, near.p50, far.p50),
     }[_normal_choice(report)]
-    times = f"the median latency of writes is {milliseconds(near.p50)} on G1 and {milliseconds(far.p50)} on G2"
+    times = (
+        f"the median write takes {milliseconds(near.p50)} in the minority and {milliseconds(far.p50)} in the majority"
+    )
     stale = "" if old is None or not old.answered else _stale(old)
     return f"{summary}: {times}{stale}."
 
@@ -151,7 +153,7 @@ def _describe_mixed_latency(report: CapReport, near: float, far: float) -> str:
 
 def _stale(row: LatencyRow) -> str:
     share = 100 * row.stale / row.answered
-    return f"; {share:.0f} % of the serializable reads on G2 were stale"
+    return f"; {share:.0f} % of the serializable reads in the majority were stale"
 
 
 def milliseconds(seconds: float | None) -> str:

@@ -90,6 +90,21 @@ def test_eventual_answers_on_both_sides_and_reports_lost_writes(seed: int) -> No
     assert classify_pacelc(report).cut == "A"
 
 
+@pytest.mark.parametrize("number", SEEDS)
+def test_eventual_teaches_the_same_with_every_seed(number: int) -> None:
+    report = simulated("eventual", number, 10.0, distance=0.01)
+    for side in ("minority", "majority"):
+        for what in ("linearizable read", "serializable read"):
+            row = report.row(side, what)
+            assert 0.45 <= row.stale / row.answered <= 0.55, "the other side has written last for half of the time"
+    assert (report.survivor, report.row("majority", "write").lost) == ("x25", 25)
+    for calmly in report.latency:
+        if calmly.what == "write":
+            assert 0.0001 <= (calmly.p50 or 0) <= 0.0005, "each write waits for a sync"
+        else:
+            assert 0.35 <= calmly.stale / calmly.answered <= 0.65
+
+
 def test_raftos_is_measured_without_being_judged(seed: int) -> None:
     """The experiment ends, and the report calls raftos neither consistent nor available."""
     report = simulated("raftos", seed, 10.0)

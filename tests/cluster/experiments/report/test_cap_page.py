@@ -97,17 +97,19 @@ def test_both_sides_are_shown_with_the_values_that_they_returned(reports: tuple[
     assert raft["late"].g1 == "v0"
     assert raft["late"].g2.startswith("v")
     assert raft["late"].g2 != "v0"
-    assert "G1 acknowledges no write" in raft["written"].note
+    assert "the minority acknowledges no write" in raft["written"].note
     assert eventual["late"].g1.startswith("x")
     assert eventual["late"].g2.startswith("v")
-    assert "G1 acknowledges x1" in eventual["written"].note
+    assert "the minority acknowledges x1" in eventual["written"].note
 
 
 def test_results_that_no_engine_had_are_left_out(reports: tuple[CapReport, ...]) -> None:
     lines = list(ledger_lines(reports[:1]))
     assert all(line[2] == "answered" or line[3] != "0 %" for line in lines)
     assert {(line[0], line[1]) for line in lines} == {
-        (side, what) for side in ("G1", "G2") for what in ("write", "linearizable read", "serializable read")
+        (side, what)
+        for side in ("minority", "majority")
+        for what in ("write", "linearizable read", "serializable read")
     }
 
 
