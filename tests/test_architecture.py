@@ -524,7 +524,7 @@ SHELLS_BY_FOLDER = {
     "nodes/_cloud": "component",
     "nodes/_kubelet": (
         "component container_lifecycle context node_disks nodeagent pod_metrics pod_volumes pods podworker "
-        "port_forward pod_timers prober recovery resize status_manager"
+        "port_forward pod_timers prober recovery resize status_manager checkpoints node_lease"
     ),
     "nodes/_kubelet/https": "pages",
     "nodes/_proxy": "lab_balancer component health packed programmer",

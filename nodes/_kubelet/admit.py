@@ -68,6 +68,14 @@ def admit_ports(pod: Object, taken: Iterable[tuple[str, str, int]]) -> PodFailur
     return None
 
 
+def admit_taints(pod: Object, node: Mapping[str, Any]) -> PodFailure | None:
+    """Returns why not if the pod does not tolerate a NoExecute taint. The other effects concern only the scheduler."""
+    if views.untolerated_taint(views.taints(node), views.tolerations(pod), ("NoExecute",)) is None:
+        return None
+    why = "node(s) had taints that the pod didn't tolerate"
+    return PodFailure("TaintToleration", f"Predicate TaintToleration failed: {why}")
+
+
 def admit_sysctls(pod: Object, unsafe: str) -> PodFailure | None:
     """Returns why not if the pod sets a kernel parameter that is neither safe nor among the allowed `unsafe` ones."""
     for name in (each["name"] for each in (pod["spec"].get("securityContext") or {}).get("sysctls") or ()):

@@ -1,7 +1,8 @@
 """Puts the parts of a kubelet together and runs them.
 
-`nodeagent.py` registers the node and renews its Lease and status; `pods.py` has a `podworker.py` for each pod;
-`server.py` answers logs and exec on the bus; `https` serves metrics; `node_disks.py` reports the disks in use.
+`nodeagent.py` registers the node and writes its status, and `node_lease.py` renews its Lease; `pods.py` has a
+`podworker.py` for each pod; `server.py` answers logs and exec on the bus; `https` serves metrics; `node_disks.py`
+reports the disks in use.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from cluster._kubernetes.client.sharing import PartSharer
 from cluster._world.host import Host
 from cluster._world.member_host import cluster_of_host
 from cluster._world.rpc import Rpc
+from nodes._kubelet.checkpoints import boot_id
 from nodes._kubelet.config import Config
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.nodeagent import NodeAgent
@@ -51,7 +53,8 @@ async def run(host: Host, config: Config) -> None:
         pods = PodManager(context)
         pods.adopt(await _open(host, runtime, pods))
         host.links.on_change(pods.follow_rules)
-        agent = NodeAgent(context, f"{host.name}-{host.boot}")
+        epoch = runtime.epoch() if isinstance(runtime, ForkedRuntime) else ""
+        agent = NodeAgent(context, await boot_id(host, epoch))
         KubeletServer(context, pods).register(rpc)
         PortForwarder(context, pods).register(rpc)
         if isinstance(runtime, ForkedRuntime):
@@ -70,11 +73,13 @@ async def run(host: Host, config: Config) -> None:
         node = informers.add("Node", fields=f"metadata.name={config.node}")
         node.on_change(lambda old, new: agent.observe(new))
         node.on_change(lambda old, new: context.disks.observe(new))
-        mine = informers.add("Pod", fields=f"spec.nodeName={config.node}")
-        mine.on_change(pods.observe)
         group.create_task(informers.run())
         group.create_task(agent.run())
+        await node.wait_synced()  # pods are admitted by the Node's labels and taints
+        mine = informers.add("Pod", fields=f"spec.nodeName={config.node}")
         await mine.wait_synced()
+        pods.observe_first_list(informers.cache.list("Pod"))
+        informers.cache.on_change("Pod", pods.observe)
         await pods.remove_orphans()
         await agent.wait_registered()
         await context.disks.run()

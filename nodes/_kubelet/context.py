@@ -12,7 +12,8 @@ from cluster._base.address_plan import is_private
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.client.client import Client
 from cluster._world.host import Host
-from nodes._kubelet.admit import admit, admit_ports, admit_sysctls, requests
+from nodes._kubelet.admit import admit, admit_ports, admit_sysctls, admit_taints, requests
+from nodes._kubelet.checkpoints import LastAddress
 from nodes._kubelet.config import Config
 from nodes._kubelet.environment import EnvironmentSources
 from nodes._kubelet.node_disks import NodeDisks
@@ -47,8 +48,14 @@ class KubeletContext:
     volume_store: VolumeStore = field(init=False)
     volume_sources: VolumeSources = field(init=False)
     disks: NodeDisks = field(init=False)
+    started_at: float = field(init=False)
+    """When this kubelet began (monotonic)."""
+    _last_address: LastAddress = field(init=False)
 
     def __post_init__(self) -> None:
+        self.started_at = self.host.clock.monotonic()
+        self._last_address = LastAddress(self.host.disk)
+        self.pool.resume_after(self._last_address.saved)
         self.volume_store = VolumeFolders(self.config.root) if self.config.root else SimulatedVolumes()
         self.volume_sources = VolumeSources(self.client, self.host.clock, self.config.timing.volume_refresh / 2)
         self.disks = NodeDisks(self.host, self.config, self.client, self.volume_store)
@@ -76,13 +83,14 @@ class KubeletContext:
         return EnvironmentSources(sources, services, config.node, config.node_ip, ip, allocatable_of(config))
 
     def admit(self, pod: Object, *, known: bool) -> PodFailure | None:
-        """Admit the pod, or return why not. `known`: an earlier boot has admitted it."""
+        """Admit the pod, or return why not. `known`: it is admitted already, and only its requests have changed."""
         uid = meta.uid_of(pod)
         if not known:
             verdict = (
                 admit_sysctls(pod, self.config.allowed_unsafe_sysctls)
                 or admit(pod, self.admitted.values(), allocatable_of(self.config, self.node), self.node)
                 or admit_ports(pod, chain.from_iterable(self.host_ports.values()))
+                or admit_taints(pod, self.node)
             )
             if verdict is not None:
                 return verdict
@@ -90,6 +98,15 @@ class KubeletContext:
         if ports := views.host_ports(pod):
             self.host_ports[uid] = ports
         return None
+
+    def new_address(self, uid: str) -> str:
+        """Returns the address of a pod's new sandbox, and frees its old one. Raises StatusError if none is free."""
+        now = self.host.clock.monotonic()
+        self.pool.release(uid, now)
+        ip = self.pool.allocate(uid, now)
+        if not self.config.packed:  # thousands of nodes would each sync a file for every pod
+            self.spawn(self._last_address.save(ip))
+        return ip
 
     def release(self, uid: str) -> None:
         """Free the pod's resources and its address."""

@@ -16,6 +16,11 @@ from nodes._kubelet.config import Config
 
 LEASE_NAMESPACE = "kube-node-lease"
 OWN_CONDITIONS = ("MemoryPressure", "DiskPressure", "PIDPressure", "Ready")
+_NO_PRESSURE_EVENTS = {
+    "MemoryPressure": "NodeHasSufficientMemory",
+    "DiskPressure": "NodeHasNoDiskPressure",
+    "PIDPressure": "NodeHasSufficientPID",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,6 +30,13 @@ class Machine:
     boot_id: str
     images: Sequence[tuple[str, int]] = ()
     trouble: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class NodeEvent:
+    type: str
+    reason: str
+    message: str
 
 
 def labels_of(config: Config) -> dict[str, str]:
@@ -125,6 +137,28 @@ def node_status(config: Config, node: Object, machine: Machine, now: float) -> O
         "daemonEndpoints": {"kubeletEndpoint": {"Port": KUBELET_PORT}},
         "images": [{"names": [name], "sizeBytes": size} for name, size in machine.images],
     }
+
+
+def status_event(name: str, reason: str) -> NodeEvent:
+    return NodeEvent("Normal", reason, f"Node {name} status is now: {reason}")
+
+
+def start_events(name: str) -> list[NodeEvent]:
+    """A kubelet that starts announces the absence of pressure, whatever its Node says."""
+    no_pressure = [status_event(name, reason) for reason in _NO_PRESSURE_EVENTS.values()]
+    return [NodeEvent("Normal", "Starting", "Starting kubelet."), *no_pressure]
+
+
+def transition_events(node: Object, wanted: Object) -> list[NodeEvent]:
+    """Returns the Events that tell how the `wanted` status differs from the node's."""
+    name, written, events = meta.name_of(node), node.get("status") or {}, []
+    old_boot, boot = (written.get("nodeInfo") or {}).get("bootID"), wanted["nodeInfo"]["bootID"]
+    if old_boot and old_boot != boot:
+        events.append(NodeEvent("Warning", "Rebooted", f"Node {name} has been rebooted, boot id: {boot}"))
+    before = {entry["type"]: entry.get("status") for entry in written.get("conditions") or ()}
+    after = {entry["type"]: entry.get("status") for entry in wanted["conditions"]}
+    reasons = {**_NO_PRESSURE_EVENTS, "Ready": "NodeReady" if after["Ready"] == "True" else "NodeNotReady"}
+    return events + [status_event(name, reason) for type, reason in reasons.items() if before.get(type) != after[type]]
 
 
 def differs(wanted: Mapping[str, Any], written: Mapping[str, Any]) -> bool:

@@ -6,9 +6,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
-from cluster._kubernetes.api import meta
+from cluster._kubernetes.api import meta, views
 from nodes._kubelet.probes import Health
-from nodes._kubelet.runtime import LOST_MESSAGE, LOST_REASON, Container, ContainerKey
+from nodes._kubelet.runtime import LOST_EXIT_CODE, LOST_REASON, Container, ContainerKey
 
 Object = dict[str, Any]
 
@@ -188,8 +188,8 @@ def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Insta
     before.
 
     A container that ran by its status and that the runtime does not know was lost with its machine's power: it has
-    ended with exit code 137 and reason ContainerStatusUnknown, as in Kubernetes. That is no crash: its back-off begins
-    anew."""
+    ended with exit code 255 and the reason Unknown, and its pod has lost its address. As in Kubernetes, every back-off
+    begins anew."""
     status = pod.get("status") or {}
     written = {
         entry["name"]: entry
@@ -206,12 +206,14 @@ def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Insta
             mine.pop()  # the runtime knows only that it was started, and the status knows more
         # After a power-off the runtime may know how an earlier incarnation ended, and nothing of the one that ran.
         current = bool(mine) and (mine[-1].state == "running" or mine[-1].key.attempt >= entry.get("restartCount", 0))
-        facts = _from_runtime(mine, now) if current else _from_status(entry, now)
+        facts = _from_runtime(mine, entry, now) if current else _from_status(entry, now)
         if facts is not None:
             containers[name] = facts
             if not current or mine[-1].before_boot:
                 before_boot[name] = facts.attempt
-    ip = next((c.ip for c in found if c.ip), "") or str(status.get("podIP") or "")
+    ip = next((c.ip for c in found if c.ip and not c.before_boot), "")
+    if not ip and (not before_boot or views.pod_terminal(pod)):
+        ip = views.pod_ip(pod)
     started = meta.parse_time(status["startTime"]) if status.get("startTime") else now.wall
     restarting = (meta.condition(pod, RESTARTING_CONDITION) or {}).get("status") == "True"
     superseded = {
@@ -225,17 +227,16 @@ def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Insta
     )
 
 
-def _from_runtime(mine: Sequence[Container], now: Instant) -> ContainerFacts:
-    newest = mine[-1]
-    before = mine[-2] if len(mine) > 1 else None
-    facts = ContainerFacts(
-        newest.key.attempt,
-        "running",
-        newest.started_at,
-        newest.image_id,
-        last=termination_of(before, now.mono) if before and before.state == "exited" else None,
-        streak=0 if newest.before_boot else newest.key.attempt,  # a reboot forgets the back-off
-    )
+def _from_runtime(mine: Sequence[Container], entry: Mapping[str, Any], now: Instant) -> ContainerFacts:
+    newest, last = mine[-1], None
+    if newest.reason == LOST_REASON:  # its end is dated when the machine is back
+        newest = replace(newest, finished_at=now.wall)
+    if entry.get("restartCount") == newest.key.attempt and "running" in (entry.get("state") or {}):
+        # Only the status knows the end of an incarnation that was lost at an earlier reboot.
+        last = _ended(newest.key.attempt - 1, (entry.get("lastState") or {}).get("terminated"), now)
+    if last is None and len(mine) > 1 and mine[-2].state == "exited":
+        last = termination_of(mine[-2], now.mono)
+    facts = ContainerFacts(newest.key.attempt, "running", newest.started_at, newest.image_id, last=last)
     if newest.state == "exited":
         return facts.with_exit(newest, now.mono - max(now.wall - newest.finished_at, 0.0))
     return facts
@@ -249,16 +250,8 @@ def _from_status(entry: Mapping[str, Any], now: Instant) -> ContainerFacts | Non
         ended = _ended(attempt, state["terminated"], now)
     elif state.get("running"):
         started = state["running"].get("startedAt")
-        ended = Termination(
-            attempt,
-            137,
-            now.mono,
-            meta.parse_time(started) if started else now.wall,
-            now.wall,
-            9,
-            LOST_REASON,
-            LOST_MESSAGE,
-        )
+        started_at = meta.parse_time(started) if started else now.wall
+        ended = Termination(attempt, LOST_EXIT_CODE, now.mono, started_at, now.wall, reason=LOST_REASON)
     else:  # it waited for its first or its next incarnation
         ended = _ended(attempt, (entry.get("lastState") or {}).get("terminated"), now)
         last = None

@@ -39,7 +39,7 @@ class Ticker:
     def __init__(self, clock: Clock, period: float, origin: float) -> None:
         self._clock = clock
         self._period = period
-        self._due = origin
+        self._origin = self._due = origin
         self._triggered = asyncio.Event()
 
     def resume(self) -> None:
@@ -48,7 +48,8 @@ class Ticker:
         self._triggered.clear()
 
     def trigger(self) -> None:
-        self._triggered.set()
+        if self._clock.monotonic() + _EARLY >= self._origin:
+            self._triggered.set()
 
     async def tick(self) -> None:
         with suppress(TimeoutError):
@@ -60,9 +61,12 @@ class Ticker:
 
 
 class PodTimers:
-    """The timers of one pod. `on_sync` is called at each of its syncs."""
+    """The timers of one pod. `on_sync` is called at each of its syncs. `restarted_at` is its kubelet's restart."""
 
-    def __init__(self, clock: Clock, config: Config, on_sync: Callable[[], None]) -> None:
+    def __init__(
+        self, clock: Clock, config: Config, on_sync: Callable[[], None], restarted_at: float = -math.inf
+    ) -> None:
+        self._restarted_at = restarted_at
         self._clock = clock
         self._relist = config.timing.pleg_relist
         self._runtime_times = config.timing if config.runtime == "simulated" else Timing()
@@ -110,5 +114,8 @@ class PodTimers:
 
     def ticker(self, container: str, purpose: str, period: float) -> Ticker:
         if (container, purpose) not in self._tickers:
-            self._tickers[container, purpose] = Ticker(self._clock, period, self._origin)
+            # Within a period of its start, Kubernetes' kubelet delays a ticker by a random part of the period, so that
+            # not all probes come at once. This is the mean.
+            delay = period / 2 if self._origin - self._restarted_at < period else 0.0
+            self._tickers[container, purpose] = Ticker(self._clock, period, self._origin + delay)
         return self._tickers[container, purpose]

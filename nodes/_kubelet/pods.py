@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
 
 from cluster._kubernetes.api import meta
 from nodes._kubelet.container_lifecycle import KILL_RETRY
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.observed_state import Object
+from nodes._kubelet.podstate import LEAST_GRACE
 from nodes._kubelet.podworker import PodWorker
 from nodes._kubelet.runtime import Container, RuntimeFailure
 
@@ -20,12 +22,24 @@ class PodManager:
         self._context = context
         self._workers: dict[str, PodWorker] = {}
         self._found: dict[str, list[Container]] = {}
+        self._orphan_exited = asyncio.Event()
 
     def adopt(self, containers: Sequence[Container]) -> None:
         """The containers that the runtime had at boot. Call it before the first `observe`."""
         self._found.update((uid, []) for uid in self._context.runtime.pods_with_files())
         for container in containers:
             self._found.setdefault(container.key.pod, []).append(container)
+            if container.state == "running" and container.ip:
+                self._context.pool.restore(container.key.pod, container.ip)
+
+    def observe_first_list(self, pods: Iterable[Object]) -> None:
+        """Admits the oldest pods first, so that a newcomer does not take the room of one that runs."""
+
+        def seniority(pod: Object) -> tuple[str, bool]:
+            return pod["metadata"].get("creationTimestamp", ""), not (pod.get("status") or {}).get("startTime")
+
+        for pod in sorted(pods, key=seniority):
+            self.observe(None, pod)
 
     def observe(self, old: Object | None, new: Object | None) -> None:
         """An event of the watch."""
@@ -51,6 +65,7 @@ class PodManager:
         found = self._found.get(container.key.pod)
         if found is not None:  # it ended between our boot and the first list
             self._found[container.key.pod] = [c for c in found if c.key != container.key] + [container]
+            self._orphan_exited.set()
 
     def follow_rules(self) -> None:
         """The faults in force have changed."""
@@ -58,7 +73,8 @@ class PodManager:
             worker.idling.follow_rules()
 
     async def remove_orphans(self) -> None:
-        """Kill and remove the containers of pods that the first list does not have."""
+        """Stop and remove the containers of pods that the first list does not have."""
+        await self._stop_orphans()
         orphans = sorted(self._found)
         self._found.clear()
         while orphans:
@@ -70,8 +86,23 @@ class PodManager:
                 orphans.append(uid)  # it may use a disk, which must not be reported as free
                 await asyncio.sleep(KILL_RETRY)
             else:
+                self._context.release(uid)
                 self._context.host.note("orphan-removed", {"pod": uid})
                 self._context.host.mark("orphan-removed")
+
+    async def _stop_orphans(self) -> None:
+        """Their grace periods have gone with their pods, so they get the shortest."""
+        for container in self._running_orphans():
+            with suppress(RuntimeFailure):  # it is killed next
+                await self._context.runtime.signal(container.key, "TERM")
+        with suppress(TimeoutError):
+            async with asyncio.timeout(LEAST_GRACE):
+                while self._running_orphans():
+                    self._orphan_exited.clear()
+                    await self._orphan_exited.wait()
+
+    def _running_orphans(self) -> list[Container]:
+        return [container for found in self._found.values() for container in found if container.state == "running"]
 
     def find(self, namespace: str, name: str) -> PodWorker | None:
         """The newest pod of that name."""

@@ -409,7 +409,8 @@ class _Computation:
         if is_ending(self.pod, self.facts, self.now):
             if live:
                 return self.written
-            if verdict is not None:
+            # A pod that a restarted kubelet has rejected is judged by its exit codes, like a deleted one.
+            if verdict is not None and self.facts.rejected is None:
                 return "Failed"
             succeeded = all(
                 facts.ended is not None and facts.ended.exit_code == 0

@@ -16,6 +16,11 @@ from nodes._kubelet.podstate import PodActions, is_sidecar
 
 PREFIX = "capstan://"
 """The prefix of a containerID."""
+_NEVER_STARTED = {
+    "exitCode": 137,
+    "reason": "ContainerStatusUnknown",
+    "message": "The container could not be located when the pod was terminated",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +58,8 @@ def render(pod: Object, facts: PodFacts, outcome: PodActions, place: NodeAddress
         if not is_sidecar(container):  # Kubernetes: a plain init container is ready once it has succeeded
             entry["ready"] = (entry["state"].get("terminated") or {}).get("exitCode") == 0
     mains = [_container(pod, c, facts, outcome) for c in spec.get("containers") or ()]
-    if facts.rejected is None:
+    has_containers = facts.rejected is None or bool(facts.containers)
+    if has_containers:
         if init:
             status["initContainerStatuses"] = init
         status["containerStatuses"] = mains
@@ -62,7 +68,7 @@ def render(pod: Object, facts: PodFacts, outcome: PodActions, place: NodeAddress
                 {**_container(pod, c, facts, outcome), "ready": False} for c in spec["ephemeralContainers"]
             ]
     status["conditions"] = _conditions(pod, facts, outcome, init, mains, meta.timestamp(now.wall))
-    if init and facts.rejected is None:
+    if init and has_containers:
         # After a reboot init containers run again, but the apiserver refuses a status that shows it.
         before = {entry["name"]: entry for entry in old.get("initContainerStatuses") or ()}
         status["initContainerStatuses"] = [
@@ -86,6 +92,8 @@ def _container(pod: Object, container: Object, pod_facts: PodFacts, outcome: Pod
         if not may_restart(pod["spec"], container, facts.last.exit_code):
             # It has ended for a resize. Once the apiserver saw this end, it would refuse the next start.
             state, last = {"waiting": {"reason": "ContainerCreating"}}, facts.last
+    elif facts.attempt < 0 and outcome.terminal and outcome.initialized:
+        state = {"terminated": dict(_NEVER_STARTED)}
     elif waiting is not None:
         state = {"waiting": {"reason": waiting.reason, **({"message": waiting.message} if waiting.message else {})}}
         if facts.phase == "starting":
@@ -153,11 +161,12 @@ def _conditions(
             "ContainersNotInitialized",
             f"containers with incomplete status: [{' '.join(waiting_for)}]",
         )
-    if outcome.terminal:
+    is_over = outcome.terminal or facts.rejected is not None
+    if is_over:
         reason, message = ("PodCompleted" if outcome.phase == "Succeeded" else "PodFailed"), ""
     else:
         reason, message = "ContainersNotReady", f"containers with unready status: [{' '.join(unready)}]"
-    ready = not unready and not outcome.terminal and bool(mains)
+    ready = not unready and not is_over and bool(mains)
     put("ContainersReady", ready, "" if ready else reason, "" if ready else message)
     closed = _closed_gates(pod)
     if ready and closed:

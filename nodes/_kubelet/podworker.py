@@ -14,7 +14,7 @@ from cluster._kubernetes.client.sharing import share_parts
 from nodes._kubelet.container_lifecycle import KILL_RETRY, ContainerStopper, run_hook, start_container
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.idling import Idling
-from nodes._kubelet.observed_state import NEVER, Object, PodFacts, key_of, recover_facts
+from nodes._kubelet.observed_state import NEVER, Instant, Object, PodFacts, key_of, recover_facts
 from nodes._kubelet.pod_fields import EVENT_REASON, event_message, not_applied
 from nodes._kubelet.pod_timers import PodTimers
 from nodes._kubelet.pod_volumes import PodVolumes
@@ -61,7 +61,8 @@ class PodWorker:
         self._probers: dict[str, Prober] = {}
         self._timers: PodTimers | None = None
         if context.config.timing.pleg_relist:
-            self._timers = PodTimers(context.host.clock, context.config, self._on_pod_sync)
+            restarted_at = context.started_at if context.host.boot > 1 else -NEVER
+            self._timers = PodTimers(context.host.clock, context.config, self._on_pod_sync, restarted_at)
         self._early: dict[ContainerKey, Container] = {}
         self._stopper = ContainerStopper(context, self)
         self._backed_off: dict[str, int] = {}
@@ -75,7 +76,7 @@ class PodWorker:
         self._resizer = PodResizer(context, self)
         self.idling = Idling(context, self, found)
         self.pod = self._resizer.observe(pod)
-        self._admit(bool(found))
+        self._admit()
         self._not_applied = self._gaps() if self.facts.containers else {}
         """The fields that an Event has named. An earlier boot has reported those of a pod that it started."""
         if self._has_live_containers() or not is_ending(pod, self.facts, context.instant()):
@@ -155,17 +156,20 @@ class PodWorker:
 
     # ── computing actions and status ─────────────────────────────────────────────────────────────────────────
 
-    def _admit(self, found: bool) -> None:
+    def _admit(self) -> None:
+        """A restarted kubelet admits every pod anew, and so ends one that no longer fits its node."""
         status = self.pod.get("status") or {}
         if status.get("phase") in TERMINAL:
-            self._released = True
+            self._released = not self._has_live_containers()
             return
-        verdict = self._context.admit(self.pod, known=found or bool(status.get("startTime")))
+        verdict = self._context.admit(self.pod, known=False)
         if verdict is not None:
             self.facts = replace(self.facts, rejected=verdict)
             self._context.host.mark("pod-rejected")
             self._context.emit(self.pod, "Warning", verdict.reason, verdict.message)
-        elif self.facts.ip and not self._host_network() and not self._context.pool.restore(self.uid, self.facts.ip):
+        # The address of a lost sandbox stays taken until the pod has a new one, since Services may still lead there.
+        ip = self.facts.ip or status.get("podIP")
+        if ip and not self._host_network() and not self._context.pool.restore(self.uid, ip):
             self.facts = replace(self.facts, ip="")
 
     def _sync(self) -> None:
@@ -179,7 +183,7 @@ class PodWorker:
             if self.facts.ending_since == NEVER:
                 self.facts = replace(self.facts, ending_since=now.mono)
         elif self.facts.mounted and not self.facts.ip:
-            self._assign_address()
+            self._make_sandbox(pod, now)
         outcome = compute_pod_actions(pod, self.facts, self._context.rules, now)
         for action in outcome.actions:
             self._carry_out(action)
@@ -214,10 +218,13 @@ class PodWorker:
 
     def _is_address_known(self) -> bool:
         """Kubernetes' kubelet learns a pod's address from the first relist after its start."""
-        if self._timers is None or self._host_network():
+        if self._timers is None or self._host_network() or self._released:
             return True
-        containers = self.facts.containers.values()
-        return any(each.phase != "starting" or each.attempt > 0 or each.start_failure for each in containers)
+        for name, facts in self.facts.containers.items():
+            listed = facts.attempt - 1 if facts.phase == "starting" else facts.attempt
+            if facts.start_failure or listed > self.facts.before_boot.get(name, -1):
+                return True
+        return False
 
     def _has_live_containers(self) -> bool:
         return any(facts.phase in ("starting", "running") for facts in self.facts.containers.values())
@@ -229,12 +236,20 @@ class PodWorker:
         if wait != NEVER:
             self._timer = asyncio.get_running_loop().call_later(max(wait, 0.0), self.schedule_sync)
 
+    def _make_sandbox(self, pod: Object, now: Instant) -> None:
+        if self.facts.before_boot:
+            if compute_pod_actions(pod, self.facts, self._context.rules, now).terminal:
+                return
+            message = "Pod sandbox changed, it will be killed and re-created."
+            self._context.emit(self.pod, "Normal", "SandboxChanged", message)
+        self._assign_address()
+
     def _assign_address(self) -> None:
         if self._host_network():
             self.facts = replace(self.facts, ip=self._context.config.node_ip)
             return
         try:
-            ip = self._context.pool.allocate(self.uid, self._context.host.clock.monotonic())
+            ip = self._context.new_address(self.uid)
         except StatusError as error:
             self._context.emit(self.pod, "Warning", "FailedCreatePodSandBox", f"Failed to create pod sandbox: {error}")
             asyncio.get_running_loop().call_later(self._context.config.timing.crash_backoff_start, self.schedule_sync)

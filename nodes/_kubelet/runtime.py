@@ -148,14 +148,14 @@ class Container:
     `Runtime.open` sets this."""
 
 
-LOST_REASON = "ContainerStatusUnknown"
-LOST_MESSAGE = "The container could not be located when the pod's node came back"
+LOST_EXIT_CODE, LOST_REASON = 255, "Unknown"
+"""What containerd reports of a container whose process it does not find again after a reboot."""
 
 
 def lost(container: Container) -> Container:
     """Returns a running container as it is reported after its machine has lost power. The time of that is not known."""
-    ended = replace(container, state="exited", finished_at=container.started_at, exit_code=137, signal=9)
-    return replace(ended, reason=LOST_REASON, message=LOST_MESSAGE, before_boot=True)
+    ended = replace(container, state="exited", finished_at=container.started_at, exit_code=LOST_EXIT_CODE, signal=0)
+    return replace(ended, reason=LOST_REASON, message="", before_boot=True)
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,9 +1,13 @@
-"""Writes the latest status of a pod to an apiserver, however long it takes."""
+"""Writes the latest status of a pod to an apiserver, however long it takes.
+
+As in Kubernetes, a new status is written at once. A status that another client has changed, or whose write was refused,
+waits for the kubelet's next periodic pass. So the pods of a returning node become Ready together, and not with it.
+"""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -13,6 +17,7 @@ from cluster._kubernetes.api import meta
 from cluster._kubernetes.client.workload import deferral
 from nodes._kubelet.context import KubeletContext
 from nodes._kubelet.observed_state import RESTARTING_CONDITION, Object
+from nodes._kubelet.pod_timers import next_tick
 from nodes._kubelet.podstate import TERMINAL
 
 FIRST_PAUSE = 0.1
@@ -27,6 +32,8 @@ OWN_CONDITIONS = (
     RESTARTING_CONDITION,
     *RESIZE_CONDITIONS,
 )
+_SUPPLIED_CONDITIONS = (*OWN_CONDITIONS, "PodScheduled")
+"""A pod that names its node itself gets the last one from the kubelet."""
 
 
 class StatusManager:
@@ -43,74 +50,125 @@ class StatusManager:
         self._task: asyncio.Task[None] | None = None
         self._has_started = False
         self._starting: asyncio.Event | None = None
+        self._refused: asyncio.Event | None = None
+        self._next_pass: asyncio.TimerHandle | None = None
 
     def put(self, status: Object) -> None:
+        is_new = _differs(status, self._status)
         self._status = status
         if status.get("phase") != "Pending":
             self._has_started = True
             if self._starting is not None:
                 self._starting.set()
-        self._start_writing()
+        if is_new:
+            self._start_writing()
 
     def observe(self, pod: Object) -> None:
         """The apiserver has this pod now. Write again what others have changed (the node controller: Ready=False)."""
         if meta.revision_of(pod) <= self._revision:
             return
+        self._take(pod)
+        if meta.deleting(pod):
+            self._start_writing()
+        elif self._next_pass is None and self._is_unwritten():
+            self._next_pass = asyncio.get_running_loop().call_later(self._until_pass(), self._start_writing)
+
+    def _take(self, pod: Object) -> None:
         self._revision = meta.revision_of(pod)
         self._written = pod.get("status") or {}
         if self._written.get("phase") in TERMINAL and self._status.get("phase") in ("Pending", "Running"):
             # The write may begin before the worker has seen that another has ended the pod, and would revive it.
             self._status = {**self._status, "phase": self._written["phase"]}
-        self._start_writing()
 
     async def wait_flushed(self) -> None:
         """Until the status is written, or the pod does not exist any more."""
         if self._task is not None:
             await asyncio.wait({self._task})
 
+    def _until_pass(self) -> float:
+        now = self._context.host.clock.monotonic()
+        return next_tick(self._context.started_at, self._context.config.timing.node_status_update, now) - now
+
     def _start_writing(self) -> None:
-        if self._differs() and (self._task is None or self._task.done()):
+        if self._next_pass is not None:
+            self._next_pass.cancel()
+            self._next_pass = None
+        if self._refused is not None:
+            self._refused.set()
+        if self._is_unwritten() and (self._task is None or self._task.done()):
             self._task = self._context.spawn(self._write())
 
-    def _differs(self) -> bool:
-        """Whether the apiserver has another status. Conditions of others do not count."""
-        return any(
-            not _same_conditions(value, self._written.get("conditions") or ())
-            if key == "conditions"
-            else value != self._written.get(key)
-            for key, value in self._status.items()
-        )
+    def _is_unwritten(self) -> bool:
+        return bool(self._status) and _differs(self._status, self._written)
 
     async def _write(self) -> None:
-        backoff, rng = Backoff(FIRST_PAUSE, LONGEST_PAUSE), self._context.host.rng
-        delays = backoff.delays(rng)
+        delays = Backoff(FIRST_PAUSE, LONGEST_PAUSE).delays(self._context.host.rng)
         seconds = max(self._context.config.report_delay, deferral(self._context.client.servers.latency))
         if seconds and not self._has_started:
             # A busy apiserver is spared "ContainerCreating" if "Running" follows at once.
             self._starting = asyncio.Event()
-            with suppress(TimeoutError):
-                async with asyncio.timeout(seconds):
-                    await self._starting.wait()
+            await _wait(self._starting, seconds)
             self._starting = None
-        while self._differs() and self._wanted():
-            status = self._status
-            patch = {"metadata": {"uid": self._uid}, "status": status}
+        while self._is_unwritten() and self._wanted():
             try:
-                answer = await self._context.client.patch(
-                    "Pod", self._name, patch, namespace=self._namespace, subresource="status"
-                )
-            except StatusError:  # no such pod (the watch will report it), or no apiserver answers
-                await asyncio.sleep(next(delays))
-            else:
-                delays = backoff.delays(rng)
-                if meta.revision_of(answer) >= self._revision:
-                    self._revision = meta.revision_of(answer)
-                    self._written = status
+                await self._patch()
+            except StatusError as error:
+                if error.reason == "Timeout":  # Kubernetes' request has no time limit, and TCP would send it again
+                    await asyncio.sleep(next(delays))
+                else:
+                    self._refused = asyncio.Event()
+                    await _wait(self._refused, self._until_pass())
+                    self._refused = None
         self._task = None
 
+    async def _patch(self) -> None:
+        """Writes the status, or else learns of a newer version of the pod."""
+        client, revision = self._context.client, self._revision
+        status = _merged(self._status, self._written)
+        # Without the version, a kubelet that was cut off would erase the conditions that it has not seen yet.
+        patch = {"metadata": {"uid": self._uid, "resourceVersion": str(revision)}, "status": status}
+        try:
+            answer = await client.patch("Pod", self._name, patch, namespace=self._namespace, subresource="status")
+        except StatusError as error:
+            if error.reason != "Conflict":
+                raise
+            if self._revision != revision:  # the watch has brought it meanwhile
+                return
+            pod = await client.get("Pod", self._name, self._namespace)
+            if meta.uid_of(pod) != self._uid or meta.revision_of(pod) == revision:
+                raise
+            if self._revision == revision:
+                self._take(pod)
+            return
+        if meta.revision_of(answer) >= self._revision:
+            self._revision = meta.revision_of(answer)
+            self._written = status
 
-def _same_conditions(mine: Sequence[Object], theirs: Sequence[Object]) -> bool:
-    have = {entry["type"]: entry for entry in theirs}
-    own = [entry for entry in mine if entry["type"] in OWN_CONDITIONS or entry["type"] not in have]
-    outdated = (have.keys() & RESIZE_CONDITIONS) - {entry["type"] for entry in own}
-    return not outdated and all(have.get(entry["type"]) == entry for entry in own)
+
+async def _wait(event: asyncio.Event, seconds: float) -> None:
+    with suppress(TimeoutError):
+        async with asyncio.timeout(seconds):
+            await event.wait()
+
+
+def _merged(mine: Object, theirs: Mapping[str, Any]) -> Object:
+    """Returns the merge patch that writes the kubelet's status, and keeps the conditions of others."""
+    conditions = {entry["type"]: entry for entry in mine["conditions"] if entry["type"] in _SUPPLIED_CONDITIONS}
+    for entry in theirs.get("conditions") or ():
+        if entry["type"] not in OWN_CONDITIONS:
+            conditions[entry["type"]] = entry
+    status = {**mine, "conditions": list(conditions.values())}
+    if theirs.get("podIP") and "podIP" not in mine:
+        status |= {"podIP": None, "podIPs": None}
+    return mine if status == mine else status  # one copy is enough
+
+
+def _differs(mine: Object, theirs: Mapping[str, Any]) -> bool:
+    """Conditions of others do not count."""
+    if any(mine.get(key) != theirs.get(key) for key in (*mine, "podIP") if key != "conditions"):
+        return True
+    return _own_conditions(mine) != _own_conditions(theirs)
+
+
+def _own_conditions(status: Mapping[str, Any]) -> dict[str, Object]:
+    return {entry["type"]: entry for entry in status.get("conditions") or () if entry["type"] in OWN_CONDITIONS}

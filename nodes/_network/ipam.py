@@ -1,12 +1,13 @@
-"""Allocates a node's addresses to its pods: the lowest free one first, and those of deleted pods late.
+"""Allocates a node's addresses to its pods in turn, as the CNI plugin host-local does.
 
 Times are the caller's, in seconds.
 """
 
 from __future__ import annotations
 
-from collections import deque
+from contextlib import suppress
 from ipaddress import IPv4Network, ip_address
+from itertools import chain
 
 from cluster._base.errors import StatusError
 
@@ -26,21 +27,28 @@ class Pool:
         self._first = int(network.network_address) + 1 + gateway
         self._last = int(network.broadcast_address) - 1
         self._next = self._first
-        """No address from here on was allocated yet, except those of `restore`."""
+        """Where the search for a free address begins."""
         self._owners: dict[str, int] = {}
         self._taken: dict[int, str] = {}
-        self._free: list[int] = []
-        self._released: deque[tuple[float, int]] = deque()
+        self._resting: dict[int, float] = {}
+        """The addresses that were released, each with the time from which it may be used again."""
+
+    def resume_after(self, ip: str) -> None:
+        """Goes on after the address that was allocated last before a restart. Ignores what is none of this range."""
+        with suppress(ValueError):
+            address = int(ip_address(ip))
+            if self._first <= address <= self._last:
+                self._next = address + 1
 
     def allocate(self, owner: str, now: float) -> str:
         """The owner's address, a new one if it has none. StatusError TooManyRequests if none is free."""
         held = self._owners.get(owner)
         if held is not None:
             return str(ip_address(held))
-        self._free_released(now)
-        address = self._next_free()
+        address = self._next_free(now)
         if address is None:
             raise StatusError("TooManyRequests", f"no free address in {self.cidr}")
+        self._next = address + 1
         return self._assign(owner, address)
 
     def restore(self, owner: str, ip: str) -> bool:
@@ -51,8 +59,6 @@ class Pool:
             return False
         if self._owners.get(owner, address) != address:
             return False
-        self._free = [a for a in self._free if a != address]
-        self._released = deque((at, a) for at, a in self._released if a != address)
         self._assign(owner, address)
         return True
 
@@ -62,29 +68,21 @@ class Pool:
         if address is None:
             return ""
         del self._taken[address]
-        self._released.append((now + self.reuse_after, address))
+        self._resting[address] = now + self.reuse_after
         return str(ip_address(address))
 
     def held(self) -> dict[str, str]:
         """Owner to address."""
         return {owner: str(ip_address(address)) for owner, address in self._owners.items()}
 
-    def _free_released(self, now: float) -> None:
-        while self._released and self._released[0][0] <= now:
-            self._free.append(self._released.popleft()[1])
-
-    def _next_free(self) -> int | None:
-        if self._free:
-            address = min(self._free)
-            self._free.remove(address)
-            return address
-        while self._next <= self._last:
-            self._next += 1
-            if self._next - 1 not in self._taken and all(a != self._next - 1 for _, a in self._released):
-                return self._next - 1
-        return self._released.popleft()[1] if self._released else None
+    def _next_free(self, now: float) -> int | None:
+        for address in chain(range(self._next, self._last + 1), range(self._first, self._next)):
+            if address not in self._taken and self._resting.get(address, now) <= now:
+                return address
+        return next(iter(self._resting), None)
 
     def _assign(self, owner: str, address: int) -> str:
+        self._resting.pop(address, None)
         self._owners[owner] = address
         self._taken[address] = owner
         return str(ip_address(address))

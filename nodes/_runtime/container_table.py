@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import signal
 from collections.abc import Callable
 from dataclasses import replace
 
 from cluster._world.proc.leftovers import discard_layer
 from cluster._world.proc.supervisor.container_protocol import Exit, ForgetRequest, ListedContainer
-from nodes._kubelet.runtime import Container, ContainerKey, OnExit, RuntimeFailure
+from nodes._kubelet.runtime import Container, ContainerKey, OnExit, RuntimeFailure, lost
 from nodes._runtime.container_files import ContainerFiles
 from nodes._runtime.exits import keep_exit, kept_exits
 from nodes._runtime.runtime_client import Message, RuntimeClient
@@ -39,14 +40,17 @@ class ContainerTable:
         """Takes over the containers of earlier kubelets. Returns those of them that the fork server still knows."""
         listed = []
         for key, entry in await self.listed():
-            container = self._containers[key] = replace(self._described(key, entry), before_boot=entry.before_boot)
+            container = self._described(key, entry)
+            if entry.before_boot:
+                container = _after_reboot(container)
+            self._containers[key] = container
             listed.append(container)
             if container.state == "exited":
                 self._note_end(container)
         for container in kept_exits(self._files):
             # The fork server forgets a container only at a power-off, but it never knew one that could not start.
             forgotten = container.reason != "StartError"
-            self._containers.setdefault(container.key, replace(container, before_boot=forgotten))
+            self._containers.setdefault(container.key, _after_reboot(container) if forgotten else container)
         return listed
 
     async def adopt_one(self, key: ContainerKey) -> Container:
@@ -130,6 +134,13 @@ class ContainerTable:
             reason="OOMKilled" if end.oom else "Completed" if end.code == 0 else "Error",
         )
         return replace(ended, message=self._message_of(ended))
+
+
+def _after_reboot(container: Container) -> Container:
+    """A power cut is carried out by SIGKILL, which no runtime on a real machine would live to see."""
+    if container.signal == signal.SIGKILL and container.reason != "OOMKilled":
+        return lost(container)
+    return replace(container, before_boot=True)
 
 
 def _key_of(id: str) -> ContainerKey | None:

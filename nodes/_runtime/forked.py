@@ -137,6 +137,10 @@ class ForkedRuntime(ABC):
                 await asyncio.to_thread(self._files.remove_containers, pod)
         return self._table.all()
 
+    def epoch(self) -> str:
+        """Identifies this run of the fork server. No container outlasts one, so `down` and `up` are a reboot."""
+        return str(os.stat(self._socket).st_mtime_ns)
+
     def pods_with_files(self) -> list[str]:
         return self._files.pods()
 

@@ -20,6 +20,7 @@ from cluster._kubernetes.api.placeholders import GUESS_ID
 from cluster._world.host import VOLATILE, Host
 from cluster._world.sim.instant_disk import replace_instantly
 from cluster._world.wire import WireError, pack, unpack
+from nodes._kubelet.checkpoints import BOOT_FILE
 from nodes._kubelet.runtime import (
     Container,
     ContainerKey,
@@ -135,7 +136,7 @@ class SimulatedRuntime:
 
     async def open(self, on_exit: OnExit) -> list[Container]:
         self._on_exit = on_exit
-        of_this_boot = dict.fromkeys(self._host.disk.names(VOLATILE))
+        of_this_boot = dict.fromkeys(name for name in self._host.disk.names(VOLATILE) if name != BOOT_FILE)
         starts = dict.fromkeys(self._host.disk.names(_STARTS))
         for name in (*self._host.disk.names(_EXITS), *of_this_boot, *starts):
             try:

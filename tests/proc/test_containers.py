@@ -303,7 +303,7 @@ def test_a_container_that_runs_once_is_known_after_the_fork_server_has_lost_it(t
             await bench.ended(key)
             await bench.lose(key)  # as after a power-off
         (lost,) = await bench.runtime.open(lambda container: None)
-        assert (lost.key.pod, lost.exit_code, lost.reason) == ("uid-worker-24-once", 137, "ContainerStatusUnknown")
+        assert (lost.key.pod, lost.exit_code, lost.reason) == ("uid-worker-24-once", 255, "Unknown")
         await bench.runtime.remove_pod(lost.key.pod)
 
     play(tree, "worker-24", scenario)

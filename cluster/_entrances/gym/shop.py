@@ -13,6 +13,7 @@ CONTAINER_PORT = 80
 TIMING = Timing(
     node_lease_renew=4.0,
     node_lease_duration=16.0,
+    node_status_update=4.0,
     node_monitor_period=2.0,
     node_monitor_grace=16.0,
     default_toleration=60.0,

@@ -38,6 +38,9 @@ class FakeApi:
     def of(self, kind: str, key: str) -> Object:
         return self.objects[kind, key]
 
+    def versions(self, kind: str, since: int) -> list[Object]:
+        return [obj for revision, _, obj in self._history if revision > since and obj["kind"] == kind]
+
     def list(self, kind: str) -> list[Object]:
         return [obj for (k, _), obj in sorted(self.objects.items()) if k == kind]
 
@@ -117,6 +120,8 @@ class FakeApi:
         patch = body["patch"]
         if patch.get("metadata", {}).get("uid", meta.uid_of(old)) != meta.uid_of(old):
             raise StatusError("Conflict", "uid")
+        if patch.get("metadata", {}).get("resourceVersion") not in (None, old["metadata"]["resourceVersion"]):
+            raise StatusError("Conflict", "resourceVersion")
         parts = ("status",) if verb == "patch-status" else ("spec", "metadata")
         changed = {part: {**old.get(part, {}), **patch[part]} for part in parts if part in patch}
         return self.put({**old, **changed})

@@ -372,7 +372,7 @@ def test_a_bad_network_delays_and_loses_nothing(seed: int) -> None:
         for name in names:
             bench.api.delete_pod(f"default/{name}")
         await eventually(lambda: all(bench.gone(name) for name in names), within=60)
-        assert bench.world.disk_state("kubelet-0").files == {}
+        assert bench.world.disk_state("kubelet-0").files.keys() == {"containers/boot", "last-address"}
 
     play(scenario, seed)
 
@@ -450,7 +450,7 @@ def test_an_earlier_exit_does_not_hide_the_container_that_a_power_off_has_ended(
         await bench.world.poweroff("worker-0")
         await bench.world.poweron("worker-0")
         await eventually(lambda: bench.state("p")["restartCount"] == 2, within=5)
-        assert bench.state("p")["lastState"]["terminated"]["exitCode"] == 137
+        assert bench.state("p")["lastState"]["terminated"]["exitCode"] == 255
 
     play(scenario)
 

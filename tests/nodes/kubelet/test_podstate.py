@@ -312,21 +312,24 @@ def test_running_containers_are_adopted() -> None:
 def test_lost_containers_are_restarted_with_the_next_number() -> None:
     play = started("main")
     again = Play(play.pod, recover_facts(play.pod, [], Instant(1.0, EPOCH + 60)), now=1.0)
+    assert again.facts.ip == ""
+    again.facts = replace(again.facts, ip="127.77.16.10")
     again.step()
     assert again.starts == [("main", 1)]
     again.runs("main")
     last = again.container("main")["lastState"]["terminated"]
-    assert (last["exitCode"], last["reason"]) == (137, "ContainerStatusUnknown")
+    assert (last["exitCode"], last["reason"]) == (255, "Unknown")
 
 
-def test_a_reboot_forgets_the_back_off() -> None:
+def test_a_new_kubelet_forgets_the_back_off() -> None:
     play = started("main")
     now = Instant(1.0, EPOCH + 60)
     killed = Container(ContainerKey("u-1", "main", 7), "exited", EPOCH + 59, finished_at=now.wall, exit_code=137)
-    for before_boot, starts in ((False, []), (True, [("main", 8)])):
+    for before_boot in (False, True):
         again = Play(play.pod, recover_facts(play.pod, [replace(killed, before_boot=before_boot)], now), now=1.0)
+        again.facts = replace(again.facts, ip="127.77.16.10")
         again.step()
-        assert again.starts == starts
+        assert again.starts == [("main", 8)]
 
 
 def test_lost_containers_fail_a_pod_that_never_restarts() -> None:

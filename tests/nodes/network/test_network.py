@@ -62,13 +62,20 @@ def test_privileged_ports_are_mapped_unless_root(port: int, euid: int, real: int
     assert real_port(port, 1024, euid) == real
 
 
-def test_the_lowest_free_address_first_and_released_ones_late() -> None:
+def test_addresses_are_given_in_turn() -> None:
     pool = Pool("127.0.16.0/29", reuse_after=10)
     assert [pool.allocate(f"p{i}", 0) for i in range(3)] == ["127.0.16.1", "127.0.16.2", "127.0.16.3"]
     assert pool.release("p0", 1) == "127.0.16.1"
     assert pool.allocate("p3", 2) == "127.0.16.4"
-    assert pool.allocate("p4", 11) == "127.0.16.1"
-    assert pool.allocate("p4", 12) == "127.0.16.1", "the same owner keeps its address"
+    assert [pool.allocate(f"p{i}", 11) for i in (4, 5, 6)] == ["127.0.16.5", "127.0.16.6", "127.0.16.1"]
+    assert pool.allocate("p6", 12) == "127.0.16.1", "the same owner keeps its address"
+
+
+@pytest.mark.parametrize(("last", "host"), [("127.0.16.3", 4), ("127.0.16.6", 1), ("127.0.17.3", 1), ("torn", 1)])
+def test_the_turn_goes_on_after_a_restart(last: str, host: int) -> None:
+    pool = Pool("127.0.16.0/29")
+    pool.resume_after(last)
+    assert pool.allocate("a", 0) == f"127.0.16.{host}"
 
 
 def test_released_addresses_are_used_if_no_other_is_free() -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from copy import copy
 from dataclasses import replace
 from typing import Any
 
@@ -90,6 +91,7 @@ def restart_forgets_containers(patch: Patch) -> None:
 )
 def address_given_twice(patch: Patch) -> None:
     patch.setattr(Pool, "restore", lambda pool, owner, ip: True)
+    patch.setattr(Pool, "resume_after", lambda pool, ip: None)
 
 
 @planted(
@@ -161,7 +163,9 @@ def status_by_name(patch: Patch) -> None:
             return answer
 
     def init(manager: StatusManager, kit: Any, pod: Object, wanted: Any) -> None:
-        right(manager, replace(kit, client=ByName(kit.client)), pod, wanted)
+        careless = copy(kit)
+        careless.client = ByName(kit.client)
+        right(manager, careless, pod, wanted)
 
     patch.setattr(StatusManager, "__init__", init)
 

@@ -306,11 +306,12 @@ def check_crash_backoff(run: Run, _: Options) -> Finding:
     violations, names = ViolationCollector("crash-backoff"), _names(run)
     first = float(run.meta.timing.get("crash_backoff_start", 10.0))
     longest = float(run.meta.timing.get("crash_backoff_max", 300.0))
-    power_cuts = [(time, data["machine"]) for time, _, data, _ in journal_events(run, "poweroff")]
+    # A kubelet keeps the back-offs in its memory, and lists the containers when it starts.
+    starts = [(time, run.meta.machines.get(host, host)) for time, host, _, _ in journal_events(run, "containers")]
     forgiven: dict[tuple[str, str], int] = {}
     for before, after in _restarts(run):
-        rebooted = any(machine == after.node and before.since <= time <= after.since for time, machine in power_cuts)
-        if rebooted or before.until - before.since >= 2 * longest:
+        forgotten = any(machine == after.node and before.since <= time <= after.since for time, machine in starts)
+        if forgotten or before.until - before.since >= 2 * longest:
             forgiven[after.uid, after.name] = before.attempt
         in_a_row = after.attempt - forgiven.get((after.uid, after.name), 0)
         if in_a_row < 2:

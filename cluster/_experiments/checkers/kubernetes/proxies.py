@@ -40,19 +40,27 @@ class _ProxyState:
     routed: dict[Route, float] = field(default_factory=dict)
     """Since when a proxy sends connections there."""
     reported: set[Route] = field(default_factory=set)
+    _addresses: dict[str, str] = field(default_factory=dict)
+    """The last address of each pod, by its uid."""
 
     def update_pod(self, event: ObjectEvent) -> None:
         address, uid = views.pod_ip(event.object), meta.uid_of(event.object)
+        before, self._addresses[uid] = self._addresses.get(uid), address
+        if before and before != address:  # its node was rebooted
+            self._withdraw(before, uid, event.time)
         if not address:
             return
-        users = self.ready.setdefault(address, set())
         if event.type != "DELETED" and views.pod_ready(event.object) and views.is_pod_active(event.object):
-            users.add(uid)
+            self.ready.setdefault(address, set()).add(uid)
             self.dead.pop(address, None)
         else:
-            users.discard(uid)
-            if not users:
-                self.dead.setdefault(address, event.time)
+            self._withdraw(address, uid, event.time)
+
+    def _withdraw(self, address: str, uid: str, now: float) -> None:
+        users = self.ready.setdefault(address, set())
+        users.discard(uid)
+        if not users:
+            self.dead.setdefault(address, now)
 
     def update_routes(self, now: float, proxy: str, service: str, addresses: list[str]) -> None:
         for route in [p for p in self.routed if p[:2] == (proxy, service) and p[2] not in addresses]:
