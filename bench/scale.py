@@ -30,6 +30,7 @@ from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.informer import InformerSet
+from cluster._kubernetes.client.reflector import PROMPT
 
 SMALL, SMALL_PODS = "3x3", 300
 """The cluster of a plain `up`, but for its simulated containers; only its pods are measured."""
@@ -126,7 +127,7 @@ class ScaleBench:
         async def over() -> bool:
             return timeline.done()
 
-        informers = InformerSet(self._client, timing)
+        informers = InformerSet(self._client, timing, policy=PROMPT)
         informers.add("Node", fields=f"metadata.name={node}").on_change(partial(feed, "Node"))
         informers.add("Pod", labels=f"app={WITNESS}").on_change(partial(feed, "Pod"))
         informers.add("EndpointSlice").on_change(partial(feed, "EndpointSlice"))

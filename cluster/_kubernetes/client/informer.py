@@ -12,6 +12,7 @@ from cluster._kubernetes.client.cache import Cache, Callback, Scope
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.metadata_informer import MetadataInformer
 from cluster._kubernetes.client.reflector import Reflector
+from cluster._kubernetes.client.watch_retries import RetryPolicy
 from cluster._kubernetes.client.workload import TimeSlice
 
 
@@ -79,7 +80,8 @@ class Informer(Reflector):
 class InformerSet:
     """Informers that share one cache: one for each kind, and optionally one for the metadata of all others."""
 
-    def __init__(self, client: Client, timing: Timing) -> None:
+    def __init__(self, client: Client, timing: Timing, *, policy: RetryPolicy | None = None) -> None:
+        self._policy = policy or RetryPolicy.of_component(timing)
         self.client = client
         self.timing = timing
         self.cache = Cache()
@@ -93,6 +95,7 @@ class InformerSet:
         scope = (namespace, labels, fields)
         if found is None:
             found = Informer(self.client, kind, scope=scope, cache=self.cache)
+            found.policy = self._policy
             self._informers[kind] = found
             if self._group is not None:
                 self._group.create_task(found.run())
@@ -104,6 +107,7 @@ class InformerSet:
         """An informer for all kinds that have none so far and are not in `exclude`. Call it once, before `run`."""
         assert self._metadata_informer is None
         self._metadata_informer = MetadataInformer(self.client, self.cache, (*self._informers, *exclude))
+        self._metadata_informer.policy = self._policy
         return self._metadata_informer
 
     def __iter__(self) -> Iterator[Informer]:
@@ -119,6 +123,11 @@ class InformerSet:
     async def wait_synced(self) -> None:
         for informer in self._all():
             await informer.wait_synced()
+
+    def forget_failures(self) -> None:
+        """Gives a new leader the fresh timers of a new process: none of its informers is in a back-off."""
+        for informer in self._all():
+            informer.forget_failures()
 
     async def run_after(self, needed: asyncio.Event) -> None:
         await needed.wait()

@@ -1,5 +1,5 @@
-"""Keeps a cache up to date: one list, then a watch from its revision on. A broken watch resumes where it ended; if its
-revision is too old, the reflector lists again.
+"""Keeps a cache up to date: one list, then a watch from its revision on. `watch_retries.py` decides how it goes
+on when either fails.
 
 The cache never goes back in time: every list and watch requires at least the last seen revision, so a lagging apiserver
 waits, or the client uses the next one. The first list reads the store's latest state, not an apiserver's cache: a
@@ -9,14 +9,18 @@ kubelet that restarts would otherwise start pods again that were deleted meanwhi
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
 from cluster._base.backoff import Backoff
 from cluster._base.errors import StatusError
 from cluster._kubernetes.client.client import Client
+from cluster._kubernetes.client.watch_retries import EXPIRED, Attempt, Retry, RetryPolicy, WatchRetries
 
 MIN_BACKOFF, MAX_BACKOFF = 0.1, 5.0
-"""Seconds between attempts when no apiserver serves."""
+"""The most seconds that a tool waits after its first failure, and after any."""
+PROMPT = RetryPolicy(1.0, Backoff(MIN_BACKOFF / 2, MAX_BACKOFF / 2), MAX_BACKOFF, relists=False)
+"""The policy of tools that show or record a cluster. They have to be back soon, and to miss no event."""
 
 
 class Reflector:
@@ -26,6 +30,10 @@ class Reflector:
         """The cache has all changes up to this revision; 0 before the first list."""
         self._synced = asyncio.Event()
         self.relist = True
+        self.policy = PROMPT
+        self._retries: WatchRetries | None = None
+        self._pause: asyncio.Timeout | None = None
+        self._reported = ""
 
     @property
     def has_synced(self) -> bool:
@@ -37,28 +45,49 @@ class Reflector:
 
     async def run(self) -> None:
         """For ever. Retries after errors that may pass or may not affect another apiserver; raises others."""
-        loop, rng = asyncio.get_running_loop(), self.client.rpc.host.rng
-        backoff = Backoff(MIN_BACKOFF, MAX_BACKOFF)
-        delays = backoff.delays(rng)
-        reported = ""
         while True:
-            started = loop.time()
+            retry = await self._list_and_watch()
+            self.relist |= retry.relist
             try:
-                if self.relist:
-                    await self._list()
-                await self._watch_until_left_behind()
-            except StatusError as error:
-                if error.reason in ("Expired", "Compacted"):
-                    self.client.rpc.host.mark("watch-relisted")
-                    self.relist = True
-                elif not error.retry and error.reason not in ("Timeout", "InternalError"):
-                    raise  # an invalid selector or unknown kind stays one
-                elif error.reason == "InternalError" and error.definite and error.message != reported:
-                    reported = error.message
-                    self.client.rpc.host.note("watch-failed", {"error": reported})
-            if loop.time() - started > MAX_BACKOFF:
-                delays = backoff.delays(rng)  # it went well for a while
-            await asyncio.sleep(next(delays))
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(None) as self._pause:
+                        await asyncio.sleep(retry.after)
+            finally:
+                self._pause = None
+
+    def forget_failures(self) -> None:
+        """Ends a back-off at once, and lets the next one begin with the shortest wait."""
+        self._retries = None
+        if self._pause is not None and not self._pause.expired():
+            self._pause.reschedule(asyncio.get_running_loop().time())
+
+    def _failures(self) -> WatchRetries:
+        if self._retries is None:
+            self._retries = WatchRetries(self.policy, len(self.client.servers.names), self.client.rpc.host.rng)
+        return self._retries
+
+    async def _list_and_watch(self) -> Retry:
+        now = asyncio.get_running_loop().time
+        if self.relist and await self._reason_of_failure(self._list):
+            return self._failures().after_failed_list(now())
+        started, revision = now(), self.revision
+        reason = await self._reason_of_failure(self._watch_until_left_behind)
+        return self._failures().after_watch(Attempt(reason, now() - started, self.revision > revision), now())
+
+    async def _reason_of_failure(self, step: Callable[[], Awaitable[None]]) -> str:
+        """Runs the step, and returns the reason of its error, or "". Raises an error that would never pass."""
+        try:
+            await step()
+        except StatusError as error:
+            if error.reason in EXPIRED:
+                self.client.rpc.host.mark("watch-relisted")
+            elif not error.retry and error.reason not in ("Timeout", "InternalError"):
+                raise  # an invalid selector or unknown kind stays one
+            elif error.reason == "InternalError" and error.definite and error.message != self._reported:
+                self._reported = error.message
+                self.client.rpc.host.note("watch-failed", {"error": error.message})
+            return error.reason
+        return ""
 
     async def _watch_until_left_behind(self) -> None:
         """An apiserver that is cut off from the store keeps its watches alive, without events. So a watch ends when it

@@ -147,6 +147,7 @@ async def serve(host: Host, config: Config, chosen: Sequence[Controller], new_el
 
     async def work() -> None:
         needed.set()
+        informers.forget_failures()
         await informers.wait_synced()
         revision = meta.revision_of(elector.candidate.observed or {})
         takeover = elector.candidate.has_predecessor

@@ -123,6 +123,7 @@ class Scheduler:
     async def work(self) -> None:
         """One time of leading, from nothing but the cache: what another leader assumed is bound or was not."""
         self.has_led.set()
+        self._informers.forget_failures()
         await self._informers.wait_synced()
         session = self._session = self.new_session(self._host, self._config, self._client, self._informers.cache, self)
         try:

@@ -10,6 +10,7 @@ from cluster._base.config import Timing
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.informer import InformerSet
+from cluster._kubernetes.client.reflector import PROMPT
 
 Listener = Callable[[str, str, Object], None]
 
@@ -21,7 +22,7 @@ class ObjectWatcher:
     watch goes on at another apiserver when its own fails."""
 
     def __init__(self, client: Client, kinds: Sequence[str]) -> None:
-        self._informers = InformerSet(client, Timing())
+        self._informers = InformerSet(client, Timing(), policy=PROMPT)
         self._listeners: list[Listener] = []
         self._task: asyncio.Task[None] | None = None
         for kind in kinds:

@@ -46,6 +46,7 @@ async def run(host: Host, config: Config) -> None:
     ]
 
     async def work() -> None:
+        informers.forget_failures()
         await informers.wait_synced()
         async with asyncio.TaskGroup() as group:
             for runner in runners:
