@@ -102,7 +102,8 @@ def test_eventual_teaches_the_same_with_every_seed(number: int) -> None:
         if calmly.what == "write":
             assert 0.0001 <= (calmly.p50 or 0) <= 0.0005, "each write waits for a sync"
         else:
-            assert 0.35 <= calmly.stale / calmly.answered <= 0.65
+            # One push is under way at a time, so a write arrives after 10 to 30 ms. The next one is made after 20.
+            assert calmly.stale / calmly.answered == pytest.approx(7 / 8, abs=0.05)
 
 
 def test_raftos_is_measured_without_being_judged(seed: int) -> None:
