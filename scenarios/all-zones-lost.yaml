@@ -4,7 +4,8 @@ title: All zones fall silent, and nothing is evicted
 teaches: |
   When every node of every zone falls silent, the likelier cause is the control plane's own network. Evicting everything
   would turn a lost line into a lost service, so the controller stops all evictions (full disruption mode). The pods keep
-  running, and when the line is back the nodes have only been NotReady for a while.
+  running, and when the line is back the nodes have only been NotReady for a while. Nodes are not all found silent at the
+  same moment, so the first may have the NoExecute taint for a few seconds. Only pods with a shorter toleration are evicted.
 cluster:
   masters: 3
   workers: 4

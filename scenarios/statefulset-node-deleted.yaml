@@ -3,7 +3,7 @@ name: statefulset-node-deleted
 title: A StatefulSet's node is off, and its Node object is deleted
 teaches: |
   Deleting a Node says that the machine will not come back. Pods bound to a node that does not exist are removed after
-  a quarantine of 40 s (here 2 s), and a StatefulSet then replaces them. Cloud providers do the same when an instance is
+  40 to 60 s (here 2 to 3 s), and a StatefulSet then replaces them. Cloud providers do the same when an instance is
   gone. As with the out-of-service taint, the cluster believes it: at most one pod of each name runs if the machine is really
   off, as here. A machine that comes back registers again, as a new and empty node. Replace poweroff by isolate, and the check
   finds two pods of one name.

@@ -3,8 +3,9 @@ name: statefulset-out-of-service
 title: A StatefulSet's node is off, and the administrator says so
 teaches: |
   worker-1 has lost its power for good. The taint node.kubernetes.io/out-of-service tells the cluster what it cannot find out
-  by itself: nothing runs there any more. Its Terminating pods are marked Failed and removed, and their successors start
-  elsewhere within seconds. The taint is a statement, not a question: no component verifies it. Here it is true, and at most
+  by itself: nothing runs there any more. Its Terminating pods are marked Failed and removed at the pod collector's next
+  sweep, which comes every 20 s (here every second), and their successors start elsewhere.
+  The taint is a statement, not a question: no component verifies it. Here it is true, and at most
   one pod of each name runs. Replace poweroff by isolate, and the check finds two.
 cluster:
   masters: 3

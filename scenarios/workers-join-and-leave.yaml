@@ -3,8 +3,9 @@ name: workers-join-and-leave
 title: Workers join and leave while a DaemonSet and a Deployment run
 teaches: |
   Autoscalers add nodes and take them away. Each new node gets its pod of every DaemonSet as soon as it is Ready; pods of a
-  node that leaves for good are collected, because its Node object is gone, and are replaced elsewhere. The control plane
-  does not wait for such a node: that is the difference between a node that left and one that is lost.
+  node that leaves for good are collected, because its Node object is gone, and are replaced elsewhere. That takes 40 to 60 s
+  with Kubernetes' times (here 2 to 3 s), also for the pod of a DaemonSet. The control plane does not wait for the kubelet
+  of such a node: that is the difference between a node that left and one that is lost.
 cluster:
   masters: 3
   workers: 3

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
+from itertools import chain
 from typing import Any
 
 from cluster._base import backoff
@@ -16,37 +17,39 @@ from cluster._kubernetes.controllers.daemonset_census import Census
 from cluster._kubernetes.controllers.daemonset_pods import (
     NodeEligibility,
     node_eligibility,
-    pod_for,
+    pinned_pod,
     survivor_order,
     target_node,
-    under_second_name,
 )
+from cluster._kubernetes.controllers.replicaset import random_pod_name
 from cluster._kubernetes.controllers.view import View
-from cluster.controllers.plan import DONE, Create, Delete, Emit, Object, Plan, PlanBuilder, Update, Verify
+from cluster.controllers.plan import DONE, Action, Create, Delete, Emit, Object, Plan, PlanBuilder, Update
 
 BURST = 250
 FAILED_BACKOFF_START, FAILED_BACKOFF_MAX = 1.0, 900.0
-"""Seconds before a failed pod on a node is replaced, doubled after each failure."""
+"""Seconds between the deletions of two failed pods on a node, doubled after each."""
 FAILED_BACKOFF = backoff.Backoff(FAILED_BACKOFF_START, FAILED_BACKOFF_MAX)
 
 
 @dataclass(slots=True)
 class FailedPodBackoff:
-    """When a failed pod may be replaced: node of a set -> (failures in a row, monotonic time, uid of the failed
-    pod)."""
+    """For each node of a set: the number of failed pods in a row, when the last one was deleted, and its uid."""
 
     waits: dict[str, tuple[int, float, str]] = field(default_factory=dict)
 
     def remaining(self, key: str, pod: str, now: float) -> float:
-        """Seconds until `pod` may be replaced. The wait doubles with each further failed pod, and starts again at the
-        shortest when none has failed for twice the longest wait."""
-        failures, until, last = self.waits.get(key, (0, 0.0, ""))
-        if last != pod:
-            if now - until > 2 * FAILED_BACKOFF_MAX:
-                failures = 0
-            until = now + FAILED_BACKOFF.delay(failures)
-            self.waits[key] = (failures + 1, until, pod)
-        return max(0.0, until - now)
+        """Returns 0 if `pod` may be deleted now, and else the whole back-off, after which to look again.
+
+        The back-off starts again at the shortest when no pod has failed for twice the longest."""
+        failures, deleted_at, last = self.waits.get(key, (0, now, ""))
+        if last == pod:
+            return 0.0
+        if now - deleted_at < FAILED_BACKOFF.delay(failures):
+            return FAILED_BACKOFF.delay(failures)
+        if now - deleted_at > 2 * FAILED_BACKOFF_MAX:
+            failures = 0
+        self.waits[key] = (failures + 1, now, pod)
+        return 0.0
 
 
 @dataclass(slots=True)
@@ -55,6 +58,8 @@ class _Memory(FailedPodBackoff):
 
     censuses: dict[str, Census] = field(default_factory=dict)
     observed: bool = False
+    names: dict[str, dict[str, str]] = field(default_factory=dict)
+    """For the uid of each set, the names that its last plan gave to new pods, by node."""
 
 
 @dataclass(slots=True)
@@ -64,7 +69,7 @@ class _SyncState:
     """The nodes that a plan may concern. The others are in the counts of `census`."""
     fits: dict[str, NodeEligibility]
     pods: dict[str, list[Object]]
-    """The set's pods by node, including terminating ones; the first is the one that stays."""
+    """The set's pods by node, in `survivor_order`. A terminating pod is among them until it has ended."""
     hash: str
     ctx: Context
     desired: int
@@ -81,13 +86,16 @@ class _SyncState:
     def available(self, pod: Object) -> bool:
         return views.pod_available(pod, self.min_ready, self.ctx.now)
 
+    def should_run(self, node: str) -> bool:
+        return node in self.fits and self.fits[node].should_run
+
     def current(self, pod: Object) -> bool:
         return meta.labels_of(pod).get(controller_revisions.HASH) == self.hash
 
 
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
     daemonset = view.get("DaemonSet", *meta.split_key(key))
-    if daemonset is None:
+    if daemonset is None or meta.deleting(daemonset):
         return DONE
     plan = PlanBuilder()
     revisions = controller_revisions.sync_revisions(view, daemonset)
@@ -96,7 +104,13 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     claimed = claim_among(view, daemonset, "Pod", census.unsettled_pods())
     plan.actions.extend([*revisions.actions, *claimed.actions])
     state = _new_state(view, daemonset, claimed.owned, census, ctx)
-    _decide(plan, state, revisions)
+    if revisions.collision:
+        _write_status(plan, state, 1)
+    else:
+        _decide(plan, view, state)
+        pods = chain(claimed.owned, *state.pods.values())
+        surplus = controller_revisions.surplus_revisions(daemonset, revisions, pods, census.old_hashes)
+        plan.actions.extend(surplus)
     return replace(plan.build(), _counted=0 if is_new else census.size)
 
 
@@ -110,29 +124,32 @@ def _census(view: View, daemonset: Object, revision: str, ctx: Context) -> tuple
     return found, True
 
 
-def _decide(plan: PlanBuilder, state: _SyncState, revisions: controller_revisions.Revisions) -> None:
-    daemonset, ctx = state.daemonset, state.ctx
-    if meta.deleting(daemonset):
-        _write_status(plan, state, 0)
-        return
-    if revisions.collision:
-        _write_status(plan, state, 1)
-        return
+def _decide(plan: PlanBuilder, view: View, state: _SyncState) -> None:
     _sync_nodes(state)
     if not state.create and not state.delete:
         _roll(state)
-    if ctx.failure is not None and ctx.failure.reason != "Conflict" and (state.create or state.delete):
-        reason = "FailedCreate" if ctx.failure.verb == "create" else "FailedDelete"
-        plan.add(Emit(daemonset, "Warning", reason, ctx.failure.message))
+    failure = state.ctx.failure
+    if failure is not None and failure.reason != "Conflict" and (state.create or state.delete):
+        if failure.verb == "create":
+            plan.add(Emit(state.daemonset, "Warning", "FailedCreate", f"Error creating: {failure.message}"))
+        elif failure.verb == "delete":
+            plan.add(Emit(state.daemonset, "Warning", "FailedDelete", f"Error deleting: {failure.message}"))
+        # What has failed goes last, or a full quota would keep the status and the deletions from happening.
         _write_status(plan, state, 0)
-        _add_pod_actions(plan, state)
+        plan.actions += [*state.events, *_deletions(state), *_creations(view, state)]
     else:
-        _add_pod_actions(plan, state)
+        plan.actions += [*state.events, *_creations(view, state), *_deletions(state)]
         _write_status(plan, state, 0)
-    pods = (pod for found in state.pods.values() for pod in found)
-    plan.actions.extend(controller_revisions.surplus_revisions(daemonset, revisions, pods, state.census.old_hashes))
-    for seconds in state.wait:
+    for seconds in (*state.wait, *_until_available(state)):
         plan.requeue_in(seconds)
+
+
+def _until_available(state: _SyncState) -> Iterator[float]:
+    """Yields the rest of minReadySeconds for each pod that waits for it."""
+    for pod in chain.from_iterable(state.pods.values()):
+        if views.pod_ready(pod) and not state.available(pod):
+            since = (meta.condition(pod, "Ready") or {}).get("lastTransitionTime")
+            yield max(0.0, meta.parse_time(since) + state.min_ready - state.ctx.now) if since else 1.0
 
 
 def _new_state(view: View, daemonset: Object, owned: list[Object], census: Census, ctx: Context) -> _SyncState:
@@ -151,8 +168,9 @@ def _new_state(view: View, daemonset: Object, owned: list[Object], census: Censu
     owned.sort(key=meta.key_of)
     by_node: dict[str, list[Object]] = {}
     for pod in owned:
-        # A terminating pod keeps its node until it is removed: its successor may have the same name.
-        by_node.setdefault(target_node(pod), []).append(pod)
+        has_ended = meta.deleting(pod) and views.pod_terminal(pod)
+        if target_node(pod) and not has_ended:
+            by_node.setdefault(target_node(pod), []).append(pod)
     for pods in by_node.values():
         if len(pods) > 1:
             pods.sort(key=survivor_order)
@@ -172,8 +190,8 @@ def _sync_nodes(state: _SyncState) -> None:
         elif pods:
             _sync_node(state, name, pods)
     for name, pods in state.pods.items():
-        if name not in state.nodes:
-            state.delete.extend(pod for pod in pods if not meta.deleting(pod))
+        if name not in state.nodes:  # the bound pods of a deleted node are left to the pod collector
+            state.delete.extend(pod for pod in pods if not meta.deleting(pod) and not views.pod_node(pod))
 
 
 def _sync_node(state: _SyncState, node: str, pods: list[Object]) -> None:
@@ -193,23 +211,25 @@ def _sync_node(state: _SyncState, node: str, pods: list[Object]) -> None:
     if len(running) > 1:
         kept = _pods_to_keep(state, running)
         state.delete.extend(pod for pod in running if pod not in kept)
+    elif not running and _allows_surge(state.daemonset) and state.should_run(node):
+        state.create.append(node)  # with maxSurge, a successor does not wait for the end of its predecessor
 
 
 def _pods_to_keep(state: _SyncState, running: list[Object]) -> list[Object]:
     """With maxSurge the old pod stays until the new one is available; else only the first pod stays."""
-    if not _limits(state)[0]:
+    if not _allows_surge(state.daemonset):
         return running[:1]
     new = next((pod for pod in running if state.current(pod)), None)
     old = next((pod for pod in running if not state.current(pod)), None)
     if new is None or old is None:
         return running[:1]
-    return [new] if state.available(new) or not state.available(old) else [new, old]
+    return [new] if state.available(new) or not views.pod_ready(old) else [new, old]
 
 
 def _remove_failed(state: _SyncState, node: str, pod: Object) -> None:
     message = f"Found failed daemon pod {meta.key_of(pod)} on node {node}, will try to kill it"
     waits: FailedPodBackoff = state.ctx.memory
-    key = f"{meta.uid_of(state.daemonset)}/{state.hash}/{node}"
+    key = f"{meta.uid_of(state.daemonset)}/{meta.generation_of(state.daemonset)}/{node}"
     remaining = waits.remaining(key, meta.uid_of(pod), state.ctx.monotonic)
     if remaining > 0:
         state.wait.append(remaining)
@@ -218,42 +238,32 @@ def _remove_failed(state: _SyncState, node: str, pod: Object) -> None:
     state.delete.append(pod)
 
 
-def _add_pod_actions(plan: PlanBuilder, state: _SyncState) -> None:
-    daemonset = state.daemonset
-    for event in state.events:
-        plan.add(event)
-    # Deletions first: a successor may have the name of the pod that it replaces.
+def _deletions(state: _SyncState) -> Iterator[Action]:
     for pod in state.delete[:BURST]:
-        plan.add(Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod)))
-        plan.add(Emit(daemonset, "Normal", "SuccessfulDelete", f"Deleted pod: {meta.name_of(pod)}"))
-    new = list(_new_pods(state))[:BURST]
-    for _, twin in new:
-        # A stale cache may show an empty node while its pod runs under the other name.
-        plan.add(Verify("Pod", meta.namespace_of(twin), meta.name_of(twin), "unchanged"))
-    for pod, _ in new:
-        plan.add(Create(pod))
-        plan.add(Emit(daemonset, "Normal", "SuccessfulCreate", f"Created pod: {meta.name_of(pod)}"))
+        yield Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod))
+        yield Emit(state.daemonset, "Normal", "SuccessfulDelete", f"Deleted pod: {meta.name_of(pod)}")
 
 
-def _new_pods(state: _SyncState) -> Iterator[tuple[Object, Object]]:
-    """Yields each pod to create, and the same pod under its other name, which must not exist."""
-    daemonset, surge = state.daemonset, _limits(state)[0] > 0
-    for ended in filter(views.pod_terminal, state.delete[:BURST]):
-        node = target_node(ended)
-        if node in state.fits and state.fits[node].should_run and len(state.pods[node]) == 1:
-            pod = pod_for(daemonset, node, state.hash, surge)
-            if meta.name_of(pod) == meta.name_of(ended):
-                yield under_second_name(daemonset, pod), pod
+def _creations(view: View, state: _SyncState) -> Iterator[Action]:
+    """A create that seemed to fail may still take effect. So it is repeated under the same name, and makes no twin."""
+    daemonset, ctx = state.daemonset, state.ctx
+    remembered = ctx.memory.names if isinstance(ctx.memory, _Memory) else {}
+    tried = remembered.get(meta.uid_of(daemonset), {}) if ctx.failure else {}
+    names = remembered[meta.uid_of(daemonset)] = {}
     for node in state.create[:BURST]:
-        pod = pod_for(daemonset, node, state.hash, surge)
-        yield pod, under_second_name(daemonset, pod)
+        name = tried.get(node)
+        if name is None or view.get("Pod", meta.namespace_of(daemonset), name) is not None:
+            name = random_pod_name(daemonset, ctx)
+        names[node] = name
+        yield Create(pinned_pod(daemonset, node, state.hash, name))
+        yield Emit(daemonset, "Normal", "SuccessfulCreate", f"Created pod: {name}")
 
 
 # ── rolling update ───────────────────────────────────────────────────────────────────────────────────────────
 
 
-def _limits(state: _SyncState) -> tuple[int, int]:
-    return _allowed(state.daemonset, state.desired)
+def _allows_surge(daemonset: Object) -> bool:
+    return _allowed(daemonset, 1)[0] > 0
 
 
 def _allowed(daemonset: Object, desired: int) -> tuple[int, int]:
@@ -269,22 +279,20 @@ def _allowed(daemonset: Object, desired: int) -> tuple[int, int]:
 
 
 def _roll(state: _SyncState) -> None:
-    surge, unavailable = _limits(state)
+    surge, unavailable = _allowed(state.daemonset, state.desired)
     if surge:
         _roll_with_surge(state, surge)
     elif unavailable:
         _roll_in_place(state, unavailable)
 
 
-def _old_and_new(state: _SyncState) -> Iterator[tuple[str, Object | None, Object | None]]:
-    """Also of nodes that get no new pod but keep theirs, as lost ones do: they use up maxUnavailable."""
-    for name in state.nodes:
-        pods = state.pods.get(name, [])
-        if state.fits[name].should_run or pods:
-            old = [pod for pod in pods if not state.current(pod)]
-            new = [pod for pod in pods if state.current(pod)]
-            if len(old) <= 1 and len(new) <= 1:
-                yield name, old[0] if old else None, new[0] if new else None
+def _old_and_new(state: _SyncState) -> Iterator[tuple[str, list[Object], list[Object]]]:
+    """Yields each node with its old and its current pods, without the terminating ones.
+
+    Lost and deleted nodes are among them as long as they have a pod, so they use up maxUnavailable."""
+    for name, pods in sorted(state.pods.items()):
+        staying = [pod for pod in pods if not meta.deleting(pod)]
+        yield name, [pod for pod in staying if not state.current(pod)], [pod for pod in staying if state.current(pod)]
 
 
 def _roll_in_place(state: _SyncState, allowed: int) -> None:
@@ -292,34 +300,42 @@ def _roll_in_place(state: _SyncState, allowed: int) -> None:
     unavailable = 0
     candidates = []
     for _, old, new in _old_and_new(state):
-        if old is None or new is not None:
-            unavailable += new is None or old is not None or not state.available(new)
-        elif meta.deleting(old):
+        pods = old + new
+        if len(pods) != 1:
             unavailable += 1
-        elif not state.available(old):
+        elif not state.available(pods[0]):
             unavailable += 1
-            state.delete.append(old)
+            state.delete.extend(old)
         else:
-            candidates.append(old)
+            candidates.extend(old)
     state.delete.extend(candidates[: max(0, allowed - unavailable)])
 
 
 def _roll_with_surge(state: _SyncState, allowed: int) -> None:
     """Creates new pods beside old ones; `_pods_to_keep` drops an old one when the new one is available."""
-    surging = 0
-    candidates = []
-    for name, old, new in _old_and_new(state):
-        if old is None or not state.fits[name].should_run:
-            continue
-        if new is not None:
-            surging += 1
-        elif meta.deleting(old):
-            continue
-        elif not state.available(old):
-            state.create.append(name)
-        else:
-            candidates.append(name)
+    waiting = {name: old[0] for name, old, new in _old_and_new(state) if len(old) == 1 and not new}
+    if waiting.keys() - state.nodes.keys():
+        return  # Kubernetes' rollout stands still until the old pod of a deleted node is collected
+    candidates, misscheduled = [], []
+    for name, pod in waiting.items():
+        match state.should_run(name), state.available(pod):
+            case True, True:
+                candidates.append(name)
+            case True, False:
+                state.create.append(name)
+            case False, True:
+                misscheduled.append(pod)
+            case False, False:
+                state.delete.append(pod)
+    surging = sum(len(old + new) > 1 for _, old, new in _old_and_new(state))
     state.create.extend(candidates[: max(0, allowed - surging)])
+    state.delete.extend(misscheduled[: _spare(state)])
+
+
+def _spare(state: _SyncState) -> int:
+    """Returns how many more nodes have an available pod than should have one."""
+    available = sum(state.available((old or new)[0]) for _, old, new in _old_and_new(state) if old or new)
+    return max(0, available - sum(map(state.should_run, state.pods)))
 
 
 # ── status ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -340,21 +356,16 @@ def _write_status(plan: PlanBuilder, state: _SyncState, collisions: int) -> None
         "observedGeneration": meta.generation_of(state.daemonset),
     }
     for name in filter(census.unsettled.__contains__, state.nodes):
-        pods = [pod for pod in state.pods.get(name, []) if not meta.deleting(pod)]
+        pods = state.pods.get(name, [])
         if not state.fits[name].should_run:
             counts["numberMisscheduled"] += bool(pods)
             continue
         counts["desiredNumberScheduled"] += 1
         if pods:
-            ready = next((pod for pod in pods if views.pod_ready(pod)), None)
-            available = ready is not None and state.available(ready)
             counts["currentNumberScheduled"] += 1
-            counts["numberReady"] += ready is not None
-            counts["numberAvailable"] += available
-            counts["updatedNumberScheduled"] += any(state.current(pod) for pod in pods)
-            if ready is not None and not available:
-                since = (meta.condition(ready, "Ready") or {}).get("lastTransitionTime")
-                state.wait.append(max(0.0, meta.parse_time(since) + state.min_ready - state.ctx.now) if since else 1.0)
+            counts["numberReady"] += views.pod_ready(pods[0])
+            counts["numberAvailable"] += state.available(pods[0])
+            counts["updatedNumberScheduled"] += state.current(pods[0])
     counts["numberUnavailable"] = counts["desiredNumberScheduled"] - counts["numberAvailable"]
     old = state.daemonset.get("status") or {}
     always = {"currentNumberScheduled", "numberMisscheduled", "desiredNumberScheduled", "numberReady"}
@@ -396,6 +407,7 @@ def _observe(memory: _Memory, kind: str, old: Object | None, new: Object | None,
             each.set_node(meta.name_of(new or old or {}), (old is None) - (new is None))
     elif kind == "DaemonSet" and old is not None and meta.uid_of(old) != meta.uid_of(new or {}):
         memory.censuses.pop(meta.uid_of(old), None)
+        memory.names.pop(meta.uid_of(old), None)
 
 
 CONTROLLER = Controller(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 from typing import Any, NamedTuple
 
 from cluster._kubernetes.api import meta, views
@@ -57,14 +56,9 @@ def with_standard_tolerations(spec: Object) -> list[dict[str, Any]]:
     return result
 
 
-def pod_for(daemonset: Object, node: str, revision: str, surge: bool = False) -> Object:
-    """The pod of a revision for one node, pinned there by node affinity; the scheduler binds it.
-
-    Its name is derived from owner and node. So two creates, whether by a retry, two leaders or a stale cache, never
-    make two pods on a node. `surge`: the new revision's pod runs beside the old one, so the name includes the
-    revision."""
-    text = f"{meta.uid_of(daemonset)}/{node}" + (f"/{revision}" if surge else "")
-    pod = new_pod(daemonset, _name_from(daemonset, text))
+def pinned_pod(daemonset: Object, node: str, revision: str, name: str) -> Object:
+    """Returns the pod of a revision for one node, pinned there by node affinity. The scheduler binds it."""
+    pod = new_pod(daemonset, name)
     pod["metadata"].setdefault("labels", {})[HASH] = revision
     if generation := meta.annotations_of(daemonset).get(TEMPLATE_GENERATION):
         pod["metadata"]["labels"]["pod-template-generation"] = generation
@@ -77,16 +71,6 @@ def pod_for(daemonset: Object, node: str, revision: str, surge: bool = False) ->
         "nodeSelectorTerms": [only]
     }
     return pod
-
-
-def under_second_name(daemonset: Object, pod: Object) -> Object:
-    """Returns a pod of `pod_for` under the name that it takes when a pod with its usual name has just ended. Clients
-    wait for the name of a failed pod to vanish."""
-    return {**pod, "metadata": {**pod["metadata"], "name": _name_from(daemonset, meta.name_of(pod))}}
-
-
-def _name_from(daemonset: Object, text: str) -> str:
-    return f"{meta.name_of(daemonset)[:53]}-{meta.safe_encode(hashlib.sha256(text.encode()).hexdigest()[:9])}"
 
 
 def target_node(pod: Object) -> str:
@@ -104,6 +88,5 @@ def target_node(pod: Object) -> str:
 
 
 def survivor_order(pod: Object) -> tuple[Any, ...]:
-    """Of several pods on a node the first in this order stays: bound, running, older, then by name."""
-    running = views.pod_phase(pod) == "Running"
-    return not views.pod_node(pod), not running, pod["metadata"].get("creationTimestamp", ""), meta.name_of(pod)
+    """Of several pods on a node the first in this order stays, and counts in the status: bound, older, then by name."""
+    return not views.pod_node(pod), pod["metadata"].get("creationTimestamp", ""), meta.name_of(pod)

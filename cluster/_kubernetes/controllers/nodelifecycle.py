@@ -1,22 +1,25 @@
 """Marks nodes without heartbeats as Unknown and taints unhealthy ones; `tainteviction` evicts their pods.
 
-A node is unresponsive when neither its Lease's renewTime nor its Ready condition's lastHeartbeatTime has changed for
-node_monitor_grace on this controller's monotonic clock. Timestamps are only compared for equality, so the clocks of
-machines need not agree.
+Once in a node_monitor_period, a pass over all nodes decides which are silent, which should gain or lose a NoExecute
+taint, and how fast each zone may be tainted (Kubernetes: monitorNodeHealth). The key of each node then writes what was
+decided, so that a failing write delays no other node. NoSchedule taints follow the conditions at once.
+
+A node is silent when no pass has seen a new renewTime of its Lease, or a new lastHeartbeatTime, for node_monitor_grace
+on this controller's monotonic clock. A new leader has seen nothing, so it gives every node a whole grace period.
+Timestamps are only compared for equality, so the clocks of machines need not agree.
 """
 
 from __future__ import annotations
 
 import math
 from dataclasses import dataclass, field
-from heapq import heappop, heappush
 from typing import Any
 
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
 from cluster._kubernetes.controllers.view import View
 from cluster._kubernetes.controllers.zones import Zones
-from cluster.controllers.plan import Action, Emit, Object, Patch, Plan, PlanBuilder, Update, Verify
+from cluster.controllers.plan import Emit, Object, Patch, Plan, PlanBuilder, Update, Verify
 
 LEASE_NAMESPACE = "kube-node-lease"
 NOT_READY = "node.kubernetes.io/not-ready"
@@ -33,10 +36,14 @@ _NO_SCHEDULE = {
 }
 UNSCHEDULABLE = "node.kubernetes.io/unschedulable"
 _MANAGED_TAINTS = frozenset({*_NO_SCHEDULE.values(), UNSCHEDULABLE})
-SUSPECT_GRACE_SHARE = 0.75
-"""Share of the grace period after which a node without heartbeats counts as down in its zone's state. When a whole zone
-fails, its nodes reach the grace period one after the other, and the first must not be treated as a single failure.
-(Kubernetes checks all nodes together, once a node_monitor_period.)"""
+EXCLUDE_DISRUPTION = "node.kubernetes.io/exclude-disruption"
+"""A node with this label does not count in the health of its zone."""
+MONITOR = "#monitor"
+"""The key that keeps the passes going."""
+STARTUP_GRACE_PERIODS = 12
+"""A new node has so many monitor periods for its first status (--node-startup-grace-period, 60 s)."""
+_ROUNDING = 1e-6
+"""Seconds by which a timer may fire early."""
 
 
 @dataclass(slots=True)
@@ -50,18 +57,18 @@ class Heartbeat:
 
 @dataclass(slots=True)
 class NodeHealthMonitor:
-    """Heartbeats and zones. A standby keeps them too, so that a new leader need not wait for a whole grace period.
-
-    `all_zones_down`: at the last reconciliation (None: there was none)."""
+    """What the passes of one leader have seen and decided."""
 
     heartbeats: dict[str, Heartbeat] = field(default_factory=dict)
     zones: Zones = field(default_factory=Zones)
     all_zones_down: bool | None = None
-    _oldest: list[tuple[float, str]] = field(default_factory=list, init=False, repr=False)
-    """A heap of the ready nodes that are not in `_silent`, each with a time that is not after its last heartbeat."""
-    _queued: dict[str, float] = field(default_factory=dict, init=False, repr=False)
-    """The time of each node's valid entry in that heap."""
-    _silent: dict[str, None] = field(default_factory=dict, init=False, repr=False)
+    next_pass: float = -math.inf
+    known: dict[str, Object] = field(default_factory=dict)
+    """The nodes as the last pass saw them."""
+    silent: set[str] = field(default_factory=set)
+    to_taint: set[str] = field(default_factory=set)
+    to_untaint: set[str] = field(default_factory=set)
+    """The nodes that are to lose their NoExecute taint. One that is in `to_taint` too gets it again afterwards."""
 
     def record(self, node: str, renewed: str | None, heartbeat: str | None, now: float) -> Heartbeat:
         """Takes the node's timestamps (None: unchanged), and the time if one of them is new."""
@@ -72,90 +79,99 @@ class NodeHealthMonitor:
             heartbeat is not None and heartbeat != last.status_heartbeat
         ):
             last.observed_at = now
-            if node in self._silent:
-                self._check_again(node)
+            self.silent.discard(node)
             last.lease_renewed = last.lease_renewed if renewed is None else renewed
             last.status_heartbeat = last.status_heartbeat if heartbeat is None else heartbeat
         return last
 
-    def suspects(self, grace: float, now: float) -> tuple[str, ...]:
-        return tuple(
-            name for name, last in self.heartbeats.items() if now - last.observed_at > SUSPECT_GRACE_SHARE * grace
-        )
-
-    def ready_suspects(self, grace: float, now: float) -> tuple[str, ...]:
-        """Returns those of `suspects` that are still ready, without a look at the nodes whose heartbeats arrive."""
-        limit = SUSPECT_GRACE_SHARE * grace
-        while self._oldest and now - self._oldest[0][0] > limit:
-            since, node = heappop(self._oldest)
-            if self._queued.get(node) != since:
-                continue
-            del self._queued[node]
-            last = self.heartbeats.get(node)
-            if last is None or not self.zones.nodes.get(node, ("", False))[1]:
-                continue
-            if now - last.observed_at > limit:
-                self._silent[node] = None
-            else:
-                self._queue(node, last.observed_at)
-        return tuple(self._silent)
-
     def set_node(self, node: Object) -> None:
-        self.zones.set_node(meta.name_of(node), views.node_zone(node), views.node_ready(node))
-        self._check_again(meta.name_of(node))
+        if EXCLUDE_DISRUPTION in meta.labels_of(node):
+            self.zones.remove_node(meta.name_of(node))
+        else:
+            self.zones.set_node(meta.name_of(node), _zone(node), views.node_ready(node))
 
     def remove_node(self, node: str) -> None:
         self.zones.remove_node(node)
+        self.zones.finish_eviction(node)
         self.heartbeats.pop(node, None)
-        self._silent.pop(node, None)
-
-    def restart_grace(self, now: float) -> None:
-        for heartbeat in self.heartbeats.values():
-            heartbeat.observed_at = now
-        for node in list(self._silent):
-            self._check_again(node)
-
-    def _check_again(self, node: str) -> None:
-        self._silent.pop(node, None)
-        if self._queued.get(node) != -math.inf:
-            self._queue(node, -math.inf)
-
-    def _queue(self, node: str, since: float) -> None:
-        self._queued[node] = since
-        heappush(self._oldest, (since, node))
-
-
-def observe(memory: NodeHealthMonitor, kind: str, old: Object | None, new: Object | None, monotonic: float) -> None:
-    """Records heartbeats: renewed Leases and node statuses."""
-    if kind == "Node":
-        if new is None:
-            memory.remove_node(meta.name_of(old or {}))
-        else:
-            memory.set_node(new)
-            memory.record(meta.name_of(new), None, _heartbeat(new), monotonic)
-    elif kind == "Lease" and new is not None and meta.namespace_of(new) == LEASE_NAMESPACE:
-        memory.record(meta.name_of(new), renew_time(new), None, monotonic)
+        self.to_untaint.discard(node)
 
 
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
-    """Updates a node's conditions, then its taints; again at the end of its grace period."""
+    """Makes the pass if it is due, and then the next write that the node `key` needs."""
     memory: NodeHealthMonitor = ctx.memory
-    node = view.get("Node", "", key)
     plan = PlanBuilder()
-    if node is None:
-        memory.remove_node(key)
-        memory.zones.finish_eviction(key)
-        _handle_full_disruption(plan, view, key, ctx)
-        return plan.build()
-    lease = view.get("Lease", LEASE_NAMESPACE, key)
-    left = _grace_left(node, lease, memory, ctx)
-    node = update_conditions(plan, node, lease, left, ctx)
-    memory.set_node(node)
-    _handle_full_disruption(plan, view, key, ctx)
-    _update_taints(plan, node, left, ctx)
-    if left > 0:
-        plan.requeue_in(left)
+    # The keys that wait for a pass wake up together, in any order, and the first one makes it.
+    if ctx.monotonic >= memory.next_pass - _ROUNDING:
+        _monitor(plan, view, ctx)
+    if key == MONITOR:
+        plan.requeue_in(memory.next_pass - ctx.monotonic)
+    elif (node := view.get("Node", "", key)) is not None:
+        _update_node(plan, node, view.get("Lease", LEASE_NAMESPACE, key), ctx)
+        plan.requeue_in(_next_decision(node, ctx) - ctx.monotonic)
     return plan.build()
+
+
+# ── the pass ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _monitor(plan: PlanBuilder, view: View, ctx: Context) -> None:
+    memory: NodeHealthMonitor = ctx.memory
+    memory.next_pass = ctx.monotonic + ctx.timing.node_monitor_period
+    _register(plan, {meta.name_of(node): node for node in view.list("Node")}, memory)
+    memory.silent.clear()
+    memory.to_taint.clear()
+    for name, node in memory.known.items():
+        memory.set_node(node)
+        if _grace_left(node, view.get("Lease", LEASE_NAMESPACE, name), memory, ctx) <= _ROUNDING:
+            memory.silent.add(name)
+        if name in memory.silent or execute_key(node):
+            memory.to_taint.add(name)
+        else:
+            _cancel_eviction(node, memory)
+    memory.zones.suspects = tuple(sorted(memory.silent))
+    _handle_full_disruption(memory, ctx.monotonic)
+    memory.zones.update_rates(ctx.timing.eviction_interval, ctx.monotonic)
+
+
+def _register(plan: PlanBuilder, nodes: dict[str, Object], memory: NodeHealthMonitor) -> None:
+    """Notes new and deleted nodes. All are new to a new leader, so a lost node is tainted anew."""
+    for name, node in nodes.items():
+        if name not in memory.known:
+            message = f"Node {name} event: Registered Node {name} in Controller"
+            plan.add(Emit(node, "Normal", "RegisteredNode", message))
+            _cancel_eviction(node, memory)
+    for name, node in memory.known.items():
+        if name not in nodes:
+            plan.add(Emit(node, "Normal", "RemovingNode", f"Node {name} event: Removing Node {name} from Controller"))
+            memory.remove_node(name)
+    memory.known = nodes
+
+
+def _cancel_eviction(node: Object, memory: NodeHealthMonitor) -> None:
+    memory.zones.finish_eviction(meta.name_of(node))
+    if _managed(node, "NoExecute"):
+        memory.to_untaint.add(meta.name_of(node))
+
+
+def _handle_full_disruption(memory: NodeHealthMonitor, now: float) -> None:
+    """When all zones are down, the network of the masters is the likely cause, so all evictions are cancelled.
+
+    When the first node is back, every node gets a new grace period. That spares no node that is Unknown already,
+    because taints go by the condition alone (Kubernetes: handleDisruption)."""
+    was_down, memory.all_zones_down = memory.all_zones_down, memory.zones.all_down
+    if memory.all_zones_down:
+        memory.to_taint.clear()
+        for node in memory.known.values():
+            _cancel_eviction(node, memory)
+    elif was_down:
+        for heartbeat in memory.heartbeats.values():
+            heartbeat.observed_at = now
+
+
+def _zone(node: Object) -> str:
+    region = meta.labels_of(node).get("topology.kubernetes.io/region")
+    return f"{region}/{views.node_zone(node)}" if region else views.node_zone(node)
 
 
 def _heartbeat(node: Object) -> str:
@@ -172,19 +188,45 @@ def _grace_left(node: Object, lease: Object | None, memory: NodeHealthMonitor, c
     name = meta.name_of(node)
     is_new = name not in memory.heartbeats
     last = memory.record(name, renew_time(lease), _heartbeat(node), ctx.monotonic)
-    grace = ctx.timing.node_monitor_grace
-    if is_new and lease is None and meta.condition(node, "Ready") is None:
+    has_status = meta.condition(node, "Ready") is not None
+    grace = ctx.timing.node_monitor_grace if has_status else STARTUP_GRACE_PERIODS * ctx.timing.node_monitor_period
+    if is_new and lease is None and not has_status:
         created = node["metadata"].get("creationTimestamp")
         age = ctx.now - meta.parse_time(created) if created else 0.0
         last.observed_at = ctx.monotonic - min(max(0.0, age), grace)
     return last.observed_at + grace - ctx.monotonic
 
 
-def update_conditions(plan: PlanBuilder, node: Object, lease: Object | None, left: float, ctx: Context) -> Object:
-    """Returns the node with the conditions that it has after this plan."""
-    ready = meta.condition(node, "Ready")
-    if left > 0 or (ready is not None and ready.get("status") == "Unknown"):
-        return node
+# ── one node ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _next_decision(node: Object, ctx: Context) -> float:
+    """Returns the earliest time at which a pass can decide anything about a node that stays as it is."""
+    memory: NodeHealthMonitor = ctx.memory
+    last = memory.heartbeats.get(meta.name_of(node))
+    if last is None or not views.node_ready(node) or _managed(node, "NoExecute"):
+        return memory.next_pass
+    return max(memory.next_pass, last.observed_at + ctx.timing.node_monitor_grace)
+
+
+def _update_node(plan: PlanBuilder, node: Object, lease: Object | None, ctx: Context) -> None:
+    """Writes the conditions, or else the NoSchedule taints, or else NoExecute. Each write brings the key back."""
+    memory: NodeHealthMonitor = ctx.memory
+    name = meta.name_of(node)
+    if name in memory.silent:  # a heartbeat may have arrived since the pass
+        memory.record(name, renew_time(lease), _heartbeat(node), ctx.monotonic)
+    if name in memory.silent and execute_key(node) != UNREACHABLE:
+        mark_unknown(plan, node, lease, ctx)
+        return
+    no_schedule = {(key, "NoSchedule") for key in unschedulable(node)}
+    no_execute = _managed(node, "NoExecute")
+    if no_schedule == _managed(node, "NoSchedule"):
+        no_execute = _wanted_no_execute(plan, node, ctx)
+    if patch := taint_patch(node, no_schedule | no_execute, ctx.now):
+        plan.add(patch)
+
+
+def mark_unknown(plan: PlanBuilder, node: Object, lease: Object | None, ctx: Context) -> None:
     # A live read tells a node without heartbeats from a lagging watch.
     revision = str(lease["metadata"].get("resourceVersion", "")) if lease is not None else ""
     plan.add(Verify("Lease", LEASE_NAMESPACE, meta.name_of(node), "unchanged", resource_version=revision))
@@ -199,44 +241,36 @@ def update_conditions(plan: PlanBuilder, node: Object, lease: Object | None, lef
         else:
             reason, message = "NodeStatusUnknown", "Kubelet stopped posting node status."
         conditions = meta.set_condition(conditions, type, "Unknown", reason, message, stamp)
-    node = {**node, "status": {**(node.get("status") or {}), "conditions": conditions}}
-    plan.add(Update(node, "status"))
-    message = f"Node {meta.name_of(node)} status is now: NodeNotReady"
-    plan.add(Emit(node, "Normal", "NodeNotReady", message))
-    return node
+    plan.add(Update({**node, "status": {**(node.get("status") or {}), "conditions": conditions}}, "status"))
+    if views.node_ready(node):
+        plan.add(Emit(node, "Normal", "NodeNotReady", f"Node {meta.name_of(node)} status is now: NodeNotReady"))
 
 
-# ── taints ───────────────────────────────────────────────────────────────────────────────────────────────────
-
-
-def _update_taints(plan: PlanBuilder, node: Object, left: float, ctx: Context) -> None:
-    """NoSchedule taints follow the conditions at once; NoExecute taints wait for the zone's eviction rate. `left`:
-    seconds of the grace period, which may have started again (`_handle_full_disruption`)."""
+def _wanted_no_execute(plan: PlanBuilder, node: Object, ctx: Context) -> set[tuple[str, str]]:
+    """Returns the NoExecute taint that the node should have now, if any. A new one waits for its zone's rate."""
     memory: NodeHealthMonitor = ctx.memory
-    desired = {(key, "NoSchedule") for key in unschedulable(node)}
-    existing = {(t.get("key"), t.get("effect")) for t in views.taints(node)}
-    execute = execute_key(node)
-    if execute is None:
-        memory.zones.finish_eviction(meta.name_of(node))
-    else:
-        other = NOT_READY if execute == UNREACHABLE else UNREACHABLE
-        if memory.zones.all_down:
-            plan.requeue_in(ctx.timing.eviction_interval)  # another node's recovery does not trigger this one
-        elif (execute, "NoExecute") in existing or (other, "NoExecute") in existing:
-            # It changed between not ready and unreachable: the eviction has begun already.
-            memory.zones.finish_eviction(meta.name_of(node))
-            desired.add((execute, "NoExecute"))
-        elif execute == NOT_READY or left <= 0:
-            memory.zones.suspects = memory.ready_suspects(ctx.timing.node_monitor_grace, ctx.monotonic)
-            interval = ctx.timing.eviction_interval
-            wait = memory.zones.try_start_eviction(meta.name_of(node), views.node_zone(node), interval, ctx.monotonic)
-            if wait == 0.0:
-                desired.add((execute, "NoExecute"))
-            else:
-                plan.requeue_in(interval if wait is None else wait)
-    patch = taint_patch(node, desired, ctx.now)
-    if patch is not None:
-        plan.add(patch)
+    name, key, present = meta.name_of(node), execute_key(node), _managed(node, "NoExecute")
+    if present and name in memory.to_untaint:
+        return set()
+    memory.to_untaint.discard(name)
+    if key is None or name not in memory.to_taint:
+        return present
+    wanted = {(key, "NoExecute")}
+    if present == wanted:
+        memory.to_taint.discard(name)
+        memory.zones.finish_eviction(name)
+    if present:
+        return wanted  # a change between not-ready and unreachable does not wait again
+    wait = memory.zones.try_start_eviction(name, _zone(node), ctx.timing.eviction_interval, ctx.monotonic)
+    if wait == 0.0:
+        return wanted
+    if wait is not None:
+        plan.requeue_in(wait)
+    return set()
+
+
+def _managed(node: Object, effect: str) -> set[tuple[str, str]]:
+    return {(t["key"], effect) for t in views.taints(node) if t.get("effect") == effect and _is_managed_taint(t)}
 
 
 def unschedulable(node: Object) -> list[str]:
@@ -266,8 +300,7 @@ def taint_patch(node: Object, desired: set[tuple[str, str]], now: float) -> Patc
         dict(t) for t in before if not _is_managed_taint(t) or (t.get("key"), t.get("effect")) in desired
     ]
     existing = {(t.get("key"), t.get("effect")) for t in after}
-    # In microseconds, because the time until pods are evicted is counted, and measured, from this.
-    stamp = meta.micro_timestamp(now)
+    stamp = meta.timestamp(now)
     after.extend(
         {"key": key, "effect": effect, "timeAdded": stamp}
         for key, effect in sorted(desired)
@@ -278,30 +311,6 @@ def taint_patch(node: Object, desired: set[tuple[str, str]], now: float) -> Patc
     # The patch replaces the whole list: a taint that was added meanwhile must not get lost.
     precondition = {"resourceVersion": node["metadata"].get("resourceVersion", "")}
     return Patch("Node", "", meta.name_of(node), {"metadata": precondition, "spec": {"taints": after or None}})
-
-
-def _handle_full_disruption(plan: PlanBuilder, view: View, key: str, ctx: Context) -> None:
-    """When all zones are down, the network of the masters is the likely cause: all evictions are cancelled. When the
-    first node is back, every node gets a new grace period (Kubernetes: master disruption mode)."""
-    memory: NodeHealthMonitor = ctx.memory
-    down = memory.zones.all_down
-    before, memory.all_zones_down = memory.all_zones_down, down
-    if down == before or (before is None and not down):
-        return
-    if not down:
-        memory.zones.reset_rates()
-        memory.restart_grace(ctx.monotonic)
-        return
-    actions: list[Action] = []
-    for node in view.list("Node"):
-        if meta.name_of(node) == key:
-            continue
-        keep = {(str(t["key"]), str(t["effect"])) for t in views.taints(node) if t.get("effect") != "NoExecute"}
-        patch = taint_patch(node, keep, ctx.now)
-        if patch is not None:
-            actions.append(patch)
-    for action in actions:
-        plan.add(action)
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> list[str]:
@@ -318,5 +327,6 @@ CONTROLLER = Controller(
     keys=_keys,
     reconcile=reconcile,
     memory=NodeHealthMonitor,
-    observe=observe,
+    extra_keys=(MONITOR,),
+    workers=8,
 )

@@ -1,14 +1,18 @@
 """Deletes pods that no kubelet will: on deleted or out-of-service nodes, terminating before they were scheduled, and
-the oldest finished ones beyond a threshold (Kubernetes: PodGC)."""
+the oldest finished ones beyond a threshold (Kubernetes: PodGC).
+
+It acts only at its sweeps, which are node_ttl_gc apart and begin when its manager begins to lead.
+"""
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers import indexes
-from cluster._kubernetes.controllers.controller import Context, Controller
+from cluster._kubernetes.controllers.controller import Context, Controller, fields_changed
 from cluster._kubernetes.controllers.view import View
 from cluster.controllers.plan import DONE, Delete, Object, Patch, Plan, PlanBuilder, Verify
 
@@ -17,40 +21,71 @@ THRESHOLD = 12500
 FINISHED = "#finished"
 """The key for all finished pods."""
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
+QUARANTINE_SWEEPS = 2
+"""A missing node that comes back within so many sweeps keeps its pods."""
 
 
 @dataclass(slots=True)
 class MissingNodes:
-    """Since when (monotonic seconds) nodes have been missing that pods are bound to."""
+    """The collector's timers, in monotonic seconds."""
 
     since: dict[str, float] = field(default_factory=dict)
+    """The sweep at which the quarantine of each missing node began."""
+    due: dict[str, tuple[str, float]] = field(default_factory=dict)
+    """For the key of each pod that is to be deleted, its uid and the sweep that deletes it."""
+    first_sweep: float | None = None
+
+    def next_sweep(self, period: float, now: float) -> float:
+        if self.first_sweep is None:
+            self.first_sweep = now
+        return self.first_sweep + period * math.ceil((now - self.first_sweep) / period)
+
+    def quarantine_end(self, node: str, period: float, now: float) -> float:
+        """The sweep that ends a quarantine begins the next, so successors that name the same node wait too."""
+        length = QUARANTINE_SWEEPS * period
+        since = self.since.get(node, -math.inf)
+        if now >= since + 2 * length:
+            since = self.next_sweep(period, now)
+        elif now >= since + length:
+            since += length
+        self.since[node] = since
+        return since + length
 
 
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
     """One pod, or all finished ones."""
+    memory: MissingNodes = ctx.memory or MissingNodes()
+    sweep = memory.next_sweep(ctx.timing.node_ttl_gc, ctx.monotonic)
     if key == FINISHED:
         return _finished(view, ctx)
+    uid, due = memory.due.pop(key, (None, sweep))
     pod = view.get("Pod", *meta.split_key(key))
     if pod is None:
         return DONE
     name = views.pod_node(pod)
-    if not name:
-        # A Job keeps its finalizer on the pod, and may create no other, until the pod has ended.
-        return Plan((*_mark_failed(pod, "", ctx), _force_delete(pod))) if meta.deleting(pod) else DONE
-    missing: MissingNodes = ctx.memory
     node = view.get("Node", "", name)
-    if node is None:
-        since = missing.since.setdefault(name, ctx.monotonic)
-        # A node that comes back within this time keeps its pods (Kubernetes: quarantine, 40 s).
-        left = since + 2 * ctx.timing.node_ttl_gc - ctx.monotonic
-        if left > 0:
-            return Plan((), left)
+    is_orphan = bool(name) and node is None
+    if not is_orphan:
+        memory.since.pop(name, None)
+        if not _is_stuck_terminating(pod, node):
+            return DONE
+    if uid != meta.uid_of(pod):
+        due = memory.quarantine_end(name, ctx.timing.node_ttl_gc, ctx.monotonic) if is_orphan else sweep
+    memory.due[key] = meta.uid_of(pod), due
+    if ctx.monotonic < due:
+        return Plan((), due - ctx.monotonic)
+    if is_orphan:
         return _orphaned(pod, name, ctx)
-    missing.since.pop(name, None)
-    out = any(t.get("key") == OUT_OF_SERVICE for t in views.taints(node))
-    if meta.deleting(pod) and out and not views.node_ready(node):
-        return Plan((*_mark_failed(pod, "the node is out of service", ctx), _force_delete(pod)))
-    return DONE
+    # A Job keeps its finalizer on the pod, and may create no other, until the pod has ended.
+    return Plan((*_mark_failed(pod, "", ctx), _force_delete(pod)))
+
+
+def _is_stuck_terminating(pod: Object, node: Object | None) -> bool:
+    return meta.deleting(pod) and (node is None or _is_out_of_service(node))
+
+
+def _is_out_of_service(node: Object) -> bool:
+    return any(taint.get("key") == OUT_OF_SERVICE for taint in views.taints(node)) and not views.node_ready(node)
 
 
 def _orphaned(pod: Object, node: str, ctx: Context) -> Plan:
@@ -79,21 +114,21 @@ def _force_delete(pod: Object) -> Delete:
 
 
 def _finished(view: View, ctx: Context) -> Plan:
-    """Deletes the oldest ones beyond the threshold; repeated every node_ttl_gc seconds."""
+    """Deletes those beyond the threshold, evicted and older ones first; repeated every node_ttl_gc seconds."""
     finished = [pod for pod in indexes.finished_pods(view) if not meta.deleting(pod)]
     surplus = max(0, len(finished) - THRESHOLD)
     finished.sort(key=lambda pod: (pod["metadata"].get("creationTimestamp", ""), meta.key_of(pod)))
+    finished.sort(key=lambda pod: pod["status"].get("reason") != "Evicted")
     return Plan(tuple(_force_delete(pod) for pod in finished[:surplus]), ctx.timing.node_ttl_gc)
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> Iterator[str]:
     if kind == "Node":
         obj = new or old or {}
-        if old is None or new is None or views.taints(old) != views.taints(new):
+        if old is None or new is None or _is_out_of_service(old) != _is_out_of_service(new):
             yield from map(meta.key_of, indexes.on_node(view, "Pod", meta.name_of(obj)))
-    elif new is not None:
-        if old is None or views.pod_node(old) != views.pod_node(new) or meta.deleting(old) != meta.deleting(new):
-            yield meta.key_of(new)
+    elif fields_changed(old, new, "spec.nodeName", "metadata.deletionTimestamp"):
+        yield meta.key_of(new or old or {})
 
 
 CONTROLLER = Controller(

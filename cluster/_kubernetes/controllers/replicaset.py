@@ -54,13 +54,17 @@ def _scale(plan: PlanBuilder, view: View, rs: Object, active: list[Object], ctx:
     difference = len(active) - desired_replicas(rs)
     if difference < 0:
         for _ in range(min(-difference, CREATE_BURST)):
-            pod = new_pod(rs, _prefix(rs) + meta.random_suffix(ctx.rng))
+            pod = new_pod(rs, random_pod_name(rs, ctx))
             plan.add(Create(pod))
             plan.add(Emit(rs, "Normal", "SuccessfulCreate", f"Created pod: {meta.name_of(pod)}"))
     elif difference > 0:
         for pod in deletion_order(active, _related(view, rs))[: min(difference, BURST)]:
             plan.add(Delete("Pod", meta.namespace_of(pod), meta.name_of(pod), uid=meta.uid_of(pod)))
             plan.add(Emit(rs, "Normal", "SuccessfulDelete", f"Deleted pod: {meta.name_of(pod)}"))
+
+
+def random_pod_name(owner: Object, ctx: Context) -> str:
+    return _prefix(owner) + meta.random_suffix(ctx.rng)
 
 
 def _prefix(rs: Object) -> str:

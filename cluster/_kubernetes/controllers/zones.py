@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass, field
 from enum import Enum
 
@@ -40,8 +41,9 @@ class Zones:
     granted: dict[str, bool] = field(default_factory=dict)
     """Nodes whose eviction was allowed, but whose taint is not in the cache yet."""
     suspects: tuple[str, ...] = ()
-    """Nodes that are about to exceed their grace period. They count as not ready for the eviction rate, because nodes
-    that fail together exceed it one after the other."""
+    """Nodes that have exceeded their grace period. They count as not ready even before their condition says so."""
+    rates: dict[str, float | None] = field(default_factory=dict)
+    """The `interval` of each zone at the last call of `update_rates`."""
 
     def set_node(self, node: str, zone: str, ready: bool) -> None:
         self.remove_node(node)
@@ -59,13 +61,13 @@ class Zones:
     @property
     def all_down(self) -> bool:
         """No node is ready in any zone: probably the masters are partitioned from them, so nothing is evicted."""
-        return bool(self.counts) and all(zone_state(*count) is ZoneState.FULL for count in self.counts.values())
+        return bool(self.counts) and all(zone_state(*count) is ZoneState.FULL for count in self._expected().values())
 
     def interval(self, zone: str, normal: float) -> float | None:
         """Seconds between the evictions of two nodes in the zone; None: no evictions. `normal`: in a healthy zone."""
-        counts = self._expected()
-        if counts and all(zone_state(*count) is ZoneState.FULL for count in counts.values()):
+        if self.all_down:
             return None
+        counts = self._expected()
         if zone_state(*counts.get(zone, (0, 0))) is ZoneState.PARTIAL:
             return normal * SECONDARY if sum(counts[zone]) > LARGE_CLUSTER else None
         return normal
@@ -80,12 +82,25 @@ class Zones:
                 counts[zone][1] += 1
         return counts
 
+    def update_rates(self, normal: float, now: float) -> None:
+        """Gives each zone the rate of its state. If evictions were stopped or had to wait at a change of the rate, the
+        next one waits for a whole new interval (Kubernetes: SwapLimiter)."""
+        rates = {zone: self.interval(zone, normal) for zone in self.counts}
+        for zone, interval in rates.items():
+            before = self.rates.get(zone, normal)
+            if interval == before:
+                continue
+            since = self.last_eviction.pop(zone, -math.inf)
+            if before is None or now - since < before:
+                self.last_eviction[zone] = now
+        self.rates = rates
+
     def try_start_eviction(self, node: str, zone: str, normal: float, now: float) -> float | None:
         """0.0: the node's eviction may start; further calls return the same until `finish_eviction`. Else the seconds
         until the next attempt, or None until the zone's state changes. The first eviction in a zone never waits."""
         if node in self.granted:
             return 0.0
-        interval = self.interval(zone, normal)
+        interval = self.rates[zone] if zone in self.rates else self.interval(zone, normal)
         if interval is None:
             return None
         since = self.last_eviction.get(zone)
@@ -99,8 +114,3 @@ class Zones:
     def finish_eviction(self, node: str) -> None:
         """The eviction has started, or is not needed any more."""
         self.granted.pop(node, None)
-
-    def reset_rates(self) -> None:
-        """After a full disruption."""
-        self.last_eviction.clear()
-        self.granted.clear()

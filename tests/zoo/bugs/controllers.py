@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from random import Random
 from typing import Any
 
 from cluster._kubernetes.api import meta
@@ -15,7 +14,6 @@ from cluster._kubernetes.client.informer import Informer
 from cluster._kubernetes.controllers import (
     autoscaling_behavior,
     daemonset,
-    daemonset_pods,
     deployment,
     endpointslice,
     garbage,
@@ -218,16 +216,11 @@ def maximum_ignored(patch: Patch) -> None:
     check="daemonset-coverage",
 )
 def daemon_names_random(patch: Patch) -> None:
-    _without_takeover_guard(patch)  # either safeguard is enough after a failover
-    right = daemonset_pods.pod_for
-    rng = Random(0)
-
-    def pod_for(owner: Object, node: str, revision: str, beside: bool = False) -> Object:
-        pod = right(owner, node, revision, beside)
-        pod["metadata"]["name"] = f"{meta.name_of(owner)[:50]}-{meta.random_suffix(rng, 8)}"
-        return pod
-
-    patch.setattr(daemonset, "pod_for", pod_for)
+    _without_takeover_guard(patch)
+    right = daemonset._creations
+    patch.setattr(
+        daemonset, "_creations", lambda view, state: right(view, replace(state, ctx=replace(state.ctx, failure=None)))
+    )
 
 
 @planted(

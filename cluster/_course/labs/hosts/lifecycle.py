@@ -112,8 +112,8 @@ class StudentLifecycle:
         for name, node in nodes.items():
             self._judge_state(name, states[name], _ready(node)["status"])
             # Only a kubelet makes its node Ready: a new leader takes a dead node for alive, for one grace period.
-            if states[name] == "Unknown":
-                nodelifecycle.update_conditions(plan, node, view.get("Lease", LEASE_NAMESPACE, name), 0.0, ctx)
+            if states[name] == "Unknown" != _ready(node)["status"]:
+                nodelifecycle.mark_unknown(plan, node, view.get("Lease", LEASE_NAMESPACE, name), ctx)
         for key, pod in pods.items():
             if key in evicted:
                 plan.actions += self._eviction(pod)

@@ -44,6 +44,7 @@ class Leader:
         self.rng = rng
         self.positions = dict(positions)
         """kind -> the position in the log up to which the cache has it."""
+        self.takeover = len(server.log)
         self.cache = Cache()
         self.queues: dict[str, dict[str, None]] = {c.name: {} for c in UNDER_TEST}
         self.memories: dict[str, Any] = {c.name: c.memory() for c in UNDER_TEST}
@@ -89,9 +90,13 @@ class Leader:
     def busy(self) -> bool:
         return any(self.queues.values())
 
+    def _may_act(self, controller: Controller) -> bool:
+        """Under the manager each waits for its predecessor's writes. Only one pod per node depends on that."""
+        return controller.name != "daemonset-controller" or self.positions.get("Pod", 0) >= self.takeover
+
     async def look(self, cut: int | None = None) -> None:
         """One key of one controller. `cut`: crash after so many actions."""
-        waiting = [c for c in UNDER_TEST if self.queues[c.name]]
+        waiting = [c for c in UNDER_TEST if self.queues[c.name] and self._may_act(c)]
         if not waiting:
             return
         controller = self.rng.choice(waiting)
@@ -208,7 +213,7 @@ class Town:
         return [p for p in self.server.all("Pod") if _controller(p) == ("DaemonSet", "agent")]
 
     def never_two(self) -> None:
-        places = [target_node(p) for p in self.agents()]
+        places = [target_node(p) for p in self.agents() if not (meta.deleting(p) and views.pod_terminal(p))]
         assert len(places) == len(set(places)), f"two agents on a node: {sorted(places)}"
         assert self.server.bereft == [], "garbage collection took what still had its owner"
 

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.controllers import controller_revisions
+from cluster._kubernetes.controllers.controller import Failure
 from cluster._kubernetes.controllers.daemonset import CONTROLLER, FailedPodBackoff, reconcile
-from cluster._kubernetes.controllers.daemonset_pods import NodeEligibility, node_eligibility, pod_for, target_node
+from cluster._kubernetes.controllers.daemonset_pods import NodeEligibility, node_eligibility, pinned_pod, target_node
 from cluster.controllers.plan import Create, Delete, Emit, Object, Patch, Plan, Update
 from tests.cluster.kubernetes.controllers.objects import NOW, ctx, node, of, stamp, template, view, workload
 
@@ -29,7 +31,8 @@ def revision_of(ds: Object, number: int = 1) -> Object:
 
 
 def daemon_pod(ds: Object, where: str, *, ready: bool = True, phase: str = "Running") -> Object:
-    p = pod_for(ds, where, meta.template_hash(ds["spec"]["template"]), surge=True)
+    revision = meta.template_hash(ds["spec"]["template"])
+    p = pinned_pod(ds, where, revision, f"web-{where}-{revision}")
     p["metadata"].update(uid=f"uid-{meta.name_of(p)}", creationTimestamp=stamp(500))
     p["spec"]["nodeName"] = where
     state = "True" if ready else "False"
@@ -106,20 +109,23 @@ def test_a_pod_on_each_node_that_joins() -> None:
     assert nodes_of(look(ds, revision_of(ds), *mine, node("a"), node("b"), node("c"))) == ["c"]
 
 
-def test_two_leaders_choose_the_same_name() -> None:
-    one, two = (of(look(daemonset(), node("a"), now=NOW + t), Create)[1].obj for t in (0, 9))
-    assert one == two
+def test_a_successor_has_a_new_name_and_a_repeated_create_has_the_same() -> None:
+    cache, context = view(daemonset(), node("a")), ctx(memory=CONTROLLER.memory())
+
+    def name(failure: Failure | None) -> str:
+        return meta.name_of(of(reconcile(cache, KEY, replace(context, failure=failure)), Create)[1].obj)
+
+    first = name(None)
+    assert len(first) == len("web-abcde")
+    assert name(Failure("create", "Pod", "Timeout", "")) == first
+    assert name(None) != first
 
 
-def test_a_second_create_for_a_node_has_the_same_name() -> None:
-    """A leader whose cache shows the new template but not yet the old pod runs into that pod's name."""
-    names = [meta.name_of(of(look(daemonset(image), node("a")), Create)[1].obj) for image in ("agent:1", "agent:2")]
-    assert names[0] == names[1]
-
-
-def test_a_pod_is_deleted_when_its_node_is_removed_or_no_longer_eligible() -> None:
+def test_a_pod_is_deleted_when_its_node_is_removed_before_the_binding_or_is_no_longer_eligible() -> None:
     ds = daemonset()
     mine = daemon_pod(ds, "gone")
+    assert of(look(ds, revision_of(ds), mine), Delete) == []
+    del mine["spec"]["nodeName"]
     (delete,) = of(look(ds, revision_of(ds), mine, node("a", taints=[EVICT])), Delete)
     assert delete.uid == meta.uid_of(mine)
     (delete,) = of(look(ds, revision_of(ds), daemon_pod(ds, "a"), node("a", taints=[EVICT])), Delete)
@@ -127,22 +133,27 @@ def test_a_pod_is_deleted_when_its_node_is_removed_or_no_longer_eligible() -> No
     assert of(look(ds, revision_of(ds), daemon_pod(ds, "a"), node("a", taints=[TAINT])), Delete) == []
 
 
-def test_a_terminating_pod_keeps_its_node() -> None:
+def test_a_terminating_pod_keeps_its_node_and_counts_until_it_has_ended() -> None:
     ds = daemonset()
     leaving = daemon_pod(ds, "a")
     leaving["metadata"]["deletionTimestamp"] = stamp()
     plan = look(ds, revision_of(ds), leaving, node("a"))
     assert of(plan, Create) + of(plan, Delete) == []
+    status = of(plan, Update)[0].obj["status"]
+    assert (status["currentNumberScheduled"], status["numberAvailable"]) == (1, 1)
+    leaving["status"]["phase"] = "Succeeded"
+    plan = look(ds, revision_of(ds), leaving, node("a"))
+    assert (nodes_of(plan), of(plan, Update)[0].obj["status"]["currentNumberScheduled"]) == (["a"], 0)
 
 
-def test_of_two_on_a_node_the_older_running_bound_one_stays() -> None:
+def test_of_two_on_a_node_the_older_bound_one_stays() -> None:
     ds = daemonset()
     twins = [daemon_pod(ds, "a"), daemon_pod(ds, "a")]
     for suffix, twin in zip("xy", twins, strict=True):
         twin["metadata"].update(name=f"web-{suffix}", uid=suffix)
     twins[0]["metadata"]["creationTimestamp"] = stamp(1)
     assert [d.uid for d in of(look(ds, revision_of(ds), *twins, node("a")), Delete)] == ["x"]
-    twins[1]["status"]["phase"] = "Pending"
+    del twins[1]["spec"]["nodeName"]
     assert [d.uid for d in of(look(ds, revision_of(ds), *twins, node("a")), Delete)] == ["y"]
 
 
@@ -158,10 +169,11 @@ def test_a_failed_pod_is_replaced_with_backoff() -> None:
     plan = look(*base, failed("one"), memory=memory)
     assert [d.uid for d in of(plan, Delete)] == ["one"]
     assert [e.reason for e in of(plan, Emit)] == ["FailedDaemonPod", "SuccessfulDelete"]
-    plan = look(*base, failed("two"), memory=memory, now=NOW + 10)
+    plan = look(*base, failed("two"), memory=memory, now=NOW + 0.5)
     assert (of(plan, Delete), plan.requeue_after) == ([], 1)
-    assert [d.uid for d in of(look(*base, failed("two"), memory=memory, now=NOW + 11), Delete)] == ["two"]
-    assert look(*base, failed("three"), memory=memory, now=NOW + 20).requeue_after == 2
+    assert [d.uid for d in of(look(*base, failed("two"), memory=memory, now=NOW + 1.5), Delete)] == ["two"]
+    assert look(*base, failed("three"), memory=memory, now=NOW + 2).requeue_after == 2
+    assert of(look(*base, failed("much later"), memory=memory, now=NOW + 20), Delete)
 
 
 def rolling(old: int, new: int, **strategy: Any) -> Plan:
@@ -254,7 +266,9 @@ def test_keys_of_a_node() -> None:
 def test_a_toleration_of_the_template_does_not_limit_a_standard_one():
     ds, for_ever = daemonset(), {**standard("unreachable", "NoExecute"), "operator": "Exists"}
     ds["spec"]["template"]["spec"]["tolerations"] = [{**for_ever, "tolerationSeconds": 10}]
-    assert [t for t in pod_for(ds, "a", "x")["spec"]["tolerations"] if t["key"] == for_ever["key"]] == [for_ever]
+    assert [t for t in pinned_pod(ds, "a", "x", "p")["spec"]["tolerations"] if t["key"] == for_ever["key"]] == [
+        for_ever
+    ]
 
 
 def test_a_lost_node_uses_up_max_unavailable():
@@ -265,3 +279,29 @@ def test_a_lost_node_uses_up_max_unavailable():
     assert [action.name for action in of(look(*rest, lost), Delete)] == [meta.name_of(lost)]
     lost["metadata"]["deletionTimestamp"] = stamp(1)
     assert of(look(*rest, lost), Delete) == []
+
+
+OLD = daemonset()
+SURGING = daemonset("agent:2", updateStrategy={"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}})
+
+
+def surge(*objects):
+    return look(SURGING, revision_of(OLD), revision_of(SURGING, 2), *objects)
+
+
+@pytest.mark.parametrize(
+    ("ready", "others_ready", "goes"), [(False, False, True), (True, True, True), (True, False, False)]
+)
+def test_with_max_surge_a_misscheduled_old_pod_goes_unless_it_is_needed(ready, others_ready, goes):
+    pods = daemon_pod(OLD, "a", ready=ready), daemon_pod(SURGING, "b", ready=others_ready)
+    plan = surge(node("a", taints=[TAINT]), node("b"), *pods)
+    assert (nodes_of(plan), len(of(plan, Delete))) == ([], goes)
+
+
+def test_with_max_surge_nothing_waits_for_a_terminating_pod():
+    leaving = daemon_pod(OLD, "a")
+    leaving["metadata"] |= {"deletionTimestamp": stamp(), "creationTimestamp": stamp(900)}
+    assert nodes_of(surge(node("a"), leaving)) == ["a"]
+    plan = surge(node("a"), node("b"), leaving, daemon_pod(SURGING, "a"), daemon_pod(OLD, "b"))
+    assert nodes_of(plan) == ["b"]
+    assert "updatedNumberScheduled" not in of(plan, Update)[0].obj["status"]  # the oldest pod of a node counts

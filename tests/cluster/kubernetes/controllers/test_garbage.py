@@ -155,7 +155,23 @@ def test_the_quarantine_restarts_when_the_node_comes_back() -> None:
     memory, p = podgc.MissingNodes(), pod("p", "n", ready=True)
     sweep(memory, 0, p)
     assert sweep(memory, 30, p, node("n")) == DONE
-    assert sweep(memory, 45, p) == Plan((), 40.0)
+    assert sweep(memory, 45, p) == Plan((), 55.0)  # from the sweep at 60
+
+
+def test_a_successor_on_a_deleted_node_waits_for_the_next_quarantine() -> None:
+    memory = podgc.MissingNodes()
+    sweep(memory, 0, pod("p", "n"))
+    assert of(sweep(memory, 40, pod("p", "n")), Delete)
+    assert sweep(memory, 41, pod("p", "n", uid="next")) == Plan((), 39.0)
+
+
+def test_a_pod_of_a_node_that_is_out_of_service_fails_at_the_next_sweep() -> None:
+    memory, leaving = podgc.MissingNodes(first_sweep=0.0), pod("p", "n", ready=True, deletionTimestamp=stamp())
+    taints = [{"key": podgc.OUT_OF_SERVICE, "effect": "NoExecute"}]
+    down = node("n", "Unknown", taints)
+    assert list(podgc.CONTROLLER.keys(view(leaving), "Node", node("n", "True", taints), down)) == ["default/p"]
+    assert sweep(memory, 26, leaving, down) == Plan((), 14.0)
+    assert of(sweep(memory, 40.1, leaving, down), Patch)[0].patch["status"] == {"phase": "Failed"}
 
 
 def test_terminating_pods_without_a_kubelet() -> None:

@@ -60,6 +60,8 @@ def touched(nodes):
         context = ctx(memory=controller.memory())
         if "Node" in controller.kinds:
             controller.observe(context.memory, "Node", None, healthy, 0.0)
+        if controller is nodelifecycle.CONTROLLER:  # it reads all nodes once a period, and not for each change
+            controller.reconcile(cache, nodelifecycle.MONITOR, context)
         for obj in shares[0]:
             if obj["kind"] in controller.kinds or controller.all_kinds:
                 counting = Counting(cache)
@@ -103,26 +105,6 @@ def test_a_pod_finds_its_services_without_those_that_only_share_a_label():
         read = cache.objects_read
         assert list(endpoints.services_of(cache, old, new)) == [key for key in selecting if selectors[key]]
         assert cache.objects_read - read == len(selecting)
-
-
-def test_the_suspects_among_the_nodes_are_those_that_a_search_finds(seed):
-    rng, memory, now, found = Random(seed), nodelifecycle.NodeHealthMonitor(), 0.0, 0
-    for step in range(600):
-        name, now = rng.choice("abcdefgh"), now + rng.random()
-        match rng.randrange(10):
-            case 0:
-                nodelifecycle.observe(memory, "Node", node(name), None, now)
-            case 1 | 2 | 3:
-                nodelifecycle.observe(memory, "Node", None, node(name, rng.choice(("True", "True", "Unknown"))), now)
-            case 4 if step % 5 == 0:
-                memory.restart_grace(now)
-            case _:
-                memory.record(name, str(step), None, now)
-        if rng.random() < 0.5:
-            ready = [each for each in memory.suspects(6, now) if memory.zones.nodes.get(each, ("", False))[1]]
-            assert sorted(memory.ready_suspects(6, now)) == sorted(ready)
-            found += len(ready)
-    assert found > 100
 
 
 def test_a_resync_goes_in_slices_and_reconciles_a_key_once():

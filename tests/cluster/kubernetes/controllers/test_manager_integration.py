@@ -226,7 +226,7 @@ def test_zones_and_rates() -> None:
             return await tainted(scene, "NoSchedule") == ["a2", "a3", "a4", "b2", "b3"]
 
         took = await scene.until(silent, 60)
-        assert 38 < took < 45
+        assert 40 <= took < 41 + 5  # the last renewal is seen at the next pass
         executed: dict[str, float] = {}
         start = asyncio.get_running_loop().time()
         while asyncio.get_running_loop().time() < start + 60:

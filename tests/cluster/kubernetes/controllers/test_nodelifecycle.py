@@ -6,13 +6,14 @@ from typing import Any
 
 import pytest
 
-from cluster._kubernetes.api import meta
+from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers import nodelifecycle_pods
 from cluster._kubernetes.controllers.nodelifecycle import (
     CONTROLLER,
+    EXCLUDE_DISRUPTION,
     LEASE_NAMESPACE,
+    MONITOR,
     NodeHealthMonitor,
-    observe,
     reconcile,
 )
 from cluster._kubernetes.controllers.nodelifecycle_pods import ReadinessObservations
@@ -28,93 +29,117 @@ def lease(name: str, renewed: str = "a", revision: int = 5) -> Object:
     return make("Lease", name, spec, namespace=LEASE_NAMESPACE, resourceVersion=str(revision))
 
 
-def watch(*objects: Object, at: float = 0.0) -> NodeHealthMonitor:
-    """What the controller knows when it has seen these at that time."""
-    memory = NodeHealthMonitor()
-    for obj in objects:
-        observe(memory, obj["kind"], None, obj, at)
-    return memory
+class Leader:
+    """Runs the controller second by second, and reconciles a key only when it has asked for that or has changed."""
+
+    def __init__(self, *nodes: Object) -> None:
+        self.cache, self.memory, self.now, self._revision = view(), NodeHealthMonitor(), 0, 100
+        self.due: dict[str, float] = {MONITOR: 0}
+        self.alive = {meta.name_of(each) for each in nodes if views.node_ready(each)}
+        self.log: list[tuple[int, str, Any]] = []
+        for each in nodes:
+            self.put(each)
+
+    def put(self, obj: Object, type: str = "MODIFIED") -> None:
+        self._revision += 1
+        self.cache.apply_event(
+            obj["kind"], type, {**obj, "metadata": {**obj["metadata"], "resourceVersion": str(self._revision)}}
+        )
+        if obj["kind"] == "Node":
+            self.due[meta.name_of(obj)] = self.now
+
+    def report(self, name: str, ready: str) -> None:
+        condition = {"type": "Ready", "status": ready, "lastHeartbeatTime": stamp(-self.now)}
+        self.put({**self.cache.get("Node", "", name), "status": {"conditions": [condition]}})
+
+    def run(self, until: int) -> Leader:
+        while self.now < until:
+            for name in self.alive if self.now % 10 == 0 else ():
+                self.put(lease(name, str(self.now)))
+            while key := min((key for key, at in self.due.items() if at <= self.now), default=None):
+                plan = reconcile(self.cache, key, ctx(NOW + self.now, memory=self.memory))
+                self.due[key] = self.now + (plan.requeue_after or 10**6)
+                self._apply(plan)
+            self.now += 1
+        return self
+
+    def _apply(self, plan: Plan) -> None:
+        self.log += [(self.now, meta.name_of(event.about), event.reason) for event in of(plan, Emit)]
+        for update in of(plan, Update):
+            self.put(update.obj)
+        for patch in of(plan, Patch):
+            before = self.cache.get("Node", "", patch.name)
+            assert patch.patch["metadata"]["resourceVersion"] == before["metadata"]["resourceVersion"]
+            self.put({**before, "spec": before["spec"] | patch.patch["spec"]})
+            self.log.append((self.now, patch.name, [(t["key"], t["effect"]) for t in views.taints(patch.patch)]))
+
+    def story(self, name: str) -> list[tuple[int, Any]]:
+        return [(at, what) for at, who, what in self.log if who == name and what != "RegisteredNode"]
+
+    def times(self, what: Any) -> list[tuple[int, str]]:
+        return [(at, who) for at, who, found in self.log if found == what]
 
 
-def look(name: str, *objects: Object, at: float, memory: NodeHealthMonitor) -> Plan:
-    return reconcile(view(*objects), name, ctx(NOW + at, memory=memory, monotonic=at))
+CLOSED = [(UNREACHABLE, "NoSchedule")]
+EVICTING = [*CLOSED, (UNREACHABLE, "NoExecute")]
 
 
-def tainted(plan: Plan, name: str = "n") -> list[tuple[str, str]] | None:
-    """(key, effect) of the taints that the plan gives the node; None: it leaves them."""
-    found = [p for p in of(plan, Patch) if p.kind == "Node" and p.name == name]
-    return [(t["key"], t["effect"]) for t in found[0].patch["spec"]["taints"] or []] if found else None
+def lost(name: str) -> Object:
+    return node(name, "Unknown", [{"key": key, "effect": effect} for key, effect in EVICTING])
+
+
+def in_zone(name: str, zone: str, ready: str = "True") -> Object:
+    return node(name, ready, **{"topology.kubernetes.io/zone": zone})
 
 
 def test_a_healthy_node_is_reconciled_at_the_end_of_its_grace_period() -> None:
-    memory = watch(node("n"), lease("n"))
-    plan = look("n", node("n"), lease("n"), at=15, memory=memory)
-    assert (plan.actions, plan.requeue_after) == ((), 25)
-    observe(memory, "Lease", lease("n"), lease("n", "b"), 20)
-    assert look("n", node("n"), lease("n", "b"), at=40, memory=memory).requeue_after == 20
+    leader = Leader(node("n")).run(100)
+    assert (leader.log, leader.due["n"]) == ([(0, "n", "RegisteredNode")], 120)
 
 
 def test_a_node_without_heartbeats() -> None:
-    other = node("other")
-    memory = watch(node("n"), lease("n"), other)
-    memory.record("other", "still there", None, 35)
-    plan = look("n", node("n"), lease("n"), other, at=40, memory=memory)
-    assert plan.actions[0] == Verify("Lease", LEASE_NAMESPACE, "n", "unchanged", resource_version="5")
-    (update,) = of(plan, Update)
+    cache, memory = view(node("n"), lease("n")), NodeHealthMonitor()
+    assert reconcile(cache, "n", ctx(NOW + 1000, memory=memory)).requeue_after == 40  # however old its Lease is
+    verify, update, event = reconcile(cache, "n", ctx(NOW + 1040, memory=memory)).actions
+    assert verify == Verify("Lease", LEASE_NAMESPACE, "n", "unchanged", resource_version="5")
     ready = meta.condition(update.obj, "Ready")
-    assert ready is not None
-    assert (ready["status"], ready["reason"]) == ("Unknown", "NodeStatusUnknown")
-    assert ready["message"] == "Kubelet stopped posting node status."
-    assert ready["lastHeartbeatTime"] == stamp()
-    pressure = meta.condition(update.obj, "MemoryPressure")
-    assert pressure is not None
-    assert pressure["reason"] == "NodeStatusNeverUpdated"
-    assert [e.reason for e in of(plan, Emit)] == ["NodeNotReady"]
-    assert tainted(plan) == [(UNREACHABLE, "NoExecute"), (UNREACHABLE, "NoSchedule")]
-    patch = of(plan, Patch)[0].patch
-    assert patch["metadata"]["resourceVersion"]
-    assert patch["spec"]["taints"][0]["timeAdded"] == meta.micro_timestamp(NOW + 40)
+    assert (ready["status"], ready["reason"], event.reason) == ("Unknown", "NodeStatusUnknown", "NodeNotReady")
+    assert (ready["message"], ready["lastHeartbeatTime"]) == ("Kubelet stopped posting node status.", stamp())
+    assert meta.condition(update.obj, "MemoryPressure")["reason"] == "NodeStatusNeverUpdated"
+    # The live read has found a renewal.
+    assert reconcile(view(node("n"), lease("n", "b")), "n", ctx(NOW + 1041, memory=memory)).actions == ()
 
 
-def test_a_node_status_is_a_heartbeat_too() -> None:
-    memory = watch(node("n"), lease("n"))
-    spoke = node("n")
-    spoke["status"]["conditions"][0]["lastHeartbeatTime"] = "later"
-    observe(memory, "Node", node("n"), spoke, 30)
-    assert look("n", spoke, lease("n"), at=40, memory=memory).requeue_after == 30
+def test_loss_and_return_are_noticed_at_the_passes_but_no_schedule_ends_at_once() -> None:
+    leader = Leader(node("n"), node("m")).run(12)
+    leader.alive.remove("n")
+    leader.report("n", "True")  # a status is a heartbeat too, and the pass at 15 sees it
+    leader.run(101).report("n", "True")
+    assert leader.run(120).story("n") == [
+        (55, "NodeNotReady"),
+        (55, CLOSED),
+        (55, EVICTING),
+        (101, EVICTING[1:]),
+        (105, []),
+    ]
 
 
-def test_a_new_process_waits_for_a_whole_grace_period() -> None:
-    memory = NodeHealthMonitor()
-    assert look("n", node("n"), lease("n"), at=1000, memory=memory).requeue_after == 40
-
-
-def test_the_grace_period_of_a_node_without_any_heartbeat_starts_at_its_creation() -> None:
+def test_a_node_without_any_heartbeat_has_a_minute_from_its_creation() -> None:
     young = node("n", ready="")
-    young["metadata"]["creationTimestamp"] = stamp(-10)  # ten seconds before it is looked at
-    assert look("n", young, at=20, memory=NodeHealthMonitor()).requeue_after == 30
     young["metadata"]["creationTimestamp"] = stamp(20)
-    plan = look("n", young, node("m"), at=20, memory=watch(node("m")))
-    ready = meta.condition(of(plan, Update)[0].obj, "Ready")
-    assert ready is not None
-    assert ready["message"] == "Kubelet never posted node status."
-    assert plan.actions[0] == Verify("Lease", LEASE_NAMESPACE, "n", "unchanged")
+    leader = Leader(young, node("m")).run(60)
+    assert leader.story("n") == [(40, CLOSED), (40, EVICTING)]
+    assert meta.condition(leader.cache.get("Node", "", "n"), "Ready")["message"] == "Kubelet never posted node status."
 
 
-def test_unknown_is_written_once() -> None:
-    down = node("n", "Unknown", taints=[{"key": UNREACHABLE, "effect": e} for e in ("NoExecute", "NoSchedule")])
-    memory = watch(down, node("m"))
-    plan = look("n", down, node("m"), at=500, memory=memory)
-    assert (plan.actions, plan.requeue_after) == ((), None)
+def test_a_new_leader_taints_lost_nodes_anew_at_the_rate_of_their_zone() -> None:
+    leader = Leader(lost("a"), lost("b"), node("c")).run(100)
+    assert (leader.story("a"), leader.story("b")) == ([(0, CLOSED), (0, EVICTING)], [(0, CLOSED), (10, EVICTING)])
 
 
 def test_recovery_removes_managed_taints_only() -> None:
-    theirs = {"key": "dedicated", "effect": "NoExecute"}
-    ours = [{"key": UNREACHABLE, "effect": e} for e in ("NoExecute", "NoSchedule")]
-    back = node("n", taints=[ours[0], theirs, ours[1]])
-    assert tainted(look("n", back, at=1, memory=watch(back))) == [("dedicated", "NoExecute")]
-    back = node("n", taints=ours)
-    assert of(look("n", back, at=1, memory=watch(back)), Patch)[0].patch["spec"] == {"taints": None}
+    back = node("n", taints=[*views.taints(lost("n")), {"key": "dedicated", "effect": "NoExecute"}])
+    assert Leader(back).run(1).story("n")[-1] == (0, [("dedicated", "NoExecute")])
 
 
 CONDITIONS = [
@@ -129,35 +154,19 @@ CONDITIONS = [
 def test_pressure_taints(type: str, status: str, key: str) -> None:
     pressed = node("n")
     pressed["status"]["conditions"].append({"type": type, "status": status})
-    assert tainted(look("n", pressed, at=1, memory=watch(pressed))) == [(key, "NoSchedule")]
+    assert Leader(pressed).run(1).story("n") == [(0, [(key, "NoSchedule")])]
 
 
 def test_a_cordoned_node_is_tainted() -> None:
     cordoned = node("n")
     cordoned["spec"]["unschedulable"] = True
-    expected = [("node.kubernetes.io/unschedulable", "NoSchedule")]
-    assert tainted(look("n", cordoned, at=1, memory=watch(cordoned))) == expected
+    assert Leader(cordoned).run(1).story("n") == [(0, [("node.kubernetes.io/unschedulable", "NoSchedule")])]
 
 
-def test_not_ready_changes_to_unreachable_without_another_wait() -> None:
-    down = node("n", "Unknown", taints=[{"key": NOT_READY, "effect": e} for e in ("NoExecute", "NoSchedule")])
-    memory = watch(down, node("m"))
-    memory.zones.last_eviction[""] = 1.0
-    plan = look("n", down, node("m"), at=1, memory=memory)
-    assert tainted(plan) == [(UNREACHABLE, "NoExecute"), (UNREACHABLE, "NoSchedule")]
-
-
-def test_evictions_of_a_zone_are_rate_limited() -> None:
-    nodes = [node(n, "False") for n in "ab"] + [node(n) for n in "cde"]
-    memory = watch(*nodes)
-    assert tainted(look("a", *nodes, at=0, memory=memory), "a") == [(NOT_READY, "NoExecute"), (NOT_READY, "NoSchedule")]
-    plan = look("b", *nodes, at=4, memory=memory)
-    assert tainted(plan, "b") == [(NOT_READY, "NoSchedule")]
-    assert plan.requeue_after == 6
-    late = look("b", *nodes, at=10, memory=memory)
-    assert tainted(late, "b") == [(NOT_READY, "NoExecute"), (NOT_READY, "NoSchedule")]
-    # A plan that failed does not wait its turn again.
-    assert tainted(look("a", *nodes, at=11, memory=memory), "a") is not None
+def test_unreachable_changes_to_not_ready_without_another_wait() -> None:
+    leader = Leader(node("n", "Unknown"), node("m")).run(2)
+    leader.report("n", "False")
+    assert leader.run(20).story("n")[-1] == (5, [(NOT_READY, "NoSchedule"), (NOT_READY, "NoExecute")])
 
 
 @pytest.mark.parametrize(
@@ -177,62 +186,29 @@ def test_zone_state(ready: int, not_ready: int, expected: ZoneState) -> None:
     assert zone_state(ready, not_ready) is expected
 
 
-def _labelled(name: str, zone: str, ready: str) -> Object:
-    obj = node(name, ready)
-    obj["metadata"]["labels"] = {"topology.kubernetes.io/zone": zone}
-    return obj
+def test_a_small_zone_that_is_partly_down_evicts_nothing_until_it_has_recovered() -> None:
+    leader = Leader(*map(node, "abcde"))
+    leader.alive -= set("abc")
+    leader.run(98).report("c", "True")
+    assert leader.run(130).times(EVICTING) == [(110, "a"), (120, "b")]
 
 
-def test_a_small_zone_that_is_partly_down_evicts_nothing() -> None:
-    nodes = [_labelled(f"a{i}", "a", "False" if i < 3 else "True") for i in range(5)]
-    memory = watch(*nodes)
-    assert tainted(look("a0", *nodes, at=0, memory=memory), "a0") == [(NOT_READY, "NoSchedule")]
-
-
-def test_a_large_cluster_evicts_ten_times_slower() -> None:
-    nodes = [_labelled(f"a{i}", "a", "False" if i < 40 else "True") for i in range(60)]
-    memory = watch(*nodes)
-    assert (NOT_READY, "NoExecute") in (tainted(look("a0", *nodes, at=0, memory=memory), "a0") or [])
-    assert memory.zones.interval("a", 10.0) == 100.0
-    assert tainted(look("a1", *nodes, at=29, memory=memory), "a1") == [(NOT_READY, "NoSchedule")]
-    for i in range(60):
-        memory.record(f"a{i}", "still there", None, 99)
-    late = tainted(look("a1", *nodes, at=100, memory=memory), "a1")
-    assert "NoExecute" in [effect for _, effect in late or []]
-
-
-def test_nodes_that_fail_together_count_together() -> None:
-    """Three of five have been silent for as long; the first to be found is not taken for the only one."""
-    nodes = [_labelled(f"a{i}", "a", "True") for i in range(5)]
-    memory = watch(*nodes)
-    for i in (3, 4):
-        memory.record(f"a{i}", "still there", None, 35)
-    found = [_labelled("a0", "a", "Unknown"), *nodes[1:]]
-    assert tainted(look("a0", *found, at=40, memory=memory), "a0") == [(UNREACHABLE, "NoSchedule")]
-    for i in (1, 2):
-        memory.record(f"a{i}", "back again", None, 45)
-    late = tainted(look("a0", *found, at=50, memory=memory), "a0")
-    assert (UNREACHABLE, "NoExecute") in (late or [])
+def test_a_large_zone_that_is_partly_down_evicts_ten_times_slower() -> None:
+    leader = Leader(*(node(f"a{i}", "Unknown" if i < 30 else "True") for i in range(51)))
+    assert leader.run(101).times(EVICTING) == [(0, "a0"), (100, "a1")]
 
 
 def test_one_zone_down_of_two_evicts_normally() -> None:
-    nodes = [_labelled("a", "a", "False"), _labelled("b", "b", "True")]
-    plan = look("a", *nodes, at=0, memory=watch(*nodes))
-    assert (NOT_READY, "NoExecute") in (tainted(plan, "a") or [])
+    leader = Leader(*(in_zone(name, "x", "Unknown") for name in "abc"), in_zone("d", "y"))
+    assert leader.run(30).times(EVICTING) == [(0, "a"), (10, "b"), (20, "c")]
 
 
-def test_evictions_are_cancelled_while_all_nodes_are_down() -> None:
-    held = [{"key": UNREACHABLE, "effect": e, "timeAdded": stamp()} for e in ("NoExecute", "NoSchedule")]
-    first, second = node("a", "Unknown", taints=held), node("b")
-    memory = watch(first, second, lease("b"))
-    look("a", first, second, lease("b"), at=1, memory=memory)
-    plan = look("b", first, second, lease("b"), at=40, memory=memory)
-    assert tainted(plan, "a") == [(UNREACHABLE, "NoSchedule")]
-    assert tainted(plan, "b") == [(UNREACHABLE, "NoSchedule")]
-    back = node("b")
-    plan = look("b", first, back, lease("b", "c"), at=60, memory=memory)
-    assert plan.requeue_after == 40
-    assert memory.heartbeats["a"].observed_at == 60
+def test_evictions_are_cancelled_while_all_nodes_are_down_and_resume_one_interval_after_a_return() -> None:
+    leader = Leader(node("a", "Unknown"), node("b"), node("c", **{EXCLUDE_DISRUPTION: ""}))
+    leader.alive.remove("b")
+    leader.run(99).report("b", "True")
+    assert leader.run(130).story("a") == [(0, CLOSED), (0, EVICTING), (40, CLOSED), (110, EVICTING)]
+    assert leader.story("b") == [(40, "NodeNotReady"), (40, CLOSED), (99, [])]
 
 
 def test_only_relevant_changes_trigger_a_reconciliation() -> None:
@@ -246,9 +222,10 @@ def test_only_relevant_changes_trigger_a_reconciliation() -> None:
 
 
 def test_a_node_that_left_is_forgotten() -> None:
-    memory = watch(node("n"), lease("n"))
-    assert look("n", at=1, memory=memory) == DONE
-    assert (memory.heartbeats, memory.zones.nodes) == ({}, {})
+    leader = Leader(node("n")).run(2)
+    leader.put(node("n"), "DELETED")
+    assert leader.run(20).story("n") == [(5, "RemovingNode")]
+    assert (leader.memory.heartbeats, leader.memory.zones.nodes) == ({}, {})
 
 
 # ── pods ─────────────────────────────────────────────────────────────────────────────────────────────────────
