@@ -5,8 +5,9 @@ teaches: |
   Each apiserver has a watch cache of its own. One that is cut off from the store continues to serve old objects from it.
   web-0 is deleted, ended, and runs again on another node; then its first kubelet restarts and can reach only that
   apiserver, where the old web-0 still exists. If its first list takes the cache as it is (resourceVersion 0), it starts the
-  old one again, and two pods of one name run (Kubernetes issue 59848; Sieve, OSDI 2022: stale state). Therefore a first
-  list asks for the newest state, and a server that cannot know it has to say so.
+  old one again, and two pods of one name run (Kubernetes issue 59848; Sieve, OSDI 2022: stale state). Two things prevent
+  that here. A first list asks for the newest state, which that apiserver cannot give. And after three failed checks of its
+  readiness it gets no requests from kubelets at all, as behind a balancer.
 cluster:
   masters: 3
   workers: 3

@@ -241,6 +241,19 @@ def etcd_of(spec: ClusterSpec, pki: str) -> Etcd | None:
     return Etcd(urls, f"{pki}/ca.crt", f"{pki}/etcd-client.crt", f"{pki}/etcd-client.key", hosted=True)
 
 
+def _store_dependence(spec: ClusterSpec, i: int, *, https: bool) -> dict[str, Any]:
+    """Returns the settings by which an apiserver follows its own member, and the Service `kubernetes` follows it."""
+    machine = f"master-{i}"
+    # A store of the user's own need not name its leader or grant leases.
+    is_replaced = any(name.partition("-")[0] == "store" for name in spec.replace)
+    if is_replaced or "leases" not in ENGINES[spec.engine].promises:
+        return {"advertise": spec.addresses.machine_ip(BALANCER)} if https else {}
+    settings: dict[str, Any] = {"stacked": machine in store_machines(spec).values()}
+    if https or spec.masters > 1:  # nothing in the simulator dials them, so they only show which masters serve
+        settings |= {"advertise": spec.addresses.machine_ip(machine), "reconcile_endpoints": True}
+    return settings
+
+
 def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None) -> list[Placement]:
     """The hosts of a master, except its member of the store."""
     timing = asdict(spec.timing if spec.federation is None else spec.timing.federated(spec.masters))
@@ -254,6 +267,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
         "engine": spec.engine,
         "etcd": None if etcd is None else asdict(etcd),
         "encryption": {"configuration": EXERCISE_KEYS},
+        **_store_dependence(spec, i, https=folders is not None and bool(folders.pki)),
     }
     common = {"apiservers": (f"apiserver-{i}",), "timing": timing}  # only their own machine's, as under kubeadm
     manager: dict[str, Any] = dict(common)
@@ -273,7 +287,6 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
             "access": {"signing_key": f"{pki}/sa.key", "token_file": f"{pki}/tokens.csv"},
             "disable_admission": ("NoCloudHint",) if spec.cloud else (),
             "pki": pki,
-            "advertise": spec.addresses.machine_ip(BALANCER),
             "audit": None if folders.audit is None else dict(folders.audit),
             "https": {
                 "address": machine_ip(spec.subnet, machine),
@@ -352,6 +365,9 @@ def balancer_hosts(spec: ClusterSpec, folders: ClusterPaths | None) -> list[Plac
     servers = [{"machine": m, "address": machine_ip(spec.subnet, m), "port": API_PORT} for m in masters(spec)]
     here = {"address": machine_ip(spec.subnet, BALANCER), "port": API_PORT}
     config = {**here, "servers": servers, "ca": f"{folders.pki}/ca.crt"}
+    failing_check = spec.timing.store_health_timeout
+    # haproxy closes connections at the third failed check. A busy machine needs some seconds in any profile.
+    config |= {"silence": 2 * failing_check, "drain": max(5.0, 2 * (spec.timing.balancer_check + failing_check))}
     return _as_chosen(
         spec, [Placement("balancer-0", BALANCER, Spec("cluster._kubernetes.balancer.component:run", config))]
     )

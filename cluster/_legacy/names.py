@@ -31,11 +31,11 @@ from operator import attrgetter
 from types import ModuleType
 from typing import Any, ParamSpec, TypeVar
 
-from cluster._legacy import paths, rows_0ca710d, rows_6f8253fc, rows_7bdfb46
+from cluster._legacy import paths, rows_0ca710d, rows_4ea8d34f, rows_6f8253fc, rows_7bdfb46
 
 P = ParamSpec("P")
 R = TypeVar("R")
-_TABLES = (rows_6f8253fc.MOVED, rows_0ca710d.MOVED, rows_7bdfb46.MOVED)
+_TABLES = (rows_4ea8d34f.MOVED, rows_6f8253fc.MOVED, rows_0ca710d.MOVED, rows_7bdfb46.MOVED)
 _adapted_classes: set[tuple[str, str, type]] = set()
 
 

@@ -72,6 +72,9 @@ class Router:
     def __init__(self, rpc: Rpc, members: Sequence[Address], prefer: Address | None) -> None:
         self.members = tuple(members)
         self.watch_index = self._near = self.members.index(prefer) if prefer in self.members else 0
+        self.forwarder: Address = ""
+        """The member through which a client of etcd would write. That loses a write which it forwards to a leader that
+        has just died, so such a write is not sent again here either."""
         self._prefer = prefer
         self._rpc = rpc
         self._loop = asyncio.get_running_loop()
@@ -203,6 +206,9 @@ class Router:
         timed_out = error.reason == "Timeout"
         refused = (error.definite and error.retry) or error.reason == "Dropped"
         if not (refused or timed_out):
+            return False
+        found_leader_dead = target == self._leader and error.reason == "ServiceUnavailable"
+        if write and found_leader_dead and self.forwarder in self.members and target != self.forwarder:
             return False
         hint = error.details.get("leader")
         if type(hint) is str and hint and hint not in self.members and not timed_out:

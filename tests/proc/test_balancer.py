@@ -169,6 +169,26 @@ def test_a_busy_apiserver_keeps_its_connections_and_the_last_one_is_waited_for()
     run_scenario(scenario, silence=1.0)
 
 
+def test_connections_end_and_are_refused_if_no_apiserver_is_ready() -> None:
+    async def scenario(setup: Setup) -> None:
+        reader, writer = await setup.dial()
+        writer.write(b"early\n")
+        assert await reader.readline() == b"a early\n"
+        for apiserver, name in zip(reversed(setup.apiservers), "ba", strict=True):
+            apiserver.code = 500
+            await setup.until(**{name: "alive"})
+        with pytest.raises((ConnectionError, EOFError)):
+            await reader.readexactly(1)
+        writer.close()
+        reader, writer = await setup.dial()
+        writer.write(b"late\n")
+        with pytest.raises((ConnectionError, EOFError)):
+            await reader.readexactly(1)
+        writer.close()
+
+    run_scenario(scenario, drain=0.1)
+
+
 def test_an_unready_apiserver_gets_no_new_connections() -> None:
     async def scenario(setup: Setup) -> None:
         reader, writer = await setup.dial()

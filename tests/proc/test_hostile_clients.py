@@ -393,7 +393,7 @@ def test_requests_made_from_the_openapi_over_the_wire(client: HostileClient, pod
         if http.method == "DELETE" or "watch" in http.query or "follow" in http.query:
             continue
         code, body = client.send(raw(http), client.admin)
-        if code >= 500 and b"Too large resource version" not in body and b"does not answer: kubelet-" not in body:
+        if code >= 500 and b"Too large resource version" not in body and b"dial kubelet-" not in body:
             wrong.append(
                 f"request {at}: {http.method} {http.uri} {http.headers} {http.body[:500]!r}\n    {code} {body[:300]!r}"
             )

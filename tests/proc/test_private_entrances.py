@@ -73,7 +73,7 @@ with capstan.Cluster.connect(directory={str(shell.folder)!r}) as cluster:
     [
         ("worker-0 svc/inner", 0, "sees the client as 10.240.1.1"),
         ("worker-0 pod/web:81", 1, "nothing listens there"),
-        ("pod/web svc/kubernetes", 0, "10.240.0.250:6443"),
+        ("pod/web svc/kubernetes", 0, "10.240.0.1:6443"),
         ("pod/web 192.0.2.7:443", 0, "outside of the cluster"),
         ("pod/web host.capstan.internal:1", 1, "10.240.254.1:1, outside of the cluster; nothing listens"),
         ("outside worker-0:8080", 1, "it is no NodePort or hostPort"),

@@ -68,7 +68,7 @@ def test_logs_come_from_the_kubelet_that_has_the_pod() -> None:
         assert "not found" in await text_of(handlers, path.replace(pod, "nobody"))
         node = pod_node(c.get("Pod", pod))
         await c.world.crash(f"kubelet-{node.rpartition('-')[2]}")
-        assert "does not answer" in await text_of(handlers, path)
+        assert "connection refused" in await text_of(handlers, path)
         running.cancel()
         await asyncio.gather(running, return_exceptions=True)
 
@@ -120,8 +120,13 @@ def test_a_command_is_run_by_the_kubelet_that_has_the_pod() -> None:
         refused = await text_of(handlers, f"/api/v1/namespaces/default/pods/{pod}/exec", command="date", stdout="1")
         assert refused.startswith("Upgrade request required")
         await c.world.crash(f"kubelet-{c.placed()[0].rpartition('-')[2]}")
-        ((channel, status),) = await executed(handlers, pod, "echo", "hello")
-        assert json.loads(status)["reason"] == "ServiceUnavailable"
+        headers = {"upgrade": "websocket", "sec-websocket-protocol": "v5.channel.k8s.io"}
+        path = f"/api/v1/namespaces/default/pods/{pod}/exec"
+        answer = await handlers.handle(
+            HttpRequest("GET", path, {"stdout": "1"}, headers, b"", ADMIN, {"command": ["date"]})
+        )
+        assert (answer.status, answer.headers) == (500, {})
+        assert b"connection refused" in answer.body
         running.cancel()
         await asyncio.gather(running, return_exceptions=True)
 

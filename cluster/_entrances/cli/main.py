@@ -193,7 +193,7 @@ def describe_error(error: StatusError, doing: str = "") -> str:
 
 def _describe(error: StatusError, doing: str, args: Sequence[str]) -> str:
     doing = f"{doing}: " if doing else ""
-    if error.reason == "Timeout":
+    if error.reason == "Timeout" or error.details.get("storeFailed"):
         doubt = "" if error.definite else "; a change may or may not have been carried out"
         what = error.message if error.message.startswith("no answer") else f"no answer: {error.message}"
         return f"error: {doing}{what}{doubt} (see `{_status_command(args)}`)"

@@ -46,6 +46,8 @@ CATALOGUE: Mapping[str, Mapping[str, str]] = {
     "cluster": {
         "apiserver-without-store": "An apiserver could not fill its watch cache from the store.",
         "watch-cache-lags": "An apiserver left a member of the store that lagged behind.",
+        "watch-cache-without-leader": "An apiserver gave up its watch cache, because the store had no leader.",
+        "apiserver-out-of-rotation": "An apiserver that could not use the store sent its clients to the others.",
         "watch-cache-refilled": "An apiserver had to fill its watch cache again after a compaction.",
         "update-raced": "An apiserver repeated an update because the stored object was newer than its copy.",
         "apiserver-unavailable": "A client's apiserver did not answer, or could not reach the store.",

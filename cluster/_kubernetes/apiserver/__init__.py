@@ -11,5 +11,7 @@ A `create pod` passes these modules:
     storage/cacher                the store's watch returns the event: `watch_cache`, then `broadcaster` to all watches
 
 `component` wires the parts together, `config` has the settings, `bootstrap` creates the first objects.
+Without a quorum, `storage/connection` decides how a request ends, `rotation` sends clients on the bus elsewhere, and
+`endpoint_reconciler` takes this apiserver out of the Service `kubernetes`.
 `outbound` has its own calls into the cluster, and `aggregation` follows the APIServices.
 """

@@ -7,6 +7,7 @@ Idempotent: every apiserver does it when it starts, also several at once. Object
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Sequence
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.core.volume_views import IS_DEFAULT, LOCAL_DRIVER, NETWORK_DRIVER
@@ -38,10 +39,10 @@ def initial_objects(ranges: ServiceRanges, advertise: str = "") -> list[Object]:
             "spec": {"clusterIP": ranges.first_address, "ports": [port]},
         }
     )
-    return [*found, *_endpoints(advertise)] if advertise else found
+    return [*found, *service_endpoints([advertise])] if advertise else found
 
 
-def _endpoints(address: str) -> list[Object]:
+def service_endpoints(addresses: Sequence[str]) -> list[Object]:
     """The endpoints of the Service, as both kinds that have them."""
     port = {"name": "https", "port": 6443, "protocol": "TCP"}
     place = {"name": "kubernetes", "namespace": "default"}
@@ -51,14 +52,14 @@ def _endpoints(address: str) -> list[Object]:
             "apiVersion": "v1",
             "kind": "Endpoints",
             "metadata": {**place, "labels": unmirrored},
-            "subsets": [{"addresses": [{"ip": address}], "ports": [port]}],
+            "subsets": [{"addresses": [{"ip": address} for address in addresses], "ports": [port]}],
         },
         {
             "apiVersion": "discovery.k8s.io/v1",
             "kind": "EndpointSlice",
             "metadata": {**place, "labels": {"kubernetes.io/service-name": "kubernetes"}},
             "addressType": "IPv4",
-            "endpoints": [{"addresses": [address], "conditions": {"ready": True}}],
+            "endpoints": [{"addresses": [address], "conditions": {"ready": True}} for address in addresses],
             "ports": [port],
         },
     ]
@@ -141,8 +142,8 @@ async def _create(writes: WriteVerbs, obj: Object, timeout: float) -> bool:
     try:
         await writes.create(KINDS[obj["kind"]], call)
     except StatusError as error:
-        # Timeout: it may have been created. The next attempt finds out.
-        if error.reason in ("Timeout", "ServiceUnavailable"):
+        # It may have been created. The next attempt finds out.
+        if error.details.get("storeFailed"):
             return False
         # Another apiserver was first: its object has the name, and for the Service the address.
         if error.reason not in ("AlreadyExists", "Invalid"):

@@ -2,7 +2,7 @@
 
 Served are KIND.VERB for every kind ("pod.create", "deployment.update-scale", "pod.watch"), custom.VERB for kinds that
 are defined at run time, object.VERB for all kinds at once, podmetrics.VERB, nodemetrics.VERB, tokenreview.create,
-subjectaccessreview.create, apiserver.ready and apiserver.progress. The body is a map of arguments.
+subjectaccessreview.create, apiserver.ready, apiserver.health and apiserver.progress. The body is a map of arguments.
 """
 
 from __future__ import annotations
@@ -139,6 +139,10 @@ def _url(kind: RequestKind, namespace: str, name: str, subresource: str) -> str:
     return f"{root}{within}/{kind.plural}" + (f"/{name}" if name else "") + (f"/{subresource}" if subresource else "")
 
 
+def _is_balanced(message: Request) -> bool:
+    return type(message.body) is dict and message.body.get("balanced") is True
+
+
 class BusHandlers:
     """Registers what an apiserver serves on the bus."""
 
@@ -150,6 +154,7 @@ class BusHandlers:
     def register(self) -> None:
         server, rpc = self._server, self._server.rpc
         rpc.serve("apiserver.ready", partial(self._serve, KINDS["Namespace"], self._ready))
+        rpc.serve("apiserver.health", self._health)
         rpc.serve("apiserver.progress", self._progress)
         rpc.serve("object.list", partial(self._serve, ANY_KIND, lambda _, call: server.all_kinds.list(call)))
         rpc.serve("object.purge", partial(self._serve, ANY_KIND, lambda _, call: server.all_kinds.purge(call)))
@@ -169,6 +174,8 @@ class BusHandlers:
             rpc.serve_stream(f"{kind.key.lower()}.watch", partial(self._watch, kind))
 
     async def _serve(self, kind: RequestKind, handler: Handler, message: Request) -> Any:
+        if _is_balanced(message):
+            self._server.rotation.admit()
         if kind.kind not in URGENT_KINDS:
             await self._turnstile.enter()
             if 0 < message.deadline < asyncio.get_running_loop().time():  # its client has given up
@@ -178,6 +185,10 @@ class BusHandlers:
     async def _ready(self, kind: Kind, call: Call) -> bool:
         await self._server.cacher.ready()
         return True
+
+    async def _health(self, message: Request) -> dict[str, bool]:
+        await self._server.check_store()
+        return self._server.readiness_checks()
 
     async def _progress(self, message: Request) -> None:
         """Bookmarks for the sender's watches, once the cache has the revision that it names."""
@@ -230,6 +241,8 @@ class BusHandlers:
 
         request = BusRequest(server, kind, message, open_watch)
         run = await server.pipeline.serve(request)
+        if _is_balanced(message):
+            run = partial(server.rotation.serve_stream, run)
         await request.audit.track_stream(run)()
 
     async def _watch_custom(self, message: Request, sender: Sender) -> None:

@@ -17,6 +17,8 @@ VerbHandler = Callable[[Kind, "Call"], Awaitable[Any]]
 """A verb of `registry`: (kind, call) -> the answer."""
 SHARE = 0.9
 """Of the client's timeout: the answer must arrive before the client gives up."""
+MAX_MARGIN = 0.1
+"""Seconds by which the store's time ends before the request's, at most."""
 LEAST = 0.001
 """Seconds that the store is given even if there is no time left: then it is the deadline that ends the work."""
 
@@ -56,4 +58,5 @@ class Call:
     def time_left(self) -> float:
         """Seconds that the store may take: a little less than there are, because its own answer says more (that it
         refused, definitely) than our running out of time."""
-        return max(LEAST, SHARE * (self.deadline - asyncio.get_running_loop().time()))
+        left = self.deadline - asyncio.get_running_loop().time()
+        return max(LEAST, SHARE * left, left - MAX_MARGIN)

@@ -24,6 +24,7 @@ from cluster._kubernetes.apiserver.bootstrap import bootstrap
 from cluster._kubernetes.apiserver.bus import BusHandlers, http_verb
 from cluster._kubernetes.apiserver.call import Call, VerbHandler
 from cluster._kubernetes.apiserver.config import Config, HttpsConfig
+from cluster._kubernetes.apiserver.endpoint_reconciler import EndpointReconciler
 from cluster._kubernetes.apiserver.offload import Offload
 from cluster._kubernetes.apiserver.outbound.messages import Send, send_nowhere
 from cluster._kubernetes.apiserver.outbound.webhook_calls import WebhookCaller, unreachable
@@ -38,14 +39,18 @@ from cluster._kubernetes.apiserver.registry.metrics_api import MetricsApi
 from cluster._kubernetes.apiserver.registry.reads import ReadVerbs
 from cluster._kubernetes.apiserver.registry.service_allocator import ServiceRanges
 from cluster._kubernetes.apiserver.registry.writes import WriteVerbs
+from cluster._kubernetes.apiserver.rotation import Rotation
 from cluster._kubernetes.apiserver.storage.broadcaster import WatchBroadcaster
 from cluster._kubernetes.apiserver.storage.cacher import Cacher
+from cluster._kubernetes.apiserver.storage.connection import StoreConnection
 from cluster._kubernetes.apiserver.storage.encryption import Reencryption, load_encryption_keys, report_unreadable
-from cluster._kubernetes.apiserver.storage.health import StoreHealth
+from cluster._kubernetes.apiserver.storage.health import StoreCheck
+from cluster._kubernetes.apiserver.storage.member_monitor import MemberMonitor
 from cluster._kubernetes.apiserver.storage.objects import ObjectStorage
 from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache
 from cluster._world.host import Host
 from cluster._world.rpc import Rpc
+from store.client.client import StoreClient
 from store.engines import engine
 
 if TYPE_CHECKING:
@@ -75,10 +80,15 @@ class Apiserver:
         store = backend.client(self.rpc, config.store, config.prefer or None, timing.request_timeout)
         self._maintain_store = partial(backend.maintain, store)
         self.ranges = ServiceRanges(IPv4Network(config.service_cidr), (config.first_node_port, config.last_node_port))
-        storage = ObjectStorage(store, load_encryption_keys(host, config.encryption))
+        if config.stacked and isinstance(store, StoreClient):
+            store.router.forwarder = config.prefer
+        self._monitor = MemberMonitor(store, config.prefer if config.stacked else "", timing, host.rng)
+        connection = StoreConnection(timing, self._monitor)
+        storage = ObjectStorage(store, load_encryption_keys(host, config.encryption), connection)
         self._reencryption = Reencryption(storage, timing.request_timeout)
         self.cache = WatchCache(KINDS, config.window, config.window_bytes, config.window_seconds)
-        self.store_health = StoreHealth(storage, self.cache)
+        self.store_health = StoreCheck(storage, timing.store_health_timeout)
+        self.rotation = Rotation(host, self.store_health.check, timing.balancer_check)
         self.broadcaster = WatchBroadcaster()
         self.cacher = Cacher(
             host, storage, self.cache, self.broadcaster, timeout=timing.request_timeout / 2, trace=config.trace
@@ -109,6 +119,7 @@ class Apiserver:
         self.verbs = WriteVerbs(
             host, storage, self.cache, self.cacher, self.admission, (self.ranges, config.trace), self.offload
         )
+        self._endpoints = EndpointReconciler(storage, self.cache, self.verbs, config.advertise)
         self.evictions = Evictions(host, self.cache, self.cacher, self.verbs)
         self.custom_kinds = CustomKinds(self.cache)
         converter = Converter(host, self.webhooks, self.offload, self.custom_kinds.kind)
@@ -144,6 +155,9 @@ class Apiserver:
         async with asyncio.TaskGroup() as group:
             background = (
                 self.cacher.run(self.config.prefer),
+                self._monitor.run(self.cacher.on_no_leader),
+                self._monitor.follow_membership(),
+                self.rotation.run(),
                 self._start(),
                 self._bookmarks(),
                 self._expire_events(),
@@ -155,8 +169,9 @@ class Apiserver:
                 tasks.append(group.create_task(self.audit.run()))
             if self._transport is not None and self.config.pki:
                 tasks.append(group.create_task(self.aggregator.publish_authorities(self._transport.read_certificate)))
+            if self.config.reconcile_endpoints:
+                tasks.append(group.create_task(self._reconcile_endpoints()))
             if self.config.https is not None:
-                tasks.append(group.create_task(self._watch_store_health()))
                 await self._serve_https(self.config.https)
                 for task in tasks:
                     task.cancel()
@@ -171,9 +186,9 @@ class Apiserver:
         self.pipeline.roles_ready.set()
         await self.aggregator.run()
 
-    async def _watch_store_health(self) -> None:
+    async def _reconcile_endpoints(self) -> None:
         await self.wait_until_ready()
-        await self.store_health.run()
+        await self._endpoints.run()
 
     async def _serve_https(self, config: HttpsConfig) -> None:
         from cluster._kubernetes.apiserver.rest.server import (
@@ -189,8 +204,12 @@ class Apiserver:
     async def wait_until_roles_ready(self) -> None:
         await self.pipeline.roles_ready.wait()
 
+    async def check_store(self) -> None:
+        if self.pipeline.ready.is_set():
+            await self.store_health.check()
+
     def readiness_checks(self) -> dict[str, bool]:
-        """What /readyz reports, by name."""
+        """What /readyz reports, by name. The check `store` is as of the last `check_store`."""
         checks = {
             "store": self.pipeline.ready.is_set() and self.store_health.healthy,
             "shutdown": not self.shutting_down,

@@ -68,6 +68,10 @@ class Config:
     """The fork server's socket on the pod network `loopback`. Without either, no call leads into the cluster."""
     pki: str = ""
     """The folder with the certificates that it presents to kubelets and to aggregated servers."""
+    stacked: bool = False
+    """Whether it serves only while `prefer` answers and has a leader, as under kubeadm."""
+    reconcile_endpoints: bool = False
+    """Whether `advertise` is its own address, which is an endpoint only while it can use the store."""
 
     def __post_init__(self) -> None:
         try:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from math import exp
 from typing import Any
 
 from cluster._base.errors import StatusError
@@ -64,7 +65,7 @@ def page_expired(token: str = "") -> StatusError:
 
 def too_new(revision: int, current: int) -> StatusError:
     text = f"Too large resource version: {revision}, current: {current}"
-    return StatusError("Timeout", text, {"current": current}, definite=True)
+    return StatusError("Timeout", text, {"current": current, "retryAfterSeconds": 1}, definite=True)
 
 
 def not_ready() -> StatusError:
@@ -73,6 +74,23 @@ def not_ready() -> StatusError:
 
 def unavailable(why: str) -> StatusError:
     return StatusError("ServiceUnavailable", f"the store refused: {why}")
+
+
+def store_failed(reason: str, cause: StatusError, *, definite: bool) -> StatusError:
+    """The detail `storeFailed` tells a client on the bus that another apiserver may succeed."""
+    text = f"the request to the store timed out: {cause.message}"
+    return StatusError(reason, text, {**cause.details, "storeFailed": True}, definite=definite)
+
+
+def reinitializing(seconds: float) -> StatusError:
+    """The watch cache has been unusable for `seconds`. As in Kubernetes, the advised wait grows from 1 s to 30 s."""
+    wait = min(30, int(exp(0.06 * min(seconds, 60))))
+    return StatusError("TooManyRequests", "storage is (re)initializing", {"retryAfterSeconds": wait})
+
+
+def watch_terminated() -> StatusError:
+    """Over HTTPS the watch ends without an error."""
+    return StatusError("StreamBroken", "the apiserver has given up its watch cache, because the store has no leader")
 
 
 def timed_out(*, written: bool) -> StatusError:

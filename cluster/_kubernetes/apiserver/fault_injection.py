@@ -37,4 +37,4 @@ async def with_effect(effect: ApiFaultEffect, call: Call, handler: Callable[[], 
         await handler()
     # The answer names neither the fault nor this apiserver: a real error would not, and in the gym they are the task.
     reason = errors.REASONS[REASONS[effect.code]]
-    raise StatusError(reason.name, reason.doc)
+    raise StatusError(reason.name, reason.doc, {"retryAfterSeconds": 1} if reason.retry else None)

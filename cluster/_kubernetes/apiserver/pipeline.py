@@ -26,7 +26,7 @@ from cluster._kubernetes.apiserver.auth.authorization import (
 )
 from cluster._kubernetes.apiserver.call import Call
 from cluster._kubernetes.apiserver.deadlines import Deadlines
-from cluster._kubernetes.apiserver.fault_injection import inject_fault, with_effect
+from cluster._kubernetes.apiserver.fault_injection import STREAMS, inject_fault, with_effect
 from cluster._kubernetes.apiserver.flowcontrol import FlowController, Ticket, too_many_requests
 from cluster._world.host import NO_API_FAULT, Host
 
@@ -38,6 +38,11 @@ MAX_QUEUE_WAIT = 15.0
 """Seconds that a request waits for a seat (Kubernetes: a quarter of its time)."""
 MAX_ROLES_WAIT = 30.0
 """Seconds that a request waits for the default roles, without which it would be forbidden."""
+MAX_WRITE_TIME = 34.0
+"""Seconds after which Kubernetes gives up a request that changes one object."""
+_LONGER_VERBS = frozenset(
+    {"get", "get-scale", "list", "table", "delete-collection", "deletecollection", "purge", "proxy", *STREAMS}
+)
 DECISION_ANNOTATION = "authorization.k8s.io/decision"
 
 
@@ -202,6 +207,8 @@ class RequestPipeline:
             return await request.handle(None)
         if call.verb == "watch":  # it waits for its revision by itself, and lasts as long as its client wants
             return await inject_fault(self._host, call, request.kind, partial(request.handle, call))
+        if call.verb not in _LONGER_VERBS:
+            call.deadline = min(call.deadline, asyncio.get_running_loop().time() + MAX_WRITE_TIME)
         try:
             async with asyncio.timeout(None) as timeout:
                 self._deadlines.add(timeout, call.deadline)

@@ -1,8 +1,9 @@
 """Forwards each TCP connection to an apiserver, without terminating TLS.
 
 All connections go to one apiserver while it is ready, so that clients read their own writes; then to the next. A server
-that is not ready may only be busy, so it keeps its connections for `drain` seconds; then they are closed if another is
-ready, so that clients reconnect. A connection whose server has not sent anything yet moves to another server unnoticed.
+that is not ready may only be busy, so it keeps its connections for `drain` seconds; then they are closed, so that
+clients reconnect. If it says itself that it is not ready, it gets no new ones either, unless it is the only server.
+A connection whose server has not sent anything yet moves to another server unnoticed.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ class Config:
     silence: float = 1.0
     """Seconds without a response after which a server counts as down."""
     drain: float = 5.0
-    """Seconds for which a server that is not ready keeps its connections while another one is."""
+    """Seconds for which a server that is not ready keeps its connections."""
 
 
 async def run(host: Host, config: Config) -> None:
@@ -51,6 +52,7 @@ class Balancer:
         self._current = self._servers[0]
         self._connections: dict[Backend, set[_ProxiedConnection]] = {server: set() for server in self._servers}
         self._draining: dict[Backend, asyncio.TimerHandle] = {}
+        self._drained: set[Backend] = set()
 
     async def run(self) -> None:
         tls = ssl.create_default_context(cafile=self._config.ca) if self._config.ca else None
@@ -75,12 +77,19 @@ class Balancer:
         self._host.note("balance", {"machine": server.endpoint.machine, "state": server.state})
         any_ready = any(each.state == "ready" for each in self._servers)
         for each in self._servers:
-            if each.state == "ready" or not any_ready:
+            is_unready = each.state == "alive" and len(self._servers) > 1
+            # If all are silent, it is more likely that this machine is busy.
+            if each.state == "ready" or not (any_ready or is_unready):
+                self._drained.discard(each)
                 if timer := self._draining.pop(each, None):
                     timer.cancel()
             elif each not in self._draining:
                 loop = asyncio.get_running_loop()
-                self._draining[each] = loop.call_later(self._config.drain, self._drop_connections, each)
+                self._draining[each] = loop.call_later(self._config.drain, self._end_draining, each)
+
+    def _end_draining(self, server: Backend) -> None:
+        self._drained.add(server)
+        self._drop_connections(server)
 
     def _on_network_change(self) -> None:
         for server in self._servers:
@@ -98,7 +107,8 @@ class Balancer:
         """Servers to try, the best first. Those that are down come last: the probe may be outdated."""
         rank = {"ready": 0, "alive": 1, "down": 2}
         untried = [s for s in self._servers if s not in tried and self._is_reachable(s.endpoint.machine)]
-        return sorted(untried, key=lambda server: (rank[server.state], server is not self._current))
+        usable = [server for server in untried if server.state != "alive" or server not in self._drained]
+        return sorted(usable, key=lambda server: (rank[server.state], server is not self._current))
 
     # ── connections ──────────────────────────────────────────────────────────────────────────────────────────
 

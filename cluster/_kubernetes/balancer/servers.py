@@ -1,7 +1,7 @@
 """Probes each apiserver's /readyz over one connection, whose end shows at once that the server is down.
 
 ready     the response is 200: the server gets connections
-alive     any other response (it is loading its cache, or shuts down): only if no server is ready
+alive     any other response (it starts, has lost the store, or shuts down): for a while, if no server is ready
 down      connection refused, no response for `silence` seconds, or a network partition
 """
 

@@ -7,7 +7,11 @@ the kind in the body. `object.<verb>` is for all kinds at once.
 
 Retries: a request that certainly had no effect (`definite` and `retry`: ServiceUnavailable, TooManyRequests) is sent
 again until the timeout; a read also goes to the next apiserver when one does not answer. A write without a response
-raises Timeout at once: it may have had its effect, and only the caller knows how to find out.
+raises Timeout at once: it may have had its effect, and only the caller knows how to find out. The same holds for
+an InternalError that is not `definite`.
+
+A client with several apiservers stands for one behind a balancer: an unready apiserver refuses it and ends its watches
+(`apiserver/rotation.py`). A client with one apiserver gets what that answers over HTTPS.
 """
 
 from __future__ import annotations
@@ -103,6 +107,10 @@ class ApiserverPool:
     def current(self) -> Address:
         return self.names[self._index]
 
+    def addressed(self, body: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Returns the body of a request, which says whether this client could use another apiserver."""
+        return {**body, "balanced": True} if len(self.names) > 1 else body
+
     def record_success(self, server: Address) -> None:
         for other, watchers in self.watchers.items():
             if other != server:
@@ -129,6 +137,8 @@ class Client:
         self.fence: Fence | None = None
         """Called right before each write: the reason why it must not be sent, or ""."""
         self._recorder: EventRecorder | None = None
+        self.retries = True
+        """Without retries, each call is one request, and raises its error."""
         self.event_delay = 0.0
         """Seconds for which an Event waits for others that can share its request."""
 
@@ -142,6 +152,7 @@ class Client:
         other = Client(self.rpc, self.servers.names, timeout=seconds, user=self.user)
         other.servers = self.servers
         other.fence = self.fence
+        other.retries = self.retries
         return other
 
     # ── reading ──────────────────────────────────────────────────────────────────────────────────────────────
@@ -179,7 +190,7 @@ class Client:
         )
         server = self.servers.current
         name, body = _bus_request(kind, "watch", body)
-        return Watch(self.servers, server, self.rpc.stream(server, name, body))
+        return Watch(self.servers, server, self.rpc.stream(server, name, self.servers.addressed(body)))
 
     async def list_all(self, exclude: Sequence[str] = (), *, resource_version: str = "") -> Object:
         """The metadata of all objects except those of the kinds in `exclude`: {"metadata": {"resourceVersion"},
@@ -194,7 +205,7 @@ class Client:
         kinds that are defined later are included."""
         server = self.servers.current
         body = _request_body(but=list(exclude), resourceVersion=resource_version)
-        return Watch(self.servers, server, self.rpc.stream(server, "object.watch", body))
+        return Watch(self.servers, server, self.rpc.stream(server, "object.watch", self.servers.addressed(body)))
 
     async def get_scale(self, kind: str, name: str, namespace: str) -> Object:
         """The autoscaling/v1 Scale of a Deployment or ReplicaSet."""
@@ -210,6 +221,11 @@ class Client:
     async def ready(self) -> bool:
         """Whether the apiserver in use has loaded its watch cache."""
         return bool(await self._call("apiserver.ready", {}, read=True))
+
+    async def health(self) -> Mapping[str, bool]:
+        """Returns the checks of /readyz of the apiserver in use. /livez has the same without `shutdown`."""
+        checks: Mapping[str, bool] = await self._call("apiserver.health", {}, read=True)
+        return checks
 
     async def request_progress(self, revision: int) -> None:
         """Ask for a bookmark on the watches of this client's reflectors as soon as they have reached `revision`. Best
@@ -338,6 +354,7 @@ class Client:
         count = len(self.servers.names)
         end = loop.time() + self.timeout * (count if read else 1)
         delays, tries = BACKOFF.delays(), 0
+        body = self.servers.addressed(body)
         while True:
             if not read and self.fence is not None and (why := self.fence()):
                 self.rpc.host.mark("write-fenced")
@@ -353,19 +370,28 @@ class Client:
             except StatusError as error:
                 tries += 1
                 # An apiserver that names the store's new leader knows it already; the others may not.
-                if error.reason in FAILOVER_REASONS and not error.details.get("leader"):
+                if _is_failure_of_server(error) and not error.details.get("leader"):
                     self.servers.fail_over(server)
                     self.rpc.host.mark("apiserver-unavailable")
-                if not (error.definite and error.retry) and not (read and error.reason in FAILOVER_REASONS):
+                if not self._may_repeat(error, read=read):
                     raise
-                if error.details.get("retryAfterSeconds") == 0:
-                    raise  # waiting does not help
                 # Wait once all apiservers have been tried.
                 wait = next(delays) if tries % count == 0 or error.reason == "TooManyRequests" else 0.0
                 if loop.time() + wait >= end:
                     raise
                 if wait:
                     await asyncio.sleep(wait)
+
+    def _may_repeat(self, error: StatusError, *, read: bool) -> bool:
+        if not self.retries or error.details.get("retryAfterSeconds") == 0:
+            return False
+        if error.details.get("storeFailed"):  # this apiserver has waited long enough
+            return error.definite and len(self.servers.names) > 1
+        return (error.definite and error.retry) or (read and error.reason in FAILOVER_REASONS)
+
+
+def _is_failure_of_server(error: StatusError) -> bool:
+    return error.reason in FAILOVER_REASONS or bool(error.details.get("storeFailed"))
 
 
 class Watch:

@@ -245,7 +245,7 @@ async def _follow(session: Session, target: ResourceTarget, view: GetOptions, se
                     if event["type"] != "BOOKMARK":
                         _print_change(target.kind, obj, view, seen)
         except StatusError as error:
-            if error.reason not in ("StreamBroken", "ServiceUnavailable", "Timeout"):
+            if error.reason not in ("StreamBroken", "ServiceUnavailable", "Timeout", "TooManyRequests"):
                 raise
             await asyncio.sleep(0.2)
         if session.world.has_lost_supervisor():

@@ -64,7 +64,7 @@ async def set_replicas(client: Client, target: ResourceTarget, namespace: str, r
     except StatusError as error:
         # The write went to a leader that has been replaced since. Setting the same number twice does no harm, but a
         # precondition would fail on the first write's own effect.
-        if version or error.reason != "Timeout" or not error.details.get("leader"):
+        if version or not error.details.get("leader"):
             raise
         await client.scale(kind, target.name, namespace, replicas)
 

@@ -32,7 +32,7 @@ def check_endpoints_ready(run: Run, options: Options) -> Finding:
     for event in observer_events(run, "EndpointSlice", "Pod", "Node"):
         _report_overdue(violations, unfit, event.time, options["within"])
         objects.apply(event)
-        violations.looked_at += event.kind == "EndpointSlice"
+        violations.looked_at += event.kind == "EndpointSlice" and meta.key_of(event.object) != "default/kubernetes"
         if violations.looked_at:
             _update_unfit(objects, unfit, event.time)
     _report_overdue(violations, unfit, run.meta.seconds, options["within"])

@@ -78,6 +78,7 @@ class AllKinds:
         if revision is None:
             await self._cacher.fresh(call.time_left())
         else:
+            self._cacher.require_initialized()
             await self._cacher.wait_for_revision(revision)
         items = [
             encode_item(METADATA, stored)
@@ -96,6 +97,7 @@ class AllKinds:
             if not ended.done():
                 ended.set_exception(error)
 
+        self._cacher.require_initialized()
         try:
             async with asyncio.timeout(sink.timeout):
                 await self._cacher.wait_for_revision(revision)

@@ -3,6 +3,8 @@
 resourceVersion ""    linearizable: get reads the store; list waits until the cache is as new as the store
 resourceVersion "0"   whatever the cache has
 resourceVersion N     the cache, once it has reached N
+
+While the cache is reinitializing, a get and a page of a whole kind need the store. Other reads of the cache get 429.
 """
 
 from __future__ import annotations
@@ -120,6 +122,8 @@ class ReadVerbs:
 
     async def _find(self, kind: Kind, call: Call, *, from_store: bool) -> VersionedObject:
         key, revision = call.args.key(kind), call.args.revision()
+        if self._cacher.reinitializing:
+            revision = None
         if kind.read_only or kind.key in PARTLY_COMPUTED:
             stored = next((each for each in await self._compute_objects(kind, call) if name_of(each.obj) == key), None)
         elif revision is None and (from_store or not await self._cacher.try_wait_until_fresh(call.time_left())):
@@ -199,7 +203,11 @@ class ReadVerbs:
             if not ended.done():
                 ended.set_exception(error)
 
-        await self._catch_up(revision, sink.timeout)
+        self._cacher.require_initialized()
+        if revision is None:
+            await self._wait_for_store(sink.timeout)
+        else:
+            await self._catch_up(revision, sink.timeout)
         computed = await self.list_computed(kind, sink.timeout) if kind.key in PARTLY_COMPUTED else ()
         self._cacher.report_stale_read(sink.user, "watch", kind.key)
         self._check_readable(kind, selection, args)
@@ -217,6 +225,20 @@ class ReadVerbs:
             await ended
         finally:
             self._broadcaster.remove(watcher)
+
+    async def _wait_for_store(self, attempt: float) -> None:
+        """A watch from the newest state has no deadline, so it waits for as long as the store has no quorum."""
+        await self._cacher.ready()
+        filled_at = self._cache.reset_revision
+        while True:
+            try:
+                await self._cacher.fresh(attempt)
+                break
+            except StatusError as error:
+                if error.reason != "Timeout":
+                    raise
+        if self._cache.reset_revision != filled_at:
+            raise errors.watch_terminated()
 
     def _custom_watch(self, kind: Kind, selection: Selection, revision: int | None, sink: WatchSink) -> ConvertingWatch:
         watch = ConvertingWatch(self.converter, kind, selection, sink.send, sink.codec, sink.user)
@@ -263,6 +285,7 @@ class ReadVerbs:
     async def _wait_for_revision(self, revision: int, call: Call) -> None:
         """Wait until the cache has reached `revision`; Timeout with its current one."""
         await self._cacher.ready()
+        self._cacher.require_initialized()
         await self._catch_up(revision, min(call.time_left(), CATCH_UP))
 
     async def _catch_up(self, revision: int | None, timeout: float) -> None:
@@ -289,6 +312,8 @@ class ReadVerbs:
             return ListPage(self._cache.revision, found)
         if token:
             revision = parse_token(token)[0] or None
+        if self._cacher.reinitializing and limit and not (args.text("labels") or args.text("fields")):
+            revision = None
         if revision is None:
             await self._cacher.fresh(call.time_left())
         else:

@@ -178,7 +178,10 @@ class WriteVerbs:
         return await self._replace(kind, call, partial(subresources.resize, kind), "resize")
 
     async def delete(self, kind: Kind, call: Call) -> Object:
-        obj = await self.remove(kind, call.args.key(kind), call, delete_options(call))
+        key, options = call.args.key(kind), delete_options(call)
+        # Kubernetes reads the object first, so a deletion waits for a quorum where another write would be lost.
+        await self._storage.wait_for_quorum(min(call.time_left(), self._storage.connection.timing.store_write_timeout))
+        obj = await self.remove(kind, key, call, options)
         if kind.kind == "Namespace":
             # After the response this apiserver must not create objects in the namespace any more.
             await self._cacher.wait_for_revision(revision_of(obj))

@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from cluster._base.addresses import host_at
@@ -25,7 +26,7 @@ from cluster._kubernetes.apiserver.audit.policy import AuditRecord
 from cluster._kubernetes.apiserver.auth.attributes import Attributes
 from cluster._kubernetes.apiserver.auth.authentication import bearer_token, strip_bearer_protocol
 from cluster._kubernetes.apiserver.auth.authorization import authorize
-from cluster._kubernetes.apiserver.call import SHARE, Call
+from cluster._kubernetes.apiserver.call import Call
 from cluster._kubernetes.apiserver.flowcontrol import width_of_list
 from cluster._kubernetes.apiserver.pipeline import ExternalRequest
 from cluster._kubernetes.apiserver.registry.decoder import as_decoding_error
@@ -46,7 +47,7 @@ from cluster._kubernetes.apiserver.rest.http_messages import (
     error_response,
     warning_headers,
 )
-from cluster._kubernetes.apiserver.rest.nonresource import HEALTH_PATHS, NonResourceHandler
+from cluster._kubernetes.apiserver.rest.nonresource import HEALTH_PATHS, NonResourceHandler, asks_for_store_check
 from cluster._kubernetes.apiserver.rest.options import check_write_options
 from cluster._kubernetes.apiserver.rest.request_attributes import CONNECT_SUBRESOURCES, attributes_of
 from cluster._kubernetes.apiserver.rest.request_info import (
@@ -205,7 +206,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
                 self._operation = ResourceOperation("get" if info.name else "list")
             case _:
                 return None
-        deadline = asyncio.get_running_loop().time() + SHARE * requests.parse_timeout(http.query.get("timeout", ""))
+        deadline = asyncio.get_running_loop().time() + requests.parse_timeout(http.query.get("timeout", ""))
         return Call(
             Arguments(self._operation.args),
             deadline,
@@ -244,6 +245,8 @@ class RestRequest(ExternalRequest[HttpAnswer]):
     async def handle(self, call: Call | None) -> HttpAnswer:
         info = self._info
         if isinstance(info, NonResourceInfo):
+            if asks_for_store_check(info.name, self._http):
+                await self._server.check_store()
             return self._handlers.nonresource.handle(info, self._http)
         if isinstance(info, ReviewInfo):
             return await self._review(info)
@@ -370,6 +373,7 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         args = Arguments(self._operation.args)
         parse_selection(kind, args)  # refused now, before the response has begun with 200
         args.revision()
+        self._server.cacher.require_initialized()
         how = (self._media, self._include)
 
         async def run(write: Callable[[bytes], None]) -> None:
@@ -386,11 +390,18 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         if call.verb in CONNECT_SUBRESOURCES:
             await server.verbs.connect(kind, call.verb, pod, call)
         request = self._stream_request()
-        stream = await dispatch.open_stream(call.verb, server.rpc, pod, request)
+        stream = await dispatch.open_stream(call.verb, server.rpc, pod, request, partial(self._dial_kubelet, pod, call))
         if isinstance(stream, StreamingResponse):
             stream = replace(stream, protocol=request.websocket_protocol())
         run: Callable[..., Awaitable[None]] = stream.run
         return replace(stream, run=self.audit.track_stream(run))
+
+    async def _dial_kubelet(self, pod: Object, call: Call) -> None:
+        """Raises NotFound if the pod's Node is deleted, since Kubernetes has the kubelet's address from there."""
+        server, node = self._server, pod["spec"].get("nodeName")
+        if node:
+            await server.reads.get_from_fresh_cache(KINDS["Node"], Call(Arguments({"name": node}), call.deadline))
+            await dispatch.dial(server.rpc, pod, server.config.timing.kubelet_dial_timeout)
 
     def _stream_request(self) -> dispatch.StreamRequest:
         return dispatch.StreamRequest(self._http.query, self._http.query_values, self.headers)

@@ -62,7 +62,7 @@ def audit_record(http: HttpRequest, user: UserInfo, attributes: Callable[[], Att
 
 
 def error_response(error: StatusError) -> HttpResponse:
-    seconds = rest_status.retry_after(error) if error.code in (429, 503) else 0
+    seconds = rest_status.retry_after(error)
     headers = {"Retry-After": str(seconds)} if seconds else {}
     return HttpResponse(
         rest_status.http_code_of(error), responses.json_bytes(rest_status.failure_status(error)), JSON, headers

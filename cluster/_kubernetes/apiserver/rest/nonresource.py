@@ -51,6 +51,11 @@ def health_check_report(check: str, checks: Mapping[str, bool]) -> tuple[int, st
     return (200, "ok") if checks[check] else (500, f"internal server error: {check} {REASON_WITHHELD}\n")
 
 
+def asks_for_store_check(path: str, http: HttpRequest) -> bool:
+    name, _, check = path.strip("/").partition("/")
+    return name in HEALTH_ENDPOINTS and check in ("", "store") and "store" not in http.query_values.get("exclude", ())
+
+
 OPENID_CONFIGURATION_PATH, JWKS_PATH = "/.well-known/openid-configuration", "/openid/v1/jwks"
 JWKS_MEDIA_TYPE = "application/jwk-set+json"
 
@@ -143,7 +148,9 @@ class NonResourceHandler:
         raise StatusError("NotFound", NOT_FOUND_MESSAGE)
 
     def _health(self, name: str, check: str, http: HttpRequest) -> HttpResponse:
-        checks = {"ping": True} if name == "livez" else {"ping": True, **self._checks()}
+        checks = {"ping": True, **self._checks()}
+        if name == "livez":
+            checks.pop("shutdown", None)
         if check:
             found = health_check_report(check, checks)
             if found is None:

@@ -23,7 +23,7 @@ Query = Mapping[str, str]
 NOT_ALLOWED = "the server does not allow this method on the requested resource"
 TRUE = ("1", "true", "t", "True", "TRUE")
 FALSE = ("", "0", "false", "f", "False", "FALSE")
-DEFAULT_TIMEOUT, MAX_TIMEOUT = 30.0, 60.0
+DEFAULT_TIMEOUT, MAX_TIMEOUT = 60.0, 60.0
 """Seconds that a request may take: of clients that name none, and the most that a client may name."""
 ORPHANING_KINDS = ("Job", "ReplicationController")
 """A deletion without a propagationPolicy leaves their pods alone, as before there was garbage collection. kubectl sends

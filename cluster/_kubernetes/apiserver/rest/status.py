@@ -22,7 +22,7 @@ _REASONS = {
 }
 """Reasons that Kubernetes' clients do not know, as those that they do, so that they retry."""
 RETRY_AFTER = 1
-"""Seconds, sent with 429, 503 and 504: clients wait and retry by themselves."""
+"""Seconds, sent with 429. Other errors have none unless they name one, since client-go would repeat them ten times."""
 
 
 def http_code_of(error: StatusError) -> int:
@@ -31,15 +31,14 @@ def http_code_of(error: StatusError) -> int:
 
 def retry_after(error: StatusError) -> int:
     """Seconds after which a client may retry by itself; 0: it must not, because the error needs a decision."""
-    return int(error.details.get("retryAfterSeconds", RETRY_AFTER))
+    return int(error.details.get("retryAfterSeconds", RETRY_AFTER if error.code == 429 else 0))
 
 
 def failure_status(error: StatusError) -> dict[str, Any]:
     """The Status of an error; HTTP's own status is its `code`."""
     reason, code = _REASONS.get(error.reason, (error.reason, error.code))
     details = {k: v for k, v in error.details.items() if k in ("name", "group", "kind", "uid", "causes") and v}
-    again = code in (429, 503, 504) and not (code == 504 and not error.definite)
-    if again and (seconds := retry_after(error)):
+    if seconds := retry_after(error):
         details["retryAfterSeconds"] = seconds
     status: dict[str, Any] = {
         "kind": "Status",

@@ -2,22 +2,31 @@
 
 The watch covers the whole store, keys that are no objects too: every write then moves the cache's revision on, and a
 request that waits for one does not have to wait for the next progress notification.
+
+The watch needs a leader. When it has failed for want of one for `store_watch_retry`, the cache is *reinitializing*: all
+watches end, and nothing is read from it until it has been filled again. An unreachable member is just waited for.
 """
 
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 from heapq import heappop, heappush
+from math import inf
+from typing import TypeVar
 
 from cluster._base.backoff import Backoff
 from cluster._base.errors import StatusError
 from cluster._kubernetes.apiserver import errors
 from cluster._kubernetes.apiserver.storage.broadcaster import WatchBroadcaster
 from cluster._kubernetes.apiserver.storage.coalesced_read import CoalescedRead
+from cluster._kubernetes.apiserver.storage.member_monitor import MemberState
 from cluster._kubernetes.apiserver.storage.objects import ObjectStorage, decode
 from cluster._kubernetes.apiserver.storage.watch_cache import StoreEvent, WatchCache
 from cluster._world.host import Host
 from store.client.client import WatchBatch
+
+T = TypeVar("T")
 
 EVERYTHING, NO_END = b"\0", b"\0"
 """The range of all keys."""
@@ -56,11 +65,44 @@ class Cacher:
         self._freshness = CoalescedRead(self._is_fresh)
         self._withheld_batches: list[WatchBatch] = []
         """Batches that have arrived while the cache is frozen by a fault."""
+        self._timing, self._monitor = storage.connection.timing, storage.connection.monitor
+        self._first_no_leader = self._last_no_leader = -inf
+        self._reinitializing_since: float | None = None
         host.links.on_change(self._resume)
 
     @property
     def filled(self) -> bool:
         return self._filled.is_set()
+
+    @property
+    def reinitializing(self) -> bool:
+        return self._reinitializing_since is not None
+
+    def require_initialized(self) -> None:
+        """Raises TooManyRequests while the cache is reinitializing."""
+        if self._reinitializing_since is not None:
+            raise errors.reinitializing(asyncio.get_running_loop().time() - self._reinitializing_since)
+
+    def on_no_leader(self) -> None:
+        """Called again and again while the watched member has no leader."""
+        if self.reinitializing or not self.filled:
+            return
+        now, patience = asyncio.get_running_loop().time(), self._timing.store_watch_retry
+        if self._monitor is not None and not self._monitor.required:
+            self._interrupt_watch()  # another member may have one
+            if now - self._storage.connection.answered_at < patience:
+                return
+        # As in client-go, failures are forgotten only after twice that time without any. So a second outage soon after
+        # a first ends the watches sooner.
+        if now - self._last_no_leader >= 2 * patience:
+            self._first_no_leader = now
+        self._last_no_leader = now
+        if now - self._first_no_leader > patience:
+            self._reinitializing_since, self._last_no_leader = now, -inf
+            self._host.note("watch-cache", {"event": "no-leader", "revision": self._cache.revision})
+            self._host.mark("watch-cache-without-leader")
+            self._broadcaster.close(errors.watch_terminated())
+            self._interrupt_watch()
 
     async def run(self, prefer: str) -> None:
         """For ever. `prefer`: the member to watch first, "" for any."""
@@ -69,6 +111,8 @@ class Cacher:
         while True:
             await self._fill()
             member = await self._follow(member)
+            if self.reinitializing:
+                continue
             self._host.note("watch-cache", {"event": "compacted", "revision": self._cache.revision})
             self._host.mark("watch-cache-refilled")
             self._filled.clear()
@@ -80,7 +124,7 @@ class Cacher:
     async def wait_for_revision(self, revision: int) -> None:
         """Wait until the cache has everything up to `revision`, without a timeout."""
         await self._filled.wait()
-        while self._cache.revision < revision:
+        while self._cache.revision < revision or self.reinitializing:
             self._count += 1
             future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
             heappush(self._waiting, (revision, self._count, future))
@@ -96,15 +140,33 @@ class Cacher:
         await self._filled.wait()
         if self._host.faults.is_cache_frozen():
             return  # the fault is that old state is served as the newest
-        await self.wait_for_revision(await self._revisions.read(timeout))
+        await self.wait_for_revision(await self._read_shared(self._revisions, timeout))
 
     async def try_wait_until_fresh(self, timeout: float) -> bool:
         """As `fresh`, but False if that takes longer than MAX_LAG, or the cache is frozen by a fault."""
         if not self._filled.is_set():
             await self._filled.wait()
-        if self._host.faults.is_cache_frozen():
+        if self._host.faults.is_cache_frozen() or self.reinitializing:
             return False
-        return await self._freshness.read(timeout)
+        return await self._read_shared(self._freshness, timeout)
+
+    async def _read_shared(self, shared: CoalescedRead[T], timeout: float) -> T:
+        """A shared read has the timeout of one of its callers. So each is short, and is repeated if need be."""
+        deadline = asyncio.get_running_loop().time() + min(timeout, self._timing.store_read_timeout)
+        attempt = min(timeout, self._timeout)
+        try:
+            return await shared.read(attempt)  # nearly always the only one, and it needs no timer
+        except StatusError as error:
+            failure = error
+        with suppress(TimeoutError):
+            async with asyncio.timeout_at(deadline):
+                while failure.reason == "Timeout":
+                    await asyncio.sleep(PAUSE)
+                    try:
+                        return await shared.read(attempt)
+                    except StatusError as error:
+                        failure = error
+        raise failure
 
     async def _is_fresh(self, timeout: float) -> bool:
         revision = await self._storage.revision(timeout)
@@ -129,15 +191,19 @@ class Cacher:
             await asyncio.sleep(next(delays))
         self._withheld_batches.clear()
         self._cache.reset(revision, objects)
+        if self.reinitializing:
+            self._reinitializing_since = None
+            # The apiserver's own controllers still watch, and have to look at what has changed meanwhile.
+            self._broadcaster.close(errors.watch_terminated())
         self._filled.set()
         self._wake()
 
     async def _follow(self, member: str) -> str:
-        """Watch member after member until the next revision has been compacted. The member to continue with. The
-        members may change meanwhile."""
+        """Watches member after member until the cache has to be filled again, and returns the member to continue with.
+        The members may change meanwhile."""
         loop = asyncio.get_running_loop()
         delays = BACKOFF.delays()
-        while True:
+        while not self.reinitializing:
             started = loop.time()
             try:
                 await self._watch(member)
@@ -149,16 +215,29 @@ class Cacher:
                     return member
                 self._host.note("watch-cache", {"event": "broken", "member": member, "error": str(error)})
             except TimeoutError:
+                if self.reinitializing:
+                    break
                 self._host.note("watch-cache", {"event": "lags", "member": member})
                 self._host.mark("watch-cache-lags")
-            members = self._storage.store.members
-            at = members.index(member) if member in members else -1
-            member = members[(at + 1) % len(members)]
+            member = await self._next_member(member)
             if loop.time() - started > LONGEST_PAUSE:
                 delays = BACKOFF.delays()
             await asyncio.sleep(next(delays))
+        return member
+
+    async def _next_member(self, member: str) -> str:
+        if self._monitor is not None:
+            self._monitor.invalidate()
+            await self._monitor.wait_for(MemberState.LEADERLESS, None)
+            if self._monitor.required:
+                return self._monitor.required
+        members = self._storage.store.members
+        at = members.index(member) if member in members else -1
+        return members[(at + 1) % len(members)]
 
     async def _watch(self, member: str) -> None:
+        if self._monitor is not None:
+            self._monitor.watched = member
         seen = self._withheld_batches[-1].revision if self._withheld_batches else self._cache.revision
         watch = self._storage.store.watch(EVERYTHING, NO_END, revision=seen + 1, member=member)
         try:
@@ -221,5 +300,9 @@ class Cacher:
         """A wait took too long: the watched member lags, so watch another one."""
         if self._withheld_batches:
             return  # not the member's fault
-        if self._cache.revision < revision and self._reading is not None and not self._reading.expired():
+        if self._cache.revision < revision:
+            self._interrupt_watch()
+
+    def _interrupt_watch(self) -> None:
+        if self._reading is not None and not self._reading.expired():
             self._reading.reschedule(asyncio.get_running_loop().time())

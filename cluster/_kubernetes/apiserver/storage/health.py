@@ -1,35 +1,28 @@
-"""Whether this apiserver can use the store now: the check `store` of /readyz."""
+"""Whether this apiserver can use the store now: the check `store` of /livez, /healthz and /readyz."""
 
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 
 from cluster._base.errors import StatusError
 from cluster._kubernetes.apiserver.storage.objects import ObjectStorage
-from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache
-
-INTERVAL = 0.2
-TIMEOUT = 0.5
-"""Seconds for a linearizable read. A lost store shows after two intervals and this, at the latest."""
 
 
-class StoreHealth:
-    """Writes that arrive in the cache prove that the store has a quorum, so only a quiet store is probed."""
+class StoreCheck:
+    """A check passes if a quorum answers within `timeout` seconds. `healthy` is the result of the last one."""
 
-    def __init__(self, storage: ObjectStorage, cache: WatchCache) -> None:
+    def __init__(self, storage: ObjectStorage, timeout: float) -> None:
         self._storage = storage
-        self._cache = cache
+        self._timeout = timeout
         self.healthy = True
 
-    async def run(self) -> None:
-        while True:
-            seen = self._cache.revision
-            await asyncio.sleep(INTERVAL)
-            self.healthy = self._cache.revision > seen or await self._probe() or self._cache.revision > seen
-
-    async def _probe(self) -> bool:
-        try:
-            await self._storage.revision(TIMEOUT)
-        except StatusError:
-            return False
-        return True
+    async def check(self) -> bool:
+        began = asyncio.get_running_loop().time()
+        with suppress(StatusError):
+            await self._storage.wait_for_quorum(self._timeout)
+            self.healthy = True
+            return True
+        # The answer to any other request counts too, or an apiserver that is only busy would lose its clients.
+        self.healthy = self._storage.connection.answered_at > began
+        return self.healthy

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import NamedTuple
 
+from cluster._base.config import Timing
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.kinds import KINDS, Kind, key_for
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.apiserver import errors
 from cluster._kubernetes.apiserver.offload import LARGE
 from cluster._kubernetes.apiserver.registry.strategy import stored_metadata
+from cluster._kubernetes.apiserver.storage.connection import StoreConnection
 from cluster._kubernetes.apiserver.storage.watch_cache import StoreEvent, VersionedObject
 from cluster._kubernetes.pki.encryption_at_rest import ENCRYPTED_PREFIX, DecryptionError, EncryptionKeys
 from cluster._world.wire import MAX_OBJECT_DEPTH, WireError, nests_deeper, pack, unpack
@@ -64,12 +66,15 @@ class WriteResult(NamedTuple):
 
 
 class ObjectStorage:
-    """All methods take `timeout`, seconds. Errors: Timeout (of a write: indefinite), ServiceUnavailable (definite)."""
+    """All methods take `timeout`, seconds. `connection.py` has the errors of a store that cannot serve."""
 
-    def __init__(self, store: KeySpace, encryption_keys: EncryptionKeys | None = None) -> None:
+    def __init__(
+        self, store: KeySpace, encryption_keys: EncryptionKeys | None = None, connection: StoreConnection | None = None
+    ) -> None:
         """`encryption_keys`: for encryption at rest; None: objects are not encrypted, and encrypted ones are
         unreadable."""
         self.store = store
+        self.connection = connection or StoreConnection(Timing())
         self.encryption_keys = encryption_keys
         self._sent: dict[bytes, tuple[bytes, StoreEvent]] = {}
         self._sent_bytes = 0
@@ -95,18 +100,17 @@ class ObjectStorage:
 
     async def get(self, kind: Kind, key: str, timeout: float) -> VersionedObject | None:
         """Linearizable."""
-        try:
-            result = await self.store.range(_key(kind, key), timeout=timeout)
-        except StatusError as error:
-            raise _translated(error, write=False) from None
+        result = await self.connection.read(partial(self.store.range, _key(kind, key)), timeout)
         return _stored(result, self.encryption_keys)
 
     async def revision(self, timeout: float) -> int:
         """The store's newest revision, linearizable."""
-        try:
-            return await self.store.revision(timeout=timeout)
-        except StatusError as error:
-            raise _translated(error, write=False) from None
+        return await self.connection.read(self.store.revision, timeout)
+
+    async def wait_for_quorum(self, timeout: float) -> None:
+        """Waits and fails as a read does, but costs nothing while the store is answering other requests."""
+        if not self.connection.has_just_answered():
+            await self.revision(timeout)
 
     async def commit(self, write: ObjectWrite, timeout: float) -> WriteResult:
         key = _key(write.kind, write.key)
@@ -129,10 +133,7 @@ class ObjectStorage:
             compares.append(Compare(at, "mod", "=", charge.expected))
             success.append(Put(at, self._encoded(KINDS["ResourceQuota"], at, charge.obj)))
             failure.append(Range(at, keys_only=True))
-        try:
-            result = await self.store.txn(compares, success, failure, timeout=timeout)
-        except StatusError as error:
-            raise _translated(error, write=True) from None
+        result = await self.connection.write(partial(self.store.txn, compares, success, failure), timeout)
         if result.succeeded:
             return WriteResult(result.revision)
         found = [response for response in result.responses if isinstance(response, RangeResult)]
@@ -144,18 +145,16 @@ class ObjectStorage:
 
     async def delete_unreadable(self, kind: Kind, key: str, timeout: float) -> None:
         """Without admission and finalizers, which need the object. Nothing if it can be read."""
-        try:
-            for kv in (await self.store.range(_key(kind, key), timeout=timeout)).kvs:
-                found = decode(kv.key, kv.value, kv.mod_revision, self.encryption_keys)
-                if found is not None and found.unreadable:
-                    await self.delete_value(kv, timeout)
-        except StatusError as error:
-            raise _translated(error, write=True) from None
+        for kv in (await self.connection.read(partial(self.store.range, _key(kind, key)), timeout)).kvs:
+            found = decode(kv.key, kv.value, kv.mod_revision, self.encryption_keys)
+            if found is not None and found.unreadable:
+                await self.delete_value(kv, timeout)
 
     async def delete_value(self, kv: KeyValue, timeout: float) -> bool:
         """False if it has changed since it was read."""
         unchanged = Compare(kv.key, "mod", "=", kv.mod_revision)
-        return (await self.store.txn([unchanged], [Delete(kv.key)], [], timeout=timeout)).succeeded
+        delete = partial(self.store.txn, [unchanged], [Delete(kv.key)], [])
+        return (await self.connection.write(delete, timeout)).succeeded
 
     async def load(self, timeout: float) -> tuple[int, list[StoreEvent]]:
         """Returns a revision and all objects as of that, linearizable."""
@@ -166,17 +165,15 @@ class ObjectStorage:
         """Does what `load` does, but decodes each object only when it is taken."""
         start, end = REGISTRY, prefix_end(REGISTRY)
         revision, kvs = 0, list[KeyValue]()
-        try:
-            while True:
-                page = await self.store.range(start, end, revision=revision, limit=PAGE, timeout=timeout)
-                revision = revision or page.revision
-                kvs += page.kvs
-                if not page.more:
-                    keys = self.encryption_keys
-                    return revision, filter(None, (decode(kv.key, kv.value, kv.mod_revision, keys) for kv in kvs))
-                start = page.kvs[-1].key + b"\0"
-        except StatusError as error:
-            raise _translated(error, write=False) from None
+        while True:
+            next_page = partial(self.store.range, start, end, revision=revision, limit=PAGE)
+            page = await self.connection.read(next_page, timeout)
+            revision = revision or page.revision
+            kvs += page.kvs
+            if not page.more:
+                keys = self.encryption_keys
+                return revision, filter(None, (decode(kv.key, kv.value, kv.mod_revision, keys) for kv in kvs))
+            start = page.kvs[-1].key + b"\0"
 
     def _encoded(self, kind: Kind, key: bytes, obj: Object) -> bytes:
         value = encode(obj)
@@ -284,12 +281,3 @@ def _stored(result: RangeResult, encryption_keys: EncryptionKeys | None) -> Vers
     if arrived is None or arrived.obj is None:
         raise StatusError("InternalError", f"{kv.key!r} does not hold an object", definite=True)
     return VersionedObject(arrived.obj, kv.mod_revision, arrived.size)
-
-
-def _translated(error: StatusError, *, write: bool) -> StatusError:
-    """The store's error as one of the API."""
-    if error.definite and error.retry:  # NotLeader, NoQuorum: nothing was written, and another apiserver may succeed
-        return errors.unavailable(str(error))
-    if error.reason in ("Timeout", "Dropped"):
-        return StatusError("Timeout", f"the store: {error.message}", error.details, definite=not write)
-    return error

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from typing import Any
 
+from cluster._base.errors import StatusError
 from cluster._kubernetes.apiserver import errors
 from cluster._kubernetes.apiserver.rest.http_messages import ByteTunnel, ChannelSession, StreamingResponse
 from cluster._kubernetes.apiserver.rest.requests import parse_bool_parameter
@@ -15,6 +16,8 @@ from cluster._world.rpc import Rpc
 
 Object = dict[str, Any]
 STREAM_SUBRESOURCES = ("log", "exec", "attach", "portforward")
+DIAL_ATTEMPTS = 3
+"""The bus may lose a message, where TCP would send it again."""
 UPGRADE_REQUIRED_MESSAGE = "Upgrade request required: a WebSocket (v5.channel.k8s.io or v4.channel.k8s.io)"
 
 
@@ -61,15 +64,41 @@ def connect_options(verb: str, request: StreamRequest) -> Object:
     return {"apiVersion": "v1", **{name: value for name, value in found.items() if value}}
 
 
+async def dial(rpc: Rpc, pod: Object, timeout: float) -> None:
+    """Raises InternalError at once if the pod's kubelet is killed, and after `timeout` seconds if it is silent."""
+    kubelet = logs.kubelet_of(pod)
+    for _ in range(DIAL_ATTEMPTS):
+        try:
+            await rpc.call(kubelet, "kubelet.dial", {}, timeout=timeout / DIAL_ATTEMPTS)
+        except StatusError as error:
+            if error.reason == "Timeout":
+                continue
+            if error.retry:
+                raise StatusError("InternalError", f"dial {kubelet}: connection refused", definite=True) from None
+        return  # any answer will do, also that it serves no such request
+    raise StatusError("InternalError", f"dial {kubelet}: i/o timeout", definite=True)
+
+
 async def open_stream(
-    verb: str, rpc: Rpc, pod: Object, request: StreamRequest
+    verb: str, rpc: Rpc, pod: Object, request: StreamRequest, connect: Callable[[], Awaitable[None]] | None = None
 ) -> StreamingResponse | ChannelSession | ByteTunnel:
-    """StatusError for an invalid request, and the kubelet's own for a log that does not exist."""
+    """StatusError for an invalid request, and the kubelet's own for a log that does not exist. `connect` is
+    awaited once the request has proved valid."""
+    stream: logs.PodLogStream | ChannelSession | ByteTunnel
     if verb == "log":
         request.websocket_protocol()
-        log = logs.PodLogStream(rpc, pod, request.query)
-        await log.begin()
-        return StreamingResponse("text/plain", log.run)
+        stream = logs.PodLogStream(rpc, pod, request.query)
+    else:
+        stream = _session(verb, rpc, pod, request)
+    if connect is not None:
+        await connect()
+    if isinstance(stream, logs.PodLogStream):
+        await stream.begin()
+        return StreamingResponse("text/plain", stream.run)
+    return stream
+
+
+def _session(verb: str, rpc: Rpc, pod: Object, request: StreamRequest) -> ChannelSession | ByteTunnel:
     name = f"{rpc.host.boot}.{rpc.next_operation_id()}"
     if verb == "portforward":
         protocol = request.negotiate_protocol(port_forward.PORT_FORWARD_PROTOCOLS)

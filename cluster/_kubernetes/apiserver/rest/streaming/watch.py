@@ -35,7 +35,8 @@ async def serve_watch(
     user: str,
     write: Write,
 ) -> None:
-    """Ends cleanly at its timeout. An error is its last event, of type ERROR, since the response has begun with 200."""
+    """Ends cleanly at its timeout, or when the cache is given up. An error is its last event, of type ERROR, since the
+    response has begun with 200."""
     codec = responses.watch_codec(kind, *how, server.host.clock.now)
     seconds = operation.timeout or server.host.rng.uniform(*WATCH_TIMEOUT_RANGE)
 
@@ -53,4 +54,5 @@ async def serve_watch(
     except TimeoutError:
         return
     except StatusError as error:
-        write(responses.json_event("ERROR", status.failure_status(error)))
+        if error.reason != "StreamBroken":
+            write(responses.json_event("ERROR", status.failure_status(error)))

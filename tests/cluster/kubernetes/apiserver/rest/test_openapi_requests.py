@@ -78,7 +78,7 @@ def problem_of(answer: HttpResponse) -> str:
             return f"a header that is none: {name}: {value[:300]!r}"
     if answer.status == 504 and b"Too large resource version" in answer.body:
         return ""  # as Kubernetes has it: the state that was asked for has not been yet
-    if answer.status == 503 and b"does not answer: kubelet-" in answer.body and b"kubelet-0" not in answer.body:
+    if answer.status == 500 and b"dial kubelet-" in answer.body and b"kubelet-0" not in answer.body:
         return ""  # a pod on a made-up node
     if answer.status >= 500:
         return f"{answer.status} {answer.body[:500]!r}"

@@ -244,7 +244,7 @@ def test_timeout() -> None:
     assert parse_timeout("32s") == 32.0
     assert parse_timeout("1m0s") == 60.0
     assert parse_timeout("250ms") == 0.25
-    assert parse_timeout("") == parse_timeout("0") == 30.0
+    assert parse_timeout("") == parse_timeout("0") == 60.0
     for text in ("x", "5", "-3s", "1h2"):
         with pytest.raises(StatusError):
             parse_timeout(text)

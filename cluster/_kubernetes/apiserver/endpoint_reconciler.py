@@ -1,0 +1,92 @@
+"""Keeps the endpoints of the Service default/kubernetes equal to the apiservers that can use the store.
+
+As in Kubernetes' lease reconciler, each apiserver keeps a key with its address alive under a lease of the store, and
+after each renewal it writes the addresses of all such keys into the endpoints.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from functools import partial
+from math import ceil
+from typing import cast
+
+from cluster._base.errors import StatusError
+from cluster._kubernetes.api.kinds import KINDS
+from cluster._kubernetes.api.meta import Object, key_of
+from cluster._kubernetes.apiserver.arguments import Arguments
+from cluster._kubernetes.apiserver.bootstrap import service_endpoints
+from cluster._kubernetes.apiserver.call import Call
+from cluster._kubernetes.apiserver.registry.writes import WriteVerbs
+from cluster._kubernetes.apiserver.storage.objects import ObjectStorage
+from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache
+from store.client.client import StoreClient, prefix_end
+
+PREFIX = b"/registry/masterleases/"
+LEASE_PERIODS = 1.5
+"""A lease lasts for so many periods of renewal."""
+
+
+class EndpointReconciler:
+    """It needs a store with leases."""
+
+    def __init__(self, storage: ObjectStorage, cache: WatchCache, writes: WriteVerbs, address: str) -> None:
+        self._store = cast(StoreClient, storage.store)  # etcd's client has the same methods for leases
+        self._connection = storage.connection
+        self._cache = cache
+        self._writes = writes
+        self._address = address
+        self._period = storage.connection.timing.endpoint_reconcile
+        self._lease = 0
+
+    async def run(self) -> None:
+        """Runs for ever."""
+        loop = asyncio.get_running_loop()
+        while True:
+            due = loop.time() + self._period
+            with suppress(StatusError):  # the next round tries again
+                await self._reconcile()
+            await asyncio.sleep(due - loop.time())
+
+    async def _reconcile(self) -> None:
+        addresses = await self._live_addresses()
+        if self._address not in addresses or not await self._renew():
+            await self._register()
+            addresses = await self._live_addresses()
+        if addresses:
+            for wanted in service_endpoints(addresses):
+                await self._write(wanted)
+
+    async def _live_addresses(self) -> list[str]:
+        found = await self._connection.read(partial(self._store.range, PREFIX, prefix_end(PREFIX)), self._period)
+        return [kv.key.removeprefix(PREFIX).decode(errors="replace") for kv in found.kvs]
+
+    async def _renew(self) -> bool:
+        """Returns False if this process has no lease, or no longer."""
+        if not self._lease:
+            return False
+        try:
+            await self._connection.read(partial(self._store.lease_keepalive, self._lease), self._period)
+        except StatusError as error:
+            if error.reason != "NotFound":
+                raise
+            return False
+        return True
+
+    async def _register(self) -> None:
+        write, key = self._connection.write, PREFIX + self._address.encode()
+        lease = await write(partial(self._store.lease_grant, ceil(LEASE_PERIODS * self._period)), self._period)
+        await write(partial(self._store.put, key, b"", lease=lease.id), self._period)
+        self._lease = lease.id
+
+    async def _write(self, wanted: Object) -> None:
+        kind = KINDS[wanted["kind"]]
+        stored = self._cache.get(kind.key, key_of(wanted))
+        deadline = asyncio.get_running_loop().time() + self._period
+        if stored is None:
+            await self._writes.create(kind, Call(Arguments({"object": wanted}), deadline))
+            return
+        changed = {**stored.obj, **wanted, "metadata": stored.obj["metadata"]}
+        if changed != stored.obj:
+            await self._writes.update(kind, Call(Arguments({"object": changed}), deadline))

@@ -1,0 +1,67 @@
+"""Does for clients on the bus what a balancer does for those over HTTPS: it takes an unready apiserver out of rotation.
+
+A client that knows several apiservers says so in each request. While this one is out of rotation, it refuses those
+requests and ends those watches, and the client moves on. A client that knows only this apiserver is not concerned.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+
+from cluster._base.errors import StatusError
+from cluster._world.host import Host
+
+FALL, RISE = 3, 2
+"""So many checks in a row take a server out of rotation, and put it back. These are haproxy's defaults."""
+
+
+class Rotation:
+    def __init__(self, host: Host, check: Callable[[], Awaitable[bool]], pause: float) -> None:
+        self._host = host
+        self._check = check
+        self._pause = pause
+        self._is_in = True
+        self._has_clients = asyncio.Event()
+        self._streams: dict[asyncio.Timeout, None] = {}
+
+    def admit(self) -> None:
+        """Raises ServiceUnavailable while this apiserver is out of rotation."""
+        self._has_clients.set()
+        if not self._is_in:
+            raise self._refusal()
+
+    async def serve_stream(self, run: Callable[[], Awaitable[None]]) -> None:
+        """Runs a stream, and ends it with ServiceUnavailable when this apiserver is out of rotation."""
+        self.admit()
+        limit = asyncio.timeout(None)
+        try:
+            async with limit:
+                self._streams[limit] = None
+                await run()
+        except TimeoutError:
+            raise self._refusal() from None
+        finally:
+            self._streams.pop(limit, None)
+
+    async def run(self) -> None:
+        """Runs for ever."""
+        await self._has_clients.wait()
+        while True:
+            await self._until_checks_in_a_row(FALL, passed=False)
+            self._is_in = False
+            self._host.mark("apiserver-out-of-rotation")
+            streams, self._streams = self._streams, {}
+            for limit in streams:
+                limit.reschedule(asyncio.get_running_loop().time())
+            await self._until_checks_in_a_row(RISE, passed=True)
+            self._is_in = True
+
+    async def _until_checks_in_a_row(self, count: int, *, passed: bool) -> None:
+        seen = 0
+        while seen < count:
+            await asyncio.sleep(self._pause)
+            seen = seen + 1 if await self._check() == passed else 0
+
+    def _refusal(self) -> StatusError:
+        return StatusError("ServiceUnavailable", f"{self._host.name} is not ready, because it cannot use the store")

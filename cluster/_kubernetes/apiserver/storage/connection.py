@@ -1,0 +1,92 @@
+"""How long a request waits for a store that cannot serve it, and with which error it ends.
+
+    a read                             504 after `store_read_timeout`
+    a write that cannot be proposed    504 after `store_write_timeout`; the member is unreachable, or knows no leader
+    a write that was proposed          500 after `store_proposal_timeout`, when the member gives up
+
+A request whose own time is shorter ends then, with 504. etcd's client repeats the first two, so they succeed if the
+store returns in time.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from math import inf
+from typing import TypeVar
+
+from cluster._base.config import Timing
+from cluster._base.errors import StatusError
+from cluster._kubernetes.apiserver import errors
+from cluster._kubernetes.apiserver.call import LEAST
+from cluster._kubernetes.apiserver.storage.member_monitor import RECENT, MemberMonitor, MemberState
+
+T = TypeVar("T")
+
+
+class StoreConnection:
+    """Sends requests to the store. Each `request` is called with the keyword `timeout`."""
+
+    def __init__(self, timing: Timing, monitor: MemberMonitor | None = None) -> None:
+        self.timing = timing
+        self.monitor = monitor
+        self.answered_at = -inf
+        """When a quorum has last answered, on the loop's clock."""
+
+    def has_just_answered(self) -> bool:
+        return _now() - self.answered_at < RECENT
+
+    async def read(self, request: Callable[..., Awaitable[T]], timeout: float) -> T:
+        timeout = min(timeout, self.timing.store_read_timeout)
+        try:
+            answer = await request(timeout=await self._wait_for_leader(timeout))
+        except StatusError as error:
+            if not _is_outage(error):
+                raise
+            raise errors.store_failed("Timeout", error, definite=True) from None
+        self.answered_at = _now()
+        return answer
+
+    async def write(self, request: Callable[..., Awaitable[T]], timeout: float) -> T:
+        """The error is definite only if the write certainly was not applied, whatever its status code."""
+        timeout = min(timeout, self.timing.store_write_timeout)
+        reason, end = "Timeout", -inf
+        try:
+            timeout = await self._wait_for_leader(timeout)
+            # Without a required member it is not known whether the write is proposed, or still waits for a leader.
+            if timeout > self.timing.store_proposal_timeout and self._has_required_member():
+                reason, timeout = "InternalError", self.timing.store_proposal_timeout
+            end = _now() + timeout
+            answer = await request(timeout=timeout)
+        except StatusError as error:
+            if not _is_outage(error):
+                raise
+            if self._has_required_member():
+                # A member does not learn that a proposal was lost with its leader, and waits for it to the end.
+                await asyncio.sleep(max(0.0, end - _now()))
+            raise errors.store_failed(reason, error, definite=error.definite) from None
+        self.answered_at = _now()
+        return answer
+
+    def _has_required_member(self) -> bool:
+        return self.monitor is not None and bool(self.monitor.required)
+
+    async def _wait_for_leader(self, timeout: float) -> float:
+        """Returns what is left of `timeout` once the required member has a leader. Raises ServiceUnavailable."""
+        monitor = self.monitor
+        if monitor is None or monitor.is_at_least(MemberState.HAS_LEADER):
+            return timeout
+        deadline = _now() + timeout
+        if await monitor.wait_for(MemberState.HAS_LEADER, deadline):
+            return max(LEAST, deadline - _now())
+        if monitor.state is MemberState.LEADERLESS:
+            raise StatusError("ServiceUnavailable", f"{monitor.required} has no leader")
+        raise StatusError("ServiceUnavailable", f"{monitor.required} does not answer")
+
+
+def _is_outage(error: StatusError) -> bool:
+    return error.retry or error.reason in ("Timeout", "Dropped")
+
+
+def _now() -> float:
+    return asyncio.get_running_loop().time()

@@ -1,0 +1,136 @@
+"""Follows the state of the store's member that this apiserver watches.
+
+Under kubeadm an apiserver knows only its own machine's member, which forwards requests to the leader. Our store's
+client sends them to the leader itself. So a request first waits here until that member could have forwarded it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from contextlib import suppress
+from enum import IntEnum
+from math import inf
+from random import Random
+
+from cluster._base.backoff import Backoff
+from cluster._base.config import Timing
+from cluster._base.errors import StatusError
+from cluster._world.host import Address
+from store.engines import Store
+
+RECENT = 0.25
+"""Seconds for which an answer of the store stands for its state. Less would cost more requests a second round trip."""
+LEADERLESS_ELECTIONS = 3
+"""etcd ends the watches that need a leader after so many election timeouts without one."""
+RECONNECT_FACTOR, RECONNECT_JITTER = 1.6, 0.2
+
+
+class MemberState(IntEnum):
+    UNREACHABLE = 0
+    LEADERLESS = 1
+    HAS_LEADER = 2
+
+
+class MemberMonitor:
+    """`own` is the member on this machine, or "" for an apiserver that may use all members."""
+
+    def __init__(self, store: Store, own: Address, timing: Timing, rng: Random) -> None:
+        self._store = store
+        self._own = own
+        self._timing = timing
+        self._rng = rng
+        self._loop = asyncio.get_running_loop()
+        self._backoff = Backoff(timing.store_reconnect_start, timing.store_reconnect_max, RECONNECT_FACTOR)
+        self.watched = own or store.members[0]
+        self.state = MemberState.UNREACHABLE
+        self._has_answered = False
+        self._valid_until = -inf
+        self._leaderless_since = inf
+        self._refusals = 0
+        self._redial_at = -inf
+        self._wanted = asyncio.Event()
+        self._probed = asyncio.Event()
+
+    @property
+    def required(self) -> Address:
+        """Returns the member without which this apiserver cannot serve. There is none once that member is removed.
+        Nor does a store of one member need this detour, since every request goes to that member anyway."""
+        members = self._store.members
+        return self._own if len(members) > 1 and self._own in members else ""
+
+    def is_at_least(self, state: MemberState) -> bool:
+        return not self.required or (self.state >= state and self._loop.time() < self._valid_until)
+
+    async def wait_for(self, state: MemberState, deadline: float | None) -> bool:
+        """Returns whether the required member has reached `state` by `deadline`."""
+        try:
+            async with asyncio.timeout_at(deadline):
+                while not self.is_at_least(state):
+                    if self.state is MemberState.HAS_LEADER:  # otherwise it is probed often enough
+                        self._wanted.set()
+                    await self._probed.wait()
+                    if self.state >= state:
+                        break  # however old that is by now, or a busy loop would never get past this
+        except TimeoutError:
+            return False
+        return True
+
+    def invalidate(self) -> None:
+        """Makes the next request wait for a new probe."""
+        self._valid_until = -inf
+        self._wanted.set()
+
+    async def run(self, on_no_leader: Callable[[], None]) -> None:
+        """Runs for ever, and calls `on_no_leader` again and again while etcd would end or refuse a watch."""
+        timing = self._timing
+        while True:
+            pause = timing.store_watch_retry  # a lone member leads, but others may join it
+            if len(self._store.members) > 1:
+                await self._probe()
+                is_awaited = self.required and self.state is not MemberState.HAS_LEADER
+                pause = timing.raft_heartbeat if is_awaited else timing.raft_election
+                if self._loop.time() - self._leaderless_since >= LEADERLESS_ELECTIONS * timing.raft_election:
+                    on_no_leader()
+            else:
+                self.state = MemberState.HAS_LEADER
+            self._wanted.clear()
+            self._probed.set()
+            self._probed.clear()
+            timer = self._loop.call_later(pause, self._wanted.set)
+            await self._wanted.wait()
+            timer.cancel()
+
+    async def _probe(self) -> None:
+        self.state = await self._ask()
+        now = self._loop.time()
+        self._valid_until = now + RECENT
+        self._leaderless_since = min(self._leaderless_since, now) if self.state is MemberState.LEADERLESS else inf
+
+    async def _ask(self) -> MemberState:
+        if self._loop.time() < self._redial_at and self.required:
+            return MemberState.UNREACHABLE
+        try:
+            status = await self._store.status(self.required or self.watched, timeout=self._timing.store_health_timeout)
+        except StatusError as error:
+            # A member that has never answered is only starting, together with this apiserver.
+            if error.reason != "Timeout" and self._has_answered:
+                self._refusals += 1
+                jitter = self._rng.uniform(1 - RECONNECT_JITTER, 1 + RECONNECT_JITTER)
+                self._redial_at = self._loop.time() + jitter * self._backoff.delay(self._refusals)
+            return MemberState.UNREACHABLE
+        self._has_answered, self._refusals = True, 0
+        needs_none = status.role == "replica"
+        return MemberState.HAS_LEADER if status.leader or needs_none else MemberState.LEADERLESS
+
+    async def follow_membership(self) -> None:
+        """Runs for ever. Only the others can tell that a member which does not serve was removed, and the store's
+        client takes the list of members from their status."""
+        while self._own:
+            await self._probed.wait()
+            if self.required and self.state is not MemberState.HAS_LEADER:
+                for member in self._store.members:
+                    if member != self._own:
+                        with suppress(StatusError):
+                            await self._store.status(member, timeout=self._timing.raft_election)
+                await asyncio.sleep(self._timing.raft_election)
