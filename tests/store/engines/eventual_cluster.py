@@ -48,7 +48,7 @@ async def converged(store: StoreClient, within: float = 20.0) -> float:
         try:
             return len({(await store.hash(name, timeout=0.5))[1] for name in store.members}) == 1
         except StatusError as error:
-            if error.reason != "Timeout":
+            if error.reason not in ("Timeout", "ServiceUnavailable"):
                 raise
             return False
 

@@ -11,6 +11,7 @@ from cluster._experiments.execution.inspection.inspector import Inspector
 from cluster._experiments.execution.inspection.member import InspectedMember
 from cluster._experiments.execution.nemesis.action import ActionContext
 from cluster._experiments.execution.nemesis.process import restart_stopped
+from cluster._world import refusals
 from cluster._world.faults import Partition, Rule
 
 VOTES = ("raft.vote", "raft.prevote")
@@ -141,6 +142,8 @@ class Scene:
     async def power_off(self, *names: str, lose_all: bool = False) -> None:
         for name in self._existing(names):
             self._stopped.append(name)
+            # Only the member ends, so its machine would refuse for it. Clients have to go on waiting for their answers.
+            await self.install(Partition(src=(name,), kinds=(refusals.KIND,), both=False))
             await self.world.crash(name, lose_unsynced=lose_all or not self._tears)
 
     async def boot(self, *names: str) -> None:
