@@ -54,6 +54,8 @@ MOVED: dict[str, tuple[str, str]] = {
     "cluster.world.proc.network.interceptor": ("", "join_network=@unused_nodes"),
     "cluster.world.proc.supervisor.containers": ("cluster._world.proc.supervisor.container_protocol", ""),
     "cluster.world.proc.supervisor.supervisor": ("", "Supervisor.heal_all=@old_healing"),
+    "nodes.kubelet.nodeagent": ("nodes._kubelet.node_lease", ""),
+    "nodes.kubelet.runtime": ("", "LOST_MESSAGE=@unused_nodes"),
     "nodes.proxy": ("", ""),
     "nodes.proxy.forward": ("cluster._legacy.adapters.proxy_forward", ""),
     "nodes.proxy.packed": ("", "SharedWatch.is_within_reach=@unused_nodes"),

@@ -86,12 +86,17 @@ class NodeAgent:
 
     async def _own_node(self) -> Object:
         """Create first: most boots are first boots, and need one request less so."""
+        bare = new_node(self._context.config)
         try:
-            return await self._client.create(new_node(self._context.config))
+            # Without its capacity, the scheduler would find the new node full.
+            node = await self._client.create({**bare, "status": self._wanted(bare)})
         except StatusError as error:
             if error.reason != "AlreadyExists":
                 raise
-        return await self._client.get("Node", self._name)
+            return await self._client.get("Node", self._name)
+        self._take_answer(node)
+        self._announce([*start_events(self._name), status_event(self._name, "NodeReady")])
+        return node
 
     # ── status ───────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -110,7 +115,7 @@ class NodeAgent:
     async def _update_status(self) -> None:
         context, host, node = self._context, self._context.host, self._context.node
         written = node.get("status") or {}
-        wanted = node_status(context.config, node, Machine(self._boot_id, context.runtime.images()), host.clock.now())
+        wanted = self._wanted(node)
         has_changed = differs(wanted, written)
         if has_changed:
             self._announce(transition_events(node, wanted))
@@ -120,9 +125,13 @@ class NodeAgent:
             patch = {"metadata": {"resourceVersion": node["metadata"]["resourceVersion"]}, "status": wanted}
             self._take_answer(await self._client.patch("Node", self._name, patch, subresource="status"))
             # Nodes that have changed together shall not report together ever after.
-            intervals = HEARTBEAT * host.rng.uniform(0.5, 1.5) if has_changed else HEARTBEAT
+            intervals = HEARTBEAT * host.rng.uniform(0.5, 1.5) if has_changed or not self._report_due else HEARTBEAT
             self._report_due = host.clock.monotonic() + intervals * context.config.timing.node_status_update
         self._announced.clear()
+
+    def _wanted(self, node: Object) -> Object:
+        machine = Machine(self._boot_id, self._context.runtime.images())
+        return node_status(self._context.config, node, machine, self._context.host.clock.now())
 
     def _take_answer(self, node: Object) -> None:
         if meta.revision_of(node) >= meta.revision_of(self._context.node):

@@ -549,7 +549,7 @@ def test_a_data_path_that_was_killed_brings_back_host_ports_datagrams_and_pings(
 def test_a_machine_without_power_is_silent_and_its_pods_get_new_networks(cluster):
     own = "os.readlink('/proc/self/ns/net')"
     with cluster.socket_at(cluster.ip["c"]):  # this keeps the number of the old namespace from being used again
-        old = cluster.evaluate("c", own)
+        old, old_ip = cluster.evaluate("c", own), cluster.ip["c"]
         cluster.control("poweroff", machine="worker-1")
         for ip in (NODES[1], cluster.ip["c"]):
             assert not cluster.do("a", "ping", ip, timeout=NEVER).startswith("echo"), ip
@@ -557,4 +557,7 @@ def test_a_machine_without_power_is_silent_and_its_pods_get_new_networks(cluster
         cluster.control("poweron", machine="worker-1")
         until(lambda: cluster.learn_addresses() and cluster.do("a", "ask", cluster.ip["far"], timeout=1)[:2] == "c ")
         assert cluster.evaluate("c", own) != old
+    until(lambda: cluster.learn_addresses() and cluster.ip["c"] != old_ip)
+    lost = cluster.get("pod", "c")["status"]["containerStatuses"][0]["lastState"]["terminated"]
+    assert (lost["exitCode"], lost["reason"]) == (255, "Unknown")
     until(lambda: cluster.do("a", "ping", NODES[1], timeout=1).startswith("echo"))

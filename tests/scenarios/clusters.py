@@ -26,6 +26,7 @@ from cluster._kubernetes.topology import members, worker_hosts, workers
 from cluster._world.rpc import Rpc
 from cluster._world.sim import SimWorld
 from cluster._world.wire import unpack
+from nodes._kubelet.checkpoints import BOOT_FILE
 from nodes._kubelet.runtime import ContainerKey
 from store.client.client import StoreClient
 from tests.scenarios.event_log import EventLog
@@ -193,7 +194,7 @@ class Cluster:
         files = self.world.disk_state(f"kubelet-{machine.rpartition('-')[2]}").files
         found = []
         for name, file in files.items():
-            if name.startswith("containers/"):
+            if name.startswith("containers/") and name != BOOT_FILE:
                 id, _, _, _, _, termed, killed, *_ = unpack(bytes(file.data))
                 if termed is None and killed is None:
                     found.append(ContainerKey.parse(id).pod)

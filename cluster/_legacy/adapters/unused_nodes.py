@@ -1,4 +1,4 @@
-"""Names of the pods' network and of the proxy that earlier releases offered, and that the product no longer uses."""
+"""Names of the nodes' components that earlier releases offered, and that the product no longer uses."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from cluster._world.proc.supervisor.control_protocol import encode_frame
 from nodes._proxy.packed import ITEM
 
 DATABASES = ("redis", "valkey", "mysql", "mariadb", "postgres")
+LOST_MESSAGE = "The container could not be located when the pod's node came back"
 
 
 def join_network(env: Mapping[str, str]) -> None:

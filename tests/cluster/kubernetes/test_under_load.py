@@ -141,7 +141,7 @@ def test_a_container_whose_record_is_torn_has_ended():
         bench.pod("web")
         await asyncio.sleep(1)
         await bench.world.crash("kubelet-0")
-        (record,) = [f for name, f in bench.world.disk_state("kubelet-0").files.items() if "containers/" in name]
+        (record,) = [f for name, f in bench.world.disk_state("kubelet-0").files.items() if name.endswith("/main/0")]
         record.data, record.durable = bytearray(), 0
         await bench.world.restart("kubelet-0")
         await asyncio.sleep(3)

@@ -113,7 +113,12 @@ def kill_servers(shell):
         os.kill(pid, signal.SIGKILL)
 
 
+def boot_id(shell):
+    return shell.data("get", "node", "worker-0")["status"]["nodeInfo"]["bootID"]
+
+
 def down(shell):
+    before = boot_id(shell)
     shell.run("down")
     assert servers(shell) == []
     assert not any((shell.home / "containers/.unsynced").iterdir())
@@ -121,6 +126,7 @@ def down(shell):
     (orphan / ".volumes/empty").mkdir(parents=True)
     shell.run("up")
     until(lambda: not orphan.exists())
+    until(lambda: boot_id(shell) != before)
 
 
 def kill_capstan(shell):

@@ -333,6 +333,8 @@ def check_status_restored(run: Run, options: Options) -> Finding:
     violations, windows, objects = ViolationCollector("ready-again"), kubelet_ready_windows(run), ObjectCache()
     for event in observer_events(run, "Pod"):
         objects.apply(event)
+    # The kubelet corrects a status only in its periodic pass.
+    within = options["within"] + float(run.meta.timing.get("node_status_update", 0.0))
     since: dict[str, dict[str, float]] = {}
     for container in container_runs(run):
         if container.until == math.inf:
@@ -346,7 +348,7 @@ def check_status_restored(run: Run, options: Options) -> Finding:
         violations.looked_at += 1
         begun = max(running.values())
         last = next((a for a, b in reversed(windows.get(node, [])) if b >= run.meta.seconds), run.meta.seconds)
-        if run.meta.seconds - max(begun, last) > options["within"] and not views.pod_ready(pod):
+        if run.meta.seconds - max(begun, last) > within and not views.pod_ready(pod):
             violations.add_violation(
                 f"{describe_object(pod)} is not ready at the end ({run.meta.seconds:.3f} s), though all its "
                 f"containers have run since {begun:.3f} s and the kubelet of {node} has been connected since "

@@ -23,6 +23,8 @@ class _UnfitEndpoints:
 
     since: dict[Endpoint, tuple[float, Located]] = field(default_factory=dict)
     reported: set[Endpoint] = field(default_factory=set)
+    revived: set[str] = field(default_factory=set)
+    """The uids of pods that became ready while their node was not. A returning kubelet may report them first."""
 
 
 def check_endpoints_ready(run: Run, options: Options) -> Finding:
@@ -31,19 +33,32 @@ def check_endpoints_ready(run: Run, options: Options) -> Finding:
     violations, objects, unfit = ViolationCollector("no-dead-endpoints"), ObjectCache(), _UnfitEndpoints()
     for event in observer_events(run, "EndpointSlice", "Pod", "Node"):
         _report_overdue(violations, unfit, event.time, options["within"])
+        if event.kind == "Pod" and _turns_ready(event.object, objects):
+            unfit.revived.add(meta.uid_of(event.object))
         objects.apply(event)
         violations.looked_at += event.kind == "EndpointSlice" and meta.key_of(event.object) != "default/kubernetes"
-        if violations.looked_at:
+        if violations.looked_at or unfit.revived:
             _update_unfit(objects, unfit, event.time)
     _report_overdue(violations, unfit, run.meta.seconds, options["within"])
     return violations.finding("changes of EndpointSlices")
 
 
+def _turns_ready(pod: Object, objects: ObjectCache) -> bool:
+    before = objects.by_kind("Pod").get(meta.key_of(pod))
+    return before is not None and not views.pod_ready(before) and views.pod_ready(pod)
+
+
+def _is_on_unready_node(pod: Object, objects: ObjectCache) -> bool:
+    node = objects.by_kind("Node").get(views.pod_node(pod))
+    return node is None or not views.node_ready(node)
+
+
 def _update_unfit(objects: ObjectCache, unfit: _UnfitEndpoints, now: float) -> None:
     pods = {meta.uid_of(pod): pod for pod in objects.by_kind("Pod").values()}
+    unfit.revived = {uid for uid in unfit.revived & pods.keys() if _is_on_unready_node(pods[uid], objects)}
     found = {}
     for endpoint, address in _ready_endpoints(objects):
-        reason, nodes = _unfit_reason(pods.get(endpoint[1]), objects)
+        reason, nodes = _unfit_reason(pods.get(endpoint[1]), objects, unfit.revived)
         if reason:
             found[endpoint] = f"{address} ({reason})", nodes
     unfit.since = {endpoint: unfit.since.get(endpoint, (now, why)) for endpoint, why in found.items()}
@@ -57,13 +72,12 @@ def _ready_endpoints(objects: ObjectCache) -> Iterator[tuple[Endpoint, str]]:
                 yield (f"{key} of Service {meta.labels_of(slice).get(SERVICE, '')}", uid), str(entry["addresses"][0])
 
 
-def _unfit_reason(pod: Object | None, objects: ObjectCache) -> Located:
+def _unfit_reason(pod: Object | None, objects: ObjectCache, revived: set[str]) -> Located:
     if pod is None:
         return "the pod does not exist", ()
-    node = objects.by_kind("Node").get(views.pod_node(pod))
     if meta.deleting(pod) or not views.pod_ready(pod):
         return f"pod {meta.key_of(pod)} is not ready", ()
-    if node is None or not views.node_ready(node):
+    if _is_on_unready_node(pod, objects) and meta.uid_of(pod) not in revived:
         return f"pod {meta.key_of(pod)} is on {views.pod_node(pod)}, which is not Ready", [views.pod_node(pod)]
     return "", ()
 

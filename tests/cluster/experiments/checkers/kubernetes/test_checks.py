@@ -487,6 +487,29 @@ def test_an_empty_run_is_unknown(name: str) -> None:
     assert run_check(name, run()).outcome == "unknown"
 
 
+@pytest.mark.parametrize(("is_lost_again", "outcome"), [(False, "ok"), (True, "violated")])
+def test_a_returning_kubelet_may_report_a_pod_before_its_node(is_lost_again: bool, outcome: str) -> None:
+    lost = {**node("worker-1", 1), "status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}}
+    events = [
+        seen(0.1, "ADDED", lost),
+        seen(1, "ADDED", {**running(), "status": {"phase": "Running"}}),
+        seen(2, "MODIFIED", running(revision=3)),
+        seen(3, "ADDED", {**SLICE, "endpoints": [TO_P]}),
+        seen(12, "MODIFIED", node("worker-1", 8)),
+    ]
+    if is_lost_again:
+        events.append(seen(13, "MODIFIED", {**node("worker-1", 9), "status": lost["status"]}))
+    assert run_check("no-dead-endpoints", run(events=events)).outcome == outcome
+
+
+def test_a_route_to_the_address_from_before_a_reboot_is_found() -> None:
+    rebooted = running(revision=5)
+    rebooted["status"]["podIP"] = "10.0.0.2"
+    events = [WORKER, seen(1, "ADDED", running()), seen(5, "MODIFIED", rebooted)]
+    case = with_proxy(run(events=events, records=[UP, endpoints(2, "10.0.0.1")]))
+    assert run_check("proxies-follow", case).outcome == "violated"
+
+
 def test_a_bookmark_ahead_of_missed_changes_is_found() -> None:
     finding = run_check(
         "watch-tells-all", run(events=CHANGES, records=[watched((2, "ADDED", "default/a"), (3, "BOOKMARK", ""))])
