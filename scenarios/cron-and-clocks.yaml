@@ -26,7 +26,7 @@ timeline:
 - await: event SuccessfulCreate on cronjob/tick seen = 1
   within: 1s
 - say: Three times have passed without a Job.
-- wait: 5s
+- wait: 25s  # the old leader has lost its Lease, and the next one may have to wait until it has run out
 - await: event SuccessfulCreate on cronjob/tick seen = 2
   within: 5s
 - say: One Job makes up for all three.

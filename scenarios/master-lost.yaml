@@ -3,8 +3,8 @@ name: master-lost
 title: A master loses its power during a rollout
 teaches: |
   With three masters one may go: the store keeps its majority, clients go to another apiserver, and if the leaders of scheduler
-  and controllers were on it, others take over when their Leases run out. What users see is a pause of a few seconds in what
-  the cluster does, not in what it serves: pods and Services need no master.
+  and controllers were on it, others take over when their Leases run out. What users see is a pause in what the cluster
+  does, of about 17 s with Kubernetes' times. What it serves does not pause, since pods and Services need no master.
 cluster:
   masters: 3
   workers: 3

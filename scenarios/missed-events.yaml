@@ -5,7 +5,7 @@ teaches: |
   An event that is never delivered leaves a controller with a wrong view, for as long as nothing else happens to that
   object. Sieve (OSDI 2022) calls it unobserved state. Level-triggered controllers, which look at all objects from time to
   time, are not safe either: they look at a cache, and the cache is wrong. Here one apiserver leaves out a third of the
-  changes of pods; its clients are cured by a restart, and by nothing else.
+  changes of pods; its clients are cured only by a new list, as after a restart.
 cluster:
   masters: 3
   workers: 3

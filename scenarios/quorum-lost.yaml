@@ -4,7 +4,8 @@ title: Two of three masters are gone, and the workers go on alone
 teaches: |
   Without a majority the store takes no write: nothing can be created, scheduled, evicted or marked. And yet what runs, runs:
   kubelets restart their containers and proxies lead to the pods that they knew last. A control plane that is down is a cluster
-  that cannot change, not one that is down. When the masters are back it goes on where it stood.
+  that cannot change, not one that is down. Meanwhile the leading manager and scheduler lose their Leases. When the masters
+  are back, new leaders are elected, and the new manager gives every node a whole grace period, so no healthy node is marked.
 cluster:
   masters: 3
   workers: 3

@@ -2,8 +2,8 @@ capstan: 1
 name: thundering-herd
 title: The network heals, and all clients ask at once
 teaches: |
-  While masters and workers are cut off from each other nothing is done; when the line is back every kubelet, proxy and
-  controller lists everything at the same moment. If the servers answer more slowly than the clients retry, the system stays
+  While masters and workers are cut off from each other nothing is done; when the line is back every kubelet and proxy
+  lists its objects anew, all within one back-off. If the servers answer more slowly than the clients retry, the system stays
   down although nothing is broken any more (metastable failures, Bronson and others 2021). Back-off with jitter and bounded
   queues help a cluster over it: here it must be whole again soon, by itself.
 cluster:

@@ -39,7 +39,8 @@ def leader_timeout(run: Run, role: str) -> float:
     timing = timing_of(run)
     if role == "store":  # a timeout is up to twice the configured one, and a first round of votes may be split
         return 4 * timing.raft_election
-    return timing.leader_lease + 3 * timing.leader_retry
+    # A standby looks up to 2.2 periods late, both at the last renewal and at the Lease's end. Its requests take time.
+    return timing.leader_lease + 5 * timing.leader_retry
 
 
 def losses_of_leader(run: Run, fault: InjectedFault, leader: str, role: str) -> Iterator[Loss]:
@@ -49,7 +50,7 @@ def losses_of_leader(run: Run, fault: InjectedFault, leader: str, role: str) -> 
     cuts = [window for window in reach.cut_windows() if not _can_lead(run, reach, leader, role, _middle(window))]
     for since, until in reach.absences(leader) or cuts:
         views = _views(run, fault, (since, until), leader_timeout(run, role))
-        is_replaceable = all(any(_can_lead(run, view, peer, role, time) for peer in others) for view, time in views)
+        is_replaceable = all(any(_can_succeed(run, view, peer, role, time) for peer in others) for view, time in views)
         yield Loss(leader, since, until, is_replaceable, has_ended=any(since <= end <= until for end in ends))
 
 
@@ -70,6 +71,16 @@ def _can_lead(run: Run, reach: Reach, host: str, role: str, time: float) -> bool
     if role == "store":
         return reach.has_majority(host, _members(run, time), time)
     return reach.runs(host, time) and _reaches_api(reach, host, _serving(run, reach, time))
+
+
+def _can_succeed(run: Run, reach: Reach, host: str, role: str, time: float) -> bool:
+    """A manager or scheduler needs its own machine's apiserver. In runs of earlier releases any apiserver would do, so
+    the loss of its own does not prove that a leader had to go."""
+    component, _, number = host.rpartition("-")
+    if component not in ("controller-manager", "scheduler", "cloud-controller-manager"):
+        return _can_lead(run, reach, host, role, time)
+    own = [apiserver for apiserver in _serving(run, reach, time) if apiserver == f"apiserver-{number}"]
+    return reach.runs(host, time) and _reaches_api(reach, host, own)
 
 
 def lost_nodes(run: Run, fault: InjectedFault) -> Iterator[Loss]:

@@ -88,7 +88,7 @@ def _predict_detection(run: Run, loss: _Loss) -> tuple[float, float]:
     if stops_all(run, loss.fault, loss.member, "federation-agent"):
         return earliest, latest
     # The agent has outlived its cluster's API. It reports its probes and renews for as long as it still leads there.
-    return min(earliest, settings.failure_threshold), timing.leader_renew_deadline + latest
+    return min(earliest, settings.failure_threshold), timing.leader_retry + timing.leader_renew_deadline + latest
 
 
 def _check(run: Run, options: Options) -> Finding:
