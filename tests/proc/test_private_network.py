@@ -558,6 +558,6 @@ def test_a_machine_without_power_is_silent_and_its_pods_get_new_networks(cluster
         until(lambda: cluster.learn_addresses() and cluster.do("a", "ask", cluster.ip["far"], timeout=1)[:2] == "c ")
         assert cluster.evaluate("c", own) != old
     until(lambda: cluster.learn_addresses() and cluster.ip["c"] != old_ip)
-    lost = cluster.get("pod", "c")["status"]["containerStatuses"][0]["lastState"]["terminated"]
+    lost = cluster.data("get", "pod", "c")["status"]["containerStatuses"][0]["lastState"]["terminated"]
     assert (lost["exitCode"], lost["reason"]) == (255, "Unknown")
     until(lambda: cluster.do("a", "ping", NODES[1], timeout=1).startswith("echo"))
