@@ -8,8 +8,10 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from cluster._base.backoff import Backoff
 from cluster._base.cluster_names import HUB, seen_from
 from cluster._base.config import ClusterSpec, labs_in
 from cluster._base.errors import StatusError, UsageError
@@ -24,6 +26,7 @@ from cluster._kubernetes.api.meta import revision_of
 from cluster._kubernetes.client.cache import Cache, Scope
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.client.informer import Informer
+from cluster._kubernetes.client.reflector import PROMPT
 from cluster._world.host import Address
 
 if TYPE_CHECKING:
@@ -62,6 +65,8 @@ SYNC_TIMEOUT = 5.0
 QUIET = 1.5
 """Seconds without any event after which the observer doubts its apiserver: Leases are renewed all the time."""
 PROBE_TIMEOUT = 0.5
+_RETRIES = replace(PROMPT, backoff=Backoff(0.05, 0.2))
+"""A killed apiserver refuses at once, so a back-off soon reaches its limit. A run may end a second after its return."""
 MANY_NODES, SLOW_POLL = 200, 0.25
 """With more nodes, conditions are polled: each looks at all objects of a kind, and these change all the time."""
 
@@ -277,6 +282,7 @@ class RecordingInformer(Informer):
         self, client: Client, kind: str, log: RunLog, observer: str, cache: Cache, store: Store | None = None
     ) -> None:
         super().__init__(client, kind, cache=cache)
+        self.policy = _RETRIES
         self._log = log
         self._observer = observer
         self._store = store
