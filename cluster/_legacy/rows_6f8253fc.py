@@ -27,6 +27,7 @@ MOVED: dict[str, tuple[str, str]] = {
     "cluster.checkers.clients.latency": ("", "Window=@unused_checks over_time=@unused_checks"),
     "cluster.checkers.datatypes.final_reads": ("", "final_reads=@old_final_reads missing_final_reads=@old_final_reads unless_unread=@old_final_reads"),
     "cluster.checkers.kubernetes.jobs": ("", "find_miscounted_pods=@unused_checks"),
+    "cluster.checkers.kubernetes.rollouts": ("cluster._experiments.checkers.kubernetes.evictions", ""),
     "cluster.checkers.linearizability.models": ("", "RevisionedKey=@unused_checks"),
     "cluster.cli.faults": ("", "UNDONE=@fault_commands"),
     "cluster.controllers": ("", ""),

@@ -9,6 +9,7 @@ from cluster._experiments.checkers.object_checks import ViolationCollector, jour
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
 from cluster._kubernetes.api.coordination.holder import holder_of
+from cluster._kubernetes.api.meta import key_of, name_of, revision_of
 
 LEASES: Mapping[str, str] = {"controller-manager": "kube-controller-manager", "scheduler": "kube-scheduler"}
 """Component to the name of its Lease in kube-system."""
@@ -35,7 +36,31 @@ def check_lease_holders(run: Run, options: Options) -> Finding:
             f"but {holder} has held the Lease {lease} since {since:.3f} s",
             hosts=[host, server, holder],
         )
+    _check_identities(run, violations)
     return violations.finding("writes by leader-elected components")
+
+
+def _check_identities(run: Run, violations: ViolationCollector) -> None:
+    """Each process has an identity of its own. With that of the last one, it would lead without an election."""
+    writers = {
+        (data["key"], data["revision"]): data["message"]
+        for _, _, data, _ in journal_events(run, "write")
+        if data.get("kind") == "Lease" and data.get("message") and data["key"].startswith("kube-system/")
+    }
+    boots: dict[str, int] = {}
+    for event in observer_events(run, "Lease"):
+        lease = event.object
+        host, boot, *_ = writers.get((key_of(lease), revision_of(lease)), ("", 0))
+        if LEASES.get(host.rpartition("-")[0]) != name_of(lease) or holder_of(lease) != host:
+            continue
+        identity = lease["spec"]["holderIdentity"]
+        if boots.get(identity, boot) != boot:
+            violations.add_violation(
+                f"{host} was restarted, and led at {event.time:.3f} s under the identity of its earlier process",
+                lease,
+                hosts=[host],
+            )
+        boots[identity] = boot
 
 
 def _lease_holders(run: Run) -> dict[str, list[tuple[float, str]]]:
@@ -71,7 +96,7 @@ def _holder_at(holders: list[tuple[float, str]], time: float) -> tuple[float, st
 
 CHECKS: Mapping[str, Check] = {
     "one-holder-per-lease": Check(
-        "Only the holder of the Lease acts as controller manager or scheduler.",
+        "Only the holder of the Lease acts as controller manager or scheduler, and a restarted one is a new holder.",
         check_lease_holders,
         ("records", "events"),
         {"slack": Option("duration", "time that a request may take from the old leader to the apiserver", 0.3)},

@@ -1,4 +1,4 @@
-"""Deployments, ReplicaSets and evictions: how many pods there may be, and how many must stay available.
+"""Deployments and ReplicaSets: how many pods there may be, and how many must stay available.
 
 A controller works on a cache; the option `slack` is how stale that may be.
 """
@@ -10,7 +10,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs
-from cluster._experiments.checkers.kubernetes.scheduling import SchedulerView
 from cluster._experiments.checkers.object_checks import (
     Object,
     ObjectCache,
@@ -203,61 +202,6 @@ def _rolling_update_spec(deployment: Object) -> Object:
     return (deployment["spec"].get("strategy") or {}).get("rollingUpdate") or {}
 
 
-def check_evictions(run: Run, options: Options) -> Finding:
-    """Kubernetes, "Taint based Evictions" and "Nodes". `slack` also covers timestamps in whole seconds."""
-    violations, nodes = ViolationCollector("evicted-by-the-rules"), SchedulerView()
-    down = 0.0
-    pods: dict[str, Object] = {}
-    been_ready: set[str] = set()
-    for event in observer_events(run, "Node", "Pod", "Event"):
-        if event.kind == "Event":
-            about = event.object.get("involvedObject") or {}
-            pod = pods.get(str(about.get("uid")))
-            if event.object.get("reason") == "TaintManagerEviction" and event.type == "ADDED" and pod is not None:
-                violations.looked_at += 1
-                _check_eviction(violations, pod, event.time, nodes, down, options["slack"])
-            continue
-        nodes.apply(event)
-        if event.kind == "Pod":
-            pods[meta.uid_of(event.object)] = event.object
-            continue
-        if views.node_ready(event.object):
-            been_ready.add(meta.name_of(event.object))
-        elif meta.name_of(event.object) in been_ready:  # a node that was never Ready has no pods to evict
-            violations.looked_at += 1
-        ready = any(views.node_ready(node) for node in nodes.objects.by_kind("Node").values())
-        down = 0.0 if ready else down or event.time
-    return violations.finding("evictions and nodes that became not Ready")
-
-
-def _check_eviction(
-    violations: ViolationCollector, pod: Object, now: float, nodes: SchedulerView, down: float, slack: float
-) -> None:
-    """`down`: since when no node at all has been Ready, 0 if one is."""
-    node = views.pod_node(pod)
-    if down and now - down > slack:
-        violations.add_violation(
-            f"{describe_object(pod)} was evicted from {node} at {now:.3f} s, though no node has been Ready since "
-            f"{down:.3f} s, which means that the control plane is cut off",
-            pod,
-            hosts=[node],
-        )
-    tolerated = []
-    for (key, value, effect), since in nodes.taints_since.get(node, {}).items():
-        taint = {"key": key, "value": value, "effect": effect}
-        delay = views.eviction_delay([taint], views.tolerations(pod))
-        if delay is not None:
-            tolerated.append((since + delay, key, since, delay))
-    if tolerated and now < min(tolerated)[0] - slack:
-        _, key, since, delay = min(tolerated)
-        violations.add_violation(
-            f"{describe_object(pod)} was evicted from {node} at {now:.3f} s, though it tolerates the taint {key} for "
-            f"{delay:g} s, and the node has had it only since {since:.3f} s",
-            pod,
-            hosts=[node],
-        )
-
-
 def check_rollout_surge(run: Run, options: Options) -> Finding:
     """Kubernetes, "Rolling Update Deployment"."""
     violations, objects = ViolationCollector("rollout-surge"), ObjectCache()
@@ -313,12 +257,5 @@ CHECKS: Mapping[str, Check] = {
         EVENTS,
         SLACK,
         needs=Needs(kinds=("Pod", "ReplicaSet", "Deployment")),
-    ),
-    "evicted-by-the-rules": Check(
-        "Pods are evicted only after their tolerationSeconds, and never while no node is Ready.",
-        check_evictions,
-        EVENTS,
-        SLACK,
-        needs=Needs(kinds=("Pod", "Node", "Event")),
     ),
 }
