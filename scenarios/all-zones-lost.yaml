@@ -32,6 +32,7 @@ timeline:
   within: 3s
   expect: never
 checks:
+- nodes-get-their-grace
 - evicted-by-the-rules
 - bound-once
 - one-incarnation

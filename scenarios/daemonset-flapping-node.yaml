@@ -31,4 +31,6 @@ checks:
 - one-incarnation
 - bound-once
 - ready-again
+- nodes-get-their-grace
+- pods-bounded
 - faults-hit

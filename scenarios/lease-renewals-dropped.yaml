@@ -43,6 +43,7 @@ timeline:
 - await: all nodes are Ready
   within: 15s
 checks:
+- nodes-get-their-grace
 - evicted-by-the-rules
 - deleted-pods-end
 - bound-once

@@ -38,4 +38,6 @@ checks:
 - rollout-available: {slack: 3s}
 - bound-once
 - one-incarnation
+- nodes-get-their-grace
+- pods-bounded
 - faults-hit

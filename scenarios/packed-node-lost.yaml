@@ -49,5 +49,7 @@ checks:
   because: all its pods were on the lost node
 - no-overcommit
 - scheduled-if-it-fits
+- nodes-get-their-grace
 - evicted-by-the-rules
+- pods-bounded
 - faults-hit

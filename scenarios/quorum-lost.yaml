@@ -36,4 +36,6 @@ checks:
 - one-leader-per-term
 - bound-once
 - one-incarnation
+- nodes-get-their-grace
+- pods-bounded
 - faults-hit

@@ -39,5 +39,6 @@ checks:
 - availability: {atLeast: 60%}
 - no-dead-endpoints: {within: 5s}
 - proxies-follow
+- nodes-get-their-grace
 - evicted-by-the-rules
 - faults-hit

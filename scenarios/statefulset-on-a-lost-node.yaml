@@ -38,6 +38,7 @@ checks:
 - one-running-pod-per-identity
 - terminating-explained
 - deletion-announced
+- nodes-get-their-grace
 - evicted-by-the-rules
 - bound-once
 - faults-hit

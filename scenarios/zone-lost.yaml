@@ -31,7 +31,9 @@ timeline:
 - await: all nodes are Ready
   within: 60s
 checks:
+- nodes-get-their-grace
 - evicted-by-the-rules
+- pods-bounded
 - bound-once
 - no-overcommit
 - nothing-new-on-not-ready-nodes

@@ -14,6 +14,7 @@ from cluster._experiments.scenario import model
 from tests.zoo import faults
 from tests.zoo.federations import FEDERATIONS
 from tests.zoo.simulated_cluster import Activity
+from tests.zoo.timers import TIMERS
 from tests.zoo.workloads import api, jobs, owners, pods, replicas, volumes
 
 
@@ -377,4 +378,8 @@ _ALL = (
         settle=1.0,
     ),
 )
-SCENARIOS: Mapping[str, Scenario | model.Scenario] = {**{scenario.name: scenario for scenario in _ALL}, **FEDERATIONS}
+SCENARIOS: Mapping[str, Scenario | model.Scenario] = {
+    **{scenario.name: scenario for scenario in _ALL},
+    **TIMERS,
+    **FEDERATIONS,
+}

@@ -29,12 +29,12 @@ from cluster._experiments.hunt.realizing import validate
 from cluster._experiments.scenario.model import Scenario
 from cluster._world.sim.schedule import parse_schedule
 
-_SHIPPED = ("store", "cluster", "federation")
+_SHIPPED = ("store", "cluster", "timers", "federation")
 _DEFAULT_SECONDS = 60.0
 
 
 @click.command("hunt")
-@click.argument("file", metavar="[SCENARIO|store|cluster|federation]", default="")
+@click.argument("file", metavar="[SCENARIO|store|cluster|timers|federation]", default="")
 @click.option("-f", "--filename", "manifests", multiple=True, help="Your manifests, as a file or folder; repeatable.")
 @click.option("--client", default="", help="With -f: the command of your client, as in 'python3 client.py'.")
 @click.option("--workload", default="", help="With --client: the operations that it performs, such as set or queue.")
@@ -71,10 +71,10 @@ _DEFAULT_SECONDS = 60.0
 def hunt_command(file: str, output: str, **flags: Any) -> int:
     """Search for runs that break a promise, with faults and settings that each seed draws anew.
 
-    SCENARIO is a file with the field `nemesis`. The words store, cluster and federation name the shipped hunts in
-    Capstan itself. With -f alone, it first does what `survive` does in the simulator, and then hunts in a cluster that
-    runs your manifests. Each kind of finding is printed with the command that replays it, and shrunk to an ordinary
-    scenario (docs/reference/campaigns.md).
+    SCENARIO is a file with the field `nemesis`. The words store, cluster, timers and federation name the shipped hunts
+    in Capstan itself. With -f alone, it first does what `survive` does in the simulator, and then hunts in a cluster
+    that runs your manifests. Each kind of finding is printed with the command that replays it, and shrunk to an
+    ordinary scenario (docs/reference/campaigns.md).
 
     With --client, or if the scenario has a client or a fault model, it breaks your own system on real containers
     (docs/reference/campaigns.md#hunts-on-real-containers).

@@ -49,5 +49,5 @@ def _fitting(draft: Draft) -> list[str]:
     kinds = {obj["kind"] for obj in draft.shape.objects}
     found += [name for kind, names in _BY_KIND.items() if kind in kinds for name in names]
     if any(click.workers for click in draft.clicks):
-        found += ["evicted-by-the-rules", "no-dead-endpoints"]
+        found += ["evicted-by-the-rules", "no-dead-endpoints", "nodes-get-their-grace"]
     return [*found, "faults-hit"]

@@ -92,6 +92,13 @@ def intruder(rng: Random, worker: str) -> Object:
     return resource("Pod", f"intruder-{rng.randrange(10**6)}", pod["spec"], "v1")
 
 
+def pinned(rng: Random, worker: str) -> Object:
+    """Returns a Deployment whose pods name their node, so that each replacement meets the same taints again."""
+    tolerations = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": rng.randint(2, 5)}]
+    pods = template("pinned", nodeName=worker, tolerations=tolerations)
+    return _workload("Deployment", "pinned", replicas=1, template=pods)
+
+
 def job_of_cluster(rng: Random) -> Object:
     """Returns the Job `sums`, which begins with the faults."""
     claim = {"volumeClaimTemplate": {"spec": _claim(rng.choice(["network", "standard"]))}}

@@ -124,6 +124,8 @@ class Theme:
     quiet: float = 1.0
     stands_in: StandIn | None = None
     cuts_in: CutIn | None = None
+    on_request: bool = False
+    """It is drawn only if `themes` names it, so the seeds of all other files name the plans that they would without."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -176,6 +178,11 @@ class Catalogue:
     """The faults that lanes other than the first may have, or None for all."""
     course: Callable[[Stage, Sequence[Sequence[tuple[Move, Sequence[Entry]]]]], Mapping[str, Any]] | None = None
     """Returns the timeline and other fields for the moves of each lane, if these do not begin at fixed times."""
+
+    @property
+    def default_themes(self) -> list[str]:
+        """The themes of a file that names none."""
+        return [name for name, theme in self.themes.items() if not theme.on_request]
 
 
 def place_of(scenario: Scenario, field: str = "") -> str:

@@ -143,6 +143,28 @@ def _intruder(rng: Random, stage: Stage) -> list[Entry]:
     return [{"apply": applications.intruder(rng, worker)} for worker in _worker(rng, stage)]
 
 
+def _pinned_worker_lost(rng: Random, stage: Stage) -> list[Entry]:
+    if not stage.has("pinnedTo") or stage["cluster.workers"] < 2:
+        return []
+    return [{rng.choice(("poweroff", "isolate")): stage["pinnedTo"]}]
+
+
+def _tainted(rng: Random, stage: Stage) -> list[Entry]:
+    """The taint has no timeAdded, like one of `kubectl taint`."""
+    if not stage.has("pinnedTo"):
+        return []
+    worker, taint = stage["pinnedTo"], {"key": "repair", "effect": "NoExecute"}
+    return [_with_taints(worker, [taint]), {**_with_taints(worker, []), "at": round(rng.uniform(2, 16), 2)}]
+
+
+def _with_taints(worker: str, taints: list[Entry]) -> Entry:
+    return {"patch": {"object": f"node/{worker}", "patch": {"spec": {"taints": taints}}}}
+
+
+def _quorum_lost(rng: Random, stage: Stage) -> Entry:
+    return {rng.choice(("kill", "pause")): f"{(stage['cluster.masters'] + 1) // 2} of members"}
+
+
 def _on_raft(entry: Callable[[Random, Stage], Entry], masters: int = 1) -> Callable[[Random, Stage], list[Entry]]:
     """Returns the entry if the store is our own Raft, with at least so many members."""
     return lambda rng, stage: [entry(rng, stage)] if has_own_raft(stage) and stage["cluster.masters"] >= masters else []
@@ -269,6 +291,16 @@ _FAULTS: Mapping[str, Fault] = {
     ),
     "bad-disk": Fault("The disk of a member of the store is slow or fails, and then the member restarts.", _bad_disk),
     "handover": Fault("The store's leader hands over.", _on_raft(lambda *_: {"moveLeader": {}}, 3)),
+    "quorum-lost": lasting(
+        "The store has no quorum for longer than a node may be silent.", (3, 8), _on_raft(_quorum_lost)
+    ),
+    "leader-restarts": lasting(
+        "A leading component is back before its lease has ended.",
+        (0.05, 0.5),
+        lambda rng, _: [{"kill": rng.choice([_MANAGER, _MANAGER, "leader:scheduler"])}],
+    ),
+    "pinned-worker-lost": lasting("A worker is lost whose name is in a pod template.", (4, 14), _pinned_worker_lost),
+    "tainted": Fault("A worker gets a NoExecute taint by hand.", _tainted),
     "scaled": edits.SCALE,
     "rollout": edits.ROLLOUT,
     "pod-deleted": edits.POD_DELETED,
@@ -282,7 +314,7 @@ def _theme(doc: str, faults: str, share: float = 1.0, **more: float) -> Theme:
     return Theme(doc, {"scaled": each, "rollout": each, "pod-deleted": each} | weights | more, share)
 
 
-_ALONE = "one-at-a-time"
+_ALONE, _TIMERS = "one-at-a-time", "timers"
 _MIXED = """crash freeze power-cut machine-cut-off split lossy slow copies api-errors stale-apiserver between-writes
 between-volume-writes containers-crash drained scaled rollout pod-deleted"""
 _THEMES: Mapping[str, Theme] = {
@@ -325,13 +357,18 @@ _THEMES: Mapping[str, Theme] = {
         {"worker-lost": 3, "drained": 1, "pod-deleted": 1, "rollout": 1},
         2,
     ),
+    _TIMERS: Theme(
+        "The quorum and leaders are lost during grace periods and tolerations. It is drawn only if `themes` names it.",
+        {"quorum-lost": 1, "leader-restarts": 1, "worker-cut-off": 1, "pinned-worker-lost": 2, "tainted": 2},
+        on_request=True,
+    ),
 }
 
 # ── settings ──
 
 
 def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
-    few = stage.theme not in ("leaders", "caches", "store")  # these need several apiservers and candidates
+    few = stage.theme not in ("leaders", "caches", "store", _TIMERS)  # these need several apiservers and candidates
     found: dict[str, Any] = {
         "cluster.masters": 3 if rng.random() < (0.125 if few else 0.67) else 1,
         "cluster.journal": "events",
@@ -358,19 +395,27 @@ def _with_application(rng: Random, stage: Stage) -> dict[str, Any]:
     contested = stage.theme == "room"
     all_objects += applications.rivals(stage["cluster.workers"]) if contested else ()
     calmed = [{"scale": {"object": "deployment/urgent", "replicas": 0}, "mayMiss": True}]
+    undone: list[Entry] = calmed if contested and stage.allows("scale") else []
+    notes: dict[str, Any] = {"contested": True} if contested else {}
+    if stage.theme == _TIMERS:
+        [worker] = _worker(rng, stage)
+        notes["pinnedTo"] = worker
+        all_objects.append(applications.pinned(rng, worker))
+        if stage.allows("patch", "tainted"):  # a fault may have kept a move from removing its taint
+            undone.append({**_with_taints(worker, []), "mayMiss": True})
     workloads = [obj for obj in all_objects if obj["kind"] in edits.ROLLED_OUT]
     client = {"type": "http", "clients": 1, "rate": 1, "at": "worker-0", "options": {"service": "web"}}
     return {
         **({"cluster.addons": ["cloud"]} if cloud else {}),
         **({"cluster.pack": 2} if simulated and rng.random() < 0.25 else {}),
         "builtIn": True,
-        **({"contested": True} if contested else {}),
+        **notes,
         "unscaled": ["web", "modest", "urgent"],
         "cluster.objects": all_objects,
         "workloads": [services.client("web", {"service": "web"}) if stage.theme == _ALONE else client],
         "steadyState.conditions": ["all nodes are Ready", *edits.rolled_out(workloads)],
         "opening": [{"apply": applications.job_of_cluster(rng)}],
-        "closing": [*(calmed if contested and stage.allows("scale") else ()), *applications.closing(stage)],
+        "closing": [*undone, *applications.closing(stage)],
     }
 
 
@@ -407,6 +452,7 @@ _BY_KIND = {
     "cronjob-runs-once": ("CronJob",),
     "job-pods-counted-once": ("Job", "CronJob"),
     "replicas-reached": ("Deployment", "ReplicaSet", "StatefulSet"),
+    "pods-bounded": ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job"),
     "daemonset-coverage": ("DaemonSet",),
 }
 _OF_VOLUMES = ("one-writer-per-volume", "claims-keep-volumes", "volumes-settle")
@@ -420,7 +466,10 @@ def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
     if not built_in and not any(map(_runs_without_probes, objects(stage, *edits.ROLLED_OUT, "ReplicaSet"))):
         checks.remove("ready-again")
     checks += ["crash-backoff"] if built_in or "restart" in actions else []
-    checks += ["evicted-by-the-rules"] if built_in or actions & _LOSE_NODES else []
+    checks += ["nodes-get-their-grace"] if stage["cluster.workers"] else []
+    if built_in or actions & _LOSE_NODES:
+        # Drawn faults are short, and in the simulator no busy machine delays an eviction.
+        checks.append({"evicted-by-the-rules": {"within": 1}} if stage.world == "sim" else "evicted-by-the-rules")
     checks += ["restart-policy"] if pods_end or actions & {"poweroff", "restart"} else []
     checks += ["finalizers-held", "terminating-explained"] if pods_end else []
     checks += _OF_VOLUMES if _has_claims(stage) else ()

@@ -175,7 +175,7 @@ def _themes_in_order(scenario: Scenario, catalogue: Catalogue, rng: Random) -> l
     fields = scenario.nemesis.fields if scenario.nemesis else {}
     _check_names(scenario, "themes", f"a {catalogue.name} has no theme", list(catalogue.themes))
     _check_names(scenario, "without", f"a {catalogue.name} has no fault or action", [*catalogue.faults, *ACTIONS])
-    allowed = [name for name in catalogue.themes if name in fields.get("themes", catalogue.themes)]
+    allowed = [name for name in catalogue.themes if name in fields.get("themes", catalogue.default_themes)]
     return sorted(allowed, key=lambda name: rng.expovariate(catalogue.themes[name].share))
 
 

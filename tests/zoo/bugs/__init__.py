@@ -5,12 +5,25 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from tests.zoo.bug import Bug
-from tests.zoo.bugs import apiserver, controllers, federation, jobs, kubelet, proxy, replicas, scheduler, store, volumes
+from tests.zoo.bugs import (
+    apiserver,
+    controllers,
+    federation,
+    jobs,
+    kubelet,
+    proxy,
+    replicas,
+    scheduler,
+    store,
+    timers,
+    volumes,
+)
 
 ALL: Mapping[str, Bug] = {
     **store.BUGS,
     **apiserver.BUGS,
     **controllers.BUGS,
+    **timers.BUGS,
     **replicas.BUGS,
     **jobs.BUGS,
     **volumes.BUGS,

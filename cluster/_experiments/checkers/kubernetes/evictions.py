@@ -169,13 +169,14 @@ def _readiness(run: Run) -> tuple[int, list[Window]]:
     for event in observer_events(run, "Node"):
         name = meta.name_of(event.object)
         if event.type != "DELETED" and views.node_ready(event.object):
-            if outages and not ready:
+            if outages and outages[-1][1] == math.inf:
                 outages[-1] = (outages[-1][0], event.time)
             ready.add(name)
         elif name in ready:
             ready.remove(name)
-            if event.type != "DELETED":
-                losses += 1
+            if event.type == "DELETED":
+                continue
+            losses += 1
             if not ready:
                 outages.append((event.time, math.inf))
     return losses, outages

@@ -71,13 +71,14 @@ class ManagerTimers:
 
 def _leaderships(run: Run) -> list[Window]:
     """Returns the times in which a manager took itself for the leader. That of a paused one overlaps the next."""
-    managers = hosts_of(run, _MANAGER)
     # On a cluster that is older than the run, any manager may have been elected before the journal begins.
-    leading = {} if "boot" in run.meta.phases else dict.fromkeys(managers, -math.inf)
+    leading = dict.fromkeys(hosts_of(run, _MANAGER), -math.inf)
     found: list[Window] = []
     for time, host, data, event in sorted(journal_events(run, "role", "boot", "exit", *ENDS), key=itemgetter(0)):
         if event == "role" and data.get("name") != LEASES[_MANAGER]:
             continue
+        if event == "boot" and leading.get(host) == -math.inf:
+            del leading[host]
         if host in leading:
             found.append((leading.pop(host), time))
         if event == "role" and data.get("role") == "leader":

@@ -58,8 +58,8 @@ def is_evicted_by_taint(pod: Object) -> bool:
 
 
 def earliest_time(run: Run, seen: float) -> float:
-    """Returns since when a state may have existed. What a run finds on a running cluster can have any age."""
+    """Returns since when a state may have existed. What is there before the timeline may be older than the run."""
     phases = run.meta.phases
-    if "boot" not in phases and "timeline" in phases and seen <= phases["timeline"][0]:
+    if "timeline" in phases and seen <= phases["timeline"][0]:
         return -math.inf
     return seen

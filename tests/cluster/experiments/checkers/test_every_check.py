@@ -17,6 +17,7 @@ from tests.cluster.experiments.checkers.kubernetes import (
     test_checks,
     test_daemonsets,
     test_jobs,
+    test_manager_timers,
     test_pod_identity,
     test_volumes,
 )
@@ -80,6 +81,7 @@ SWEEP = Sweep("default/db", "f:1", findings=[CrashFinding("it no longer starts",
 VIOLATIONS = {
     "own": (run(finals={own_check.ANSWERS: {own_check.question(OPTIONS["own"]): OWN_ANSWER}}), "a seat was lost"),
     **test_checks.WRONG,
+    **test_manager_timers.WRONG,
     **test_volumes.WRONG,
     **test_federation.WRONG,
     **{name: (history(*history_of(name, 1, 200, each.bugs[0])), each.bugs[0]) for name, each in SYSTEMS.items()},

@@ -59,7 +59,7 @@ def test_it_goes_on_after_a_finding_and_groups_by_kind():
 @pytest.mark.parametrize("first", [0, 10**12])
 def test_it_tries_each_theme_once_before_it_repeats_one(name, first):
     shipped, tried = files.load(f"hunt/{name}"), []
-    themes = catalogue_of(shipped).themes
+    themes = catalogue_of(shipped).default_themes
 
     def run(task):
         tried.extend([] if task.again else [task.seed])

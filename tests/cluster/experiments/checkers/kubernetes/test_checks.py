@@ -106,14 +106,14 @@ def evicted(at: float) -> Run:
     """worker-1 has a NoExecute taint from 3 s on, which the pod tolerates for 6 s."""
     taints = [{"key": "lost", "effect": "NoExecute"}]
     tolerations = [{"key": "lost", "operator": "Exists", "tolerationSeconds": 6}]
-    event = obj("Event", "e", 5, reason="TaintManagerEviction", involvedObject={"uid": "uid-p"})
+    target = {"type": "DisruptionTarget", "status": "True", "reason": "DeletionByTaintManager"}
     return run(
         events=[
             seen(0.1, "ADDED", node("worker-1", 1)),
             seen(1, "ADDED", running(tolerations=tolerations)),
             seen(3, "MODIFIED", node("worker-1", 3, spec={"taints": taints})),
             seen(4, "ADDED", node("worker-2", 4, ready=False)),
-            seen(at, "ADDED", event),
+            seen(at, "MODIFIED", {**running(tolerations=tolerations), "status": {"conditions": [target]}}),
         ]
     )
 
@@ -427,8 +427,8 @@ WRONG: Mapping[str, tuple[Run, str]] = {
     ),
     "evicted-by-the-rules": (
         evicted(5.0),
-        "Pod default/p was evicted from worker-1 at 5.000 s, though it tolerates the taint lost for 6 s, and the "
-        "node has had it only since 3.000 s",
+        "Pod default/p was evicted from worker-1 at 5.000 s, when one leader had counted at most 2.0 s of its 6 s "
+        "toleration",
     ),
     "rollout-available": (
         rolled("a", "b"),

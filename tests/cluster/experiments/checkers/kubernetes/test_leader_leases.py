@@ -56,3 +56,12 @@ def test_without_write_events_of_leases_the_observer_counts() -> None:
     )
     given_back = [seen(1.0, "ADDED", lease(1, FIRST)), seen(4.0, "MODIFIED", lease(8, ""))]
     assert run_check("one-holder-per-lease", run(records=records, events=given_back)).outcome == "ok"
+
+
+def test_a_restarted_leader_needs_a_new_identity() -> None:
+    records = [wrote(1.0, FIRST, 1), wrote(2.0, FIRST, 2, "Pod", "default/a"), wrote(3.0, FIRST, 3)]
+    records[-1][-1]["message"] = [FIRST, 2, 1]
+    for suffix, outcome in (("a", "violated"), ("b", "ok")):
+        before, after = lease(1, f"{FIRST}_{'a' * 36}"), lease(3, f"{FIRST}_{suffix * 36}")
+        events = [seen(1.0, "ADDED", before), seen(3.0, "MODIFIED", after)]
+        assert run_check("one-holder-per-lease", run(records=records, events=events)).outcome == outcome

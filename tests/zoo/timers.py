@@ -1,0 +1,57 @@
+"""The scenarios about the manager's timers. They are in the scenario language, since their checks read the faults."""
+
+from __future__ import annotations
+
+import json
+
+from cluster._experiments.checkers.registry import CHECKS
+from cluster._experiments.scenario.model import Scenario
+from cluster._experiments.scenario.reader import read
+from tests.zoo.objects import pod, workload
+
+_TOLERATIONS = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 3}]
+_POD = pod("x", nodeName="worker-0", tolerations=_TOLERATIONS, terminationGracePeriodSeconds=1)
+_PINNED = json.dumps(workload("Deployment", "web", replicas=1, pod=_POD["spec"]))
+_FRAME = f"""
+capstan: 1
+cluster: {{masters: 1, workers: 2, journal: events, objects: [{_PINNED}]}}
+steadyState: [deployment web is rolled out]
+settle: 0.1s
+checks: [nodes-get-their-grace, {{evicted-by-the-rules: {{within: 1s}}}}, pods-bounded, one-holder-per-lease]
+"""
+_TEXTS = {
+    "pinned-replica": """
+title: A replica names a node that is lost for longer than its pods tolerate.
+timeline:
+- {isolate: worker-0}
+- await: pods app=web terminating >= 2
+- wait: 200ms
+""",
+    "hand-made-taint": """
+title: A node gets a NoExecute taint without timeAdded.
+timeline:
+- patch: {object: node/worker-0, patch: {spec: {taints: [{key: repair, effect: NoExecute}]}}}
+- wait: 5.5s
+- patch: {object: node/worker-0, patch: {spec: {taints: []}}}
+""",
+    "restarted-leader": """
+title: The leading controller manager is restarted while a pod's toleration runs.
+timeline:
+- {isolate: worker-0}
+- await: node worker-0 is Unknown
+- wait: 1.5s
+- {kill: "leader:controller-manager", for: 100ms}
+- await: pods app=web terminating >= 1
+""",
+    "lost-quorum": """
+title: The store is away for longer than a node may be silent, and one node stays away for longer still.
+timeline:
+- wait: 1s
+- {kill: store-0, for: 3s}
+- {isolate: worker-0, for: 7s}
+- wait: 8s
+""",
+}
+TIMERS: dict[str, Scenario] = {
+    name: read(f"name: {name}{_FRAME}{text}", f"{name}.yaml", None, CHECKS) for name, text in _TEXTS.items()
+}
