@@ -1,4 +1,4 @@
-# The application of hunt/cluster, with one more Deployment that is pinned to a node.
+# Without `objects` or -f, the cluster gets a DaemonSet and two Deployments, of which one is pinned to a node.
 capstan: 1
 name: timers
 title: Grace periods and tolerations under drawn faults

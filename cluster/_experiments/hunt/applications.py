@@ -92,11 +92,13 @@ def intruder(rng: Random, worker: str) -> Object:
     return resource("Pod", f"intruder-{rng.randrange(10**6)}", pod["spec"], "v1")
 
 
-def pinned(rng: Random, worker: str) -> Object:
-    """Returns a Deployment whose pods name their node, so that each replacement meets the same taints again."""
+def with_pinned_pod(rng: Random, worker: str) -> Iterator[Object]:
+    """Yields a small application. The pod of `pinned` names its node, so each replacement meets the same taints."""
+    yield _workload("DaemonSet", "agent")
+    yield _workload("Deployment", "web", replicas=2)
     tolerations = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": rng.randint(2, 5)}]
     pods = template("pinned", nodeName=worker, tolerations=tolerations)
-    return _workload("Deployment", "pinned", replicas=1, template=pods)
+    yield _workload("Deployment", "pinned", replicas=1, template=pods)
 
 
 def job_of_cluster(rng: Random) -> Object:

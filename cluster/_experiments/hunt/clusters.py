@@ -385,6 +385,8 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
         sizes = {"snapshot_entries": (20, 100), "retain_entries": (0, 10), "keep_revisions": (30, 150)}
         found |= {f"cluster.options.{name}": rng.choice(values) for name, values in sizes.items()}
     own = stage.has("cluster.objects") or stage.has("timeline") or not stage["cluster.workers"]
+    if stage.theme == _TIMERS and not own:
+        return found | _with_pinned_pod(rng, stage)
     return found | (_for_own_objects(stage) if own else _with_application(rng, stage))
 
 
@@ -395,27 +397,31 @@ def _with_application(rng: Random, stage: Stage) -> dict[str, Any]:
     contested = stage.theme == "room"
     all_objects += applications.rivals(stage["cluster.workers"]) if contested else ()
     calmed = [{"scale": {"object": "deployment/urgent", "replicas": 0}, "mayMiss": True}]
-    undone: list[Entry] = calmed if contested and stage.allows("scale") else []
-    notes: dict[str, Any] = {"contested": True} if contested else {}
-    if stage.theme == _TIMERS:
-        [worker] = _worker(rng, stage)
-        notes["pinnedTo"] = worker
-        all_objects.append(applications.pinned(rng, worker))
-        if stage.allows("patch", "tainted"):  # a fault may have kept a move from removing its taint
-            undone.append({**_with_taints(worker, []), "mayMiss": True})
     workloads = [obj for obj in all_objects if obj["kind"] in edits.ROLLED_OUT]
     client = {"type": "http", "clients": 1, "rate": 1, "at": "worker-0", "options": {"service": "web"}}
     return {
         **({"cluster.addons": ["cloud"]} if cloud else {}),
         **({"cluster.pack": 2} if simulated and rng.random() < 0.25 else {}),
         "builtIn": True,
-        **notes,
+        **({"contested": True} if contested else {}),
         "unscaled": ["web", "modest", "urgent"],
         "cluster.objects": all_objects,
         "workloads": [services.client("web", {"service": "web"}) if stage.theme == _ALONE else client],
         "steadyState.conditions": ["all nodes are Ready", *edits.rolled_out(workloads)],
         "opening": [{"apply": applications.job_of_cluster(rng)}],
-        "closing": [*undone, *applications.closing(stage)],
+        "closing": [*(calmed if contested and stage.allows("scale") else ()), *applications.closing(stage)],
+    }
+
+
+def _with_pinned_pod(rng: Random, stage: Stage) -> dict[str, Any]:
+    [worker] = _worker(rng, stage)
+    workloads = list(applications.with_pinned_pod(rng, worker))
+    untainted = {**_with_taints(worker, []), "mayMiss": True}  # a fault may have kept a move from removing its taint
+    return {
+        "pinnedTo": worker,
+        "cluster.objects": workloads,
+        "steadyState.conditions": ["all nodes are Ready", *edits.rolled_out(workloads)],
+        "closing": [untainted] if stage.allows("patch", "tainted") else [],
     }
 
 
@@ -467,7 +473,7 @@ def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
         checks.remove("ready-again")
     checks += ["crash-backoff"] if built_in or "restart" in actions else []
     checks += ["nodes-get-their-grace"] if stage["cluster.workers"] else []
-    if built_in or actions & _LOSE_NODES:
+    if built_in or stage.has("pinnedTo") or actions & _LOSE_NODES:
         # Drawn faults are short, and in the simulator no busy machine delays an eviction.
         checks.append({"evicted-by-the-rules": {"within": 1}} if stage.world == "sim" else "evicted-by-the-rules")
     checks += ["restart-policy"] if pods_end or actions & {"poweroff", "restart"} else []
