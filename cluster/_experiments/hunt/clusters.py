@@ -154,7 +154,7 @@ def _tainted(rng: Random, stage: Stage) -> list[Entry]:
     if not stage.has("pinnedTo"):
         return []
     worker, taint = stage["pinnedTo"], {"key": "repair", "effect": "NoExecute"}
-    return [_with_taints(worker, [taint]), {**_with_taints(worker, []), "at": round(rng.uniform(2, 16), 2)}]
+    return [_with_taints(worker, [taint]), {**_with_taints(worker, []), "at": round(rng.uniform(4, 12), 2)}]
 
 
 def _with_taints(worker: str, taints: list[Entry]) -> Entry:
@@ -360,6 +360,7 @@ _THEMES: Mapping[str, Theme] = {
     _TIMERS: Theme(
         "The quorum and leaders are lost during grace periods and tolerations. It is drawn only if `themes` names it.",
         {"quorum-lost": 1, "leader-restarts": 1, "worker-cut-off": 1, "pinned-worker-lost": 2, "tainted": 2},
+        first=("tainted",),  # no eviction is overdue while other faults disturb the control plane
         on_request=True,
     ),
 }

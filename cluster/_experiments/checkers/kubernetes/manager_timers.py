@@ -10,6 +10,7 @@ import math
 from collections.abc import Collection, Iterator
 from operator import itemgetter
 
+from cluster._base.config import Timing
 from cluster._experiments.checkers.fault_windows import Window, merge_windows
 from cluster._experiments.checkers.kubernetes.leader_leases import LEASES
 from cluster._experiments.checkers.lost_hosts import timing_of
@@ -31,8 +32,8 @@ class ManagerTimers:
         self.slack = slack
         self._leaderships = _leaderships(run)
         effects = list(_on_control_plane(run))
-        recovery = _recovery(run)
-        windows = [(effect.since - slack, _end_of(effect) + recovery) for _, effect in effects]
+        timing = timing_of(run)
+        windows = [(effect.since - slack, _overcome_at(effect, timing)) for _, effect in effects]
         self._disturbed = [_ALWAYS] if run.meta.left_in_force else merge_windows(windows)
         self._clock_rates = [
             (effect, float(fault.args.get("rate", 1.0))) for fault, effect in effects if effect.kind == "clock moved"
@@ -106,11 +107,10 @@ def _are_all_among(names: Collection[str], elsewhere: Collection[str]) -> bool:
     return bool(names) and all(name in elsewhere or name.startswith(POD) for name in names)
 
 
-def _end_of(effect: Effect) -> float:
-    return math.inf if effect.kind == "events missed" else effect.until  # no later event repairs such a cache
-
-
-def _recovery(run: Run) -> float:
-    """Returns the seconds after a fault in which a dead watch is noticed and opened again, and a write is repeated."""
-    timing = timing_of(run)
-    return 3 * timing.watch_keepalive + timing.request_timeout + 2 * timing.queue_backoff_max
+def _overcome_at(effect: Effect, timing: Timing) -> float:
+    """Returns when the store has been dialled again, a dead watch has been replaced, and a failed write repeated."""
+    if effect.kind == "events missed":  # no later event repairs such a cache
+        return math.inf
+    dialling = min(effect.until - effect.since, timing.store_reconnect_max)  # its back-off grows with the outage
+    noticing = 3 * timing.watch_keepalive + timing.request_timeout
+    return effect.until + dialling + noticing + 2 * timing.queue_backoff_max
