@@ -15,7 +15,7 @@ A reply belongs to its request: it is matched by id and by the boot that sent th
 call ends with StatusError Timeout, which is indefinite. A request is executed once for each message that arrives; the
 bus may repeat messages, a server does not remember them, and callers see the first reply.
 
-If the server's process has ended and its machine answers (refusals.py), nobody waits: a new call ends with
+If the server's process has ended and its machine answers (refusals.py), a new call ends at once with
 ServiceUnavailable, which is definite, a call in flight with Timeout, and a stream with StreamBroken.
 
 Streams: every item has a sequence number. A gap that is not filled within a quarter of a keep-alive, or silence for

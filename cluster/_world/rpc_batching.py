@@ -157,7 +157,7 @@ def complete(waiter: Waiter, body: Any) -> None:
 
 
 def fail_if_refused(waiters: list[Waiter], dst: Address, id: int, refusal: Refusal) -> bool:
-    """Fails those who wait for the answer to the message `id`, if the refusal concerns it. Returns whether it does."""
+    """Fails the calls that were sent in the message `id`, if the refusal concerns it. Returns whether it does."""
     if dst != refusal.peer:
         return False
     if refusal.is_reset and id <= refusal.id:
