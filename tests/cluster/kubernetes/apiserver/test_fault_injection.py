@@ -201,7 +201,7 @@ def test_a_slow_apiserver_is_slow_over_https_and_ends_in_time() -> None:
         assert began + 2.0 <= counter.world.time() < began + 3.0
         began = counter.world.time()
         assert (await counter.ask("GET", MAPS, timeout="1s")).status == 504
-        assert counter.world.time() - began < 1.0
+        assert counter.world.time() - began == pytest.approx(1.0)
         await counter.world.heal(rule)
 
     standing(scenario)
