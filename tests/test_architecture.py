@@ -489,7 +489,7 @@ SHELLS_BY_FOLDER = {
     "cluster/_kubernetes/upstream": "hosts",
     "cluster/_kubernetes/addons": "install",
     "cluster/_kubernetes/apiserver": (
-        "deadlines bootstrap bus call component fault_injection offload pipeline turnstile"
+        "deadlines bootstrap bus call component endpoint_reconciler fault_injection offload pipeline rotation turnstile"
     ),
     "cluster/_kubernetes/apiserver/admission": "controller quota_accessor",
     "cluster/_kubernetes/apiserver/apiextensions": "converter converting_watch crd_controller",
@@ -500,7 +500,7 @@ SHELLS_BY_FOLDER = {
     "cluster/_kubernetes/apiserver/registry": "all_kinds computed_kinds custom_metrics event_bundles metrics_api reads",
     "cluster/_kubernetes/apiserver/rest": "handlers request_metrics webhook_client",
     "cluster/_kubernetes/apiserver/rest/streaming": "exec logs port_forward watch",
-    "cluster/_kubernetes/apiserver/storage": "cacher coalesced_read encryption health",
+    "cluster/_kubernetes/apiserver/storage": "cacher coalesced_read connection encryption health member_monitor",
     "cluster/_kubernetes/client": "client election events informer reflector",
     "cluster/_kubernetes/controllers": "manager plan_executor",
     "cluster/_kubernetes/controllers/federation": "manager probe runner watches",

@@ -203,15 +203,22 @@ class Router:
 
     def _should_retry(self, error: StatusError, target: Address, body: Any, write: bool) -> bool:
         """May the request be sent once more? Sets `_leader` or `_next` to the member to try."""
+        if write and self._is_lost_by_forwarder(error, target):
+            return False
         timed_out = error.reason == "Timeout"
         refused = (error.definite and error.retry) or error.reason == "Dropped"
         if not (refused or timed_out):
             return False
-        found_leader_dead = target == self._leader and error.reason == "ServiceUnavailable"
-        if write and found_leader_dead and self.forwarder in self.members and target != self.forwarder:
-            return False
+        self._choose_member(error, target, body, write)
+        return refused or (timed_out and not write)
+
+    def _is_lost_by_forwarder(self, error: StatusError, target: Address) -> bool:
+        is_forwarded = self.forwarder in self.members and target != self.forwarder
+        return is_forwarded and target == self._leader and error.reason == "ServiceUnavailable"
+
+    def _choose_member(self, error: StatusError, target: Address, body: Any, write: bool) -> None:
         hint = error.details.get("leader")
-        if type(hint) is str and hint and hint not in self.members and not timed_out:
+        if type(hint) is str and hint and hint not in self.members and error.reason != "Timeout":
             self.members = (*self.members, hint)  # a new member
         if self._leader == target:
             self._leader = ""
@@ -222,7 +229,6 @@ class Router:
         if not self._leader:
             at = self.members.index(target) if target in self.members else -1
             self._next = (at + 1) % len(self.members)
-        return refused or (timed_out and not write)
 
     async def _ensure_not_applied(self, body: Any, state: RetryState) -> None:
         """The leader has changed after a write was sent, or was restarted and has forgotten it. The present leader

@@ -90,6 +90,7 @@ def test_a_rollout_is_followed_over_the_death_of_its_apiserver(kubectl: Kubectl)
     assert "Waiting" in status.stdout.readline()
     assert watch.stdout.readline().strip().isdecimal()
     kill_leader(kubectl)
+    revive(kubectl)  # an apiserver is not ready without its own member
     for i in range(3):  # whichever carries the connections
         act(kubectl, "crash", f"apiserver-{i}")
         act(kubectl, "restart", f"apiserver-{i}")

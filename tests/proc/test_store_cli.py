@@ -250,10 +250,10 @@ def test_compaction_and_other_maintenance(shared: Shell) -> None:
     assert "exclude each other" in shared.run("store", "compact", "5", "--keep", "1", status=2)
     lease = shared.data("store", "lease", "grant", "100")
     assert lease["ttl"] == 100
-    assert [row["id"] for row in shared.data("store", "lease", "list")] == [lease["id"]]
+    assert lease["id"] in [row["id"] for row in shared.data("store", "lease", "list")]  # beside the apiservers' own
     assert "has 100 s again" in shared.run("store", "lease", "keepalive", str(lease["id"]))
     assert "0 keys deleted" in shared.run("store", "lease", "revoke", str(lease["id"]))
-    assert shared.run("store", "lease") == "no leases\n"
+    assert lease["id"] not in [row["id"] for row in shared.data("store", "lease")]
     assert "(NotFound)" in shared.run("store", "lease", "revoke", str(lease["id"]), status=1)
     used = shared.data("store", "quota")["size"]
     assert shared.data("store", "quota", str(used + 500_000))["quota"] == used + 500_000

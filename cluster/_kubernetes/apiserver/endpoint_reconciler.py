@@ -23,7 +23,8 @@ from cluster._kubernetes.apiserver.storage.objects import ObjectStorage
 from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache
 from store.client.client import StoreClient, prefix_end
 
-PREFIX = b"/registry/masterleases/"
+PREFIX = b"/masterleases/"
+"""It is not below /registry/, where backups take every key for an object."""
 LEASE_PERIODS = 1.5
 """A lease lasts for so many periods of renewal."""
 
