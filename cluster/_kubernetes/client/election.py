@@ -149,11 +149,11 @@ class Elector:
         self._host = host
         self._name = name
         self._timing = timing
-        self._become_new_candidate()
+        self.candidate = self._new_candidate(self._new_identity())
         client.fence = self._fence
 
-    def _become_new_candidate(self) -> None:
-        self.candidate = self._new_candidate(f"{self._host.name}_{new_uid(self._host.rng)}")
+    def _new_identity(self) -> str:
+        return f"{self._host.name}_{new_uid(self._host.rng)}"
 
     def _new_candidate(self, identity: str) -> Candidate:
         timing = self._timing
@@ -176,7 +176,7 @@ class Elector:
                 return
             self._host.mark("leadership-lost")
             self._note("standby")
-            self._become_new_candidate()
+            self.candidate = self._new_candidate(self._new_identity())
 
     async def _acquire(self) -> None:
         seen = None

@@ -41,11 +41,11 @@ def outcomes(row):
 
 
 def test_a_standby_and_the_routes_take_as_long_as_their_leases():
-    settings = Settings(lasting=50)
+    settings = Settings(lasting=70)
     row = measure(settings, ("scheduler", "node"))
     assert outcomes(row) == "works works pauses stops pauses pauses"
     assert 12 < row.functions["schedule"].back_after < 22
-    assert 29 < row.functions["route"].back_after < 48
+    assert 39 < row.functions["route"].back_after < 58, "the grace of 50 s, less a renewal or plus a period"
     assert '<td class="stops" data-function="heal">' in render_page(settings, [row])
 
 
