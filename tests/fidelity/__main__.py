@@ -1,4 +1,4 @@
-"""Compares the cells of `survive` with those of a real Kubernetes. The exit status is 1 if a bar is missed."""
+"""Compares Capstan with a real Kubernetes. The exit status is 1 if a bar is missed."""
 
 import argparse
 import sys
@@ -12,8 +12,10 @@ from tests.fidelity import cells, kubernetes, measuring, ours
 from tests.fidelity.applications import draw
 from tests.fidelity.flaws import FLAWS
 from tests.fidelity.orders import reversed_pairs
+from tests.fidelity.stories import section as stories
 
 WORLDS = {"sim": ours.in_the_simulator, "containers": ours.on_containers}
+SECTIONS = (*measuring.SECTIONS, "stories")
 CLASS_BAR, DURATION_BAR = 0.97, 0.9
 _SIDE_BY_SIDE = ("power", "zone")
 _UNTIL_INSTALLED = 60.0
@@ -23,20 +25,29 @@ _UNTIL_INSTALLED = 60.0
 def parse_arguments():
     parser = argparse.ArgumentParser(prog="python -m tests.fidelity", description=__doc__)
     add = parser.add_argument
-    add("--seed", type=int, default=0, help="draws the applications (default: 0)")
+    add("--seed", type=int, default=0, help="draws the applications and the stories (default: 0)")
     add("--applications", type=int, default=40, metavar="N", help="the number of applications (default: 40)")
-    add("--sections", nargs="+", choices=measuring.SECTIONS, default=list(measuring.SECTIONS), help="(default: all)")
+    add("--sections", nargs="+", choices=SECTIONS, default=list(SECTIONS), help="(default: all)")
     add("--worlds", nargs="*", choices=WORLDS, default=list(WORLDS), help="ours to compare (default: both)")
     add("--rounds", type=int, default=1, help="runs on Kubernetes; with 0 only the kept ones count (default: 1)")
     add("--keep", action="store_true", help="adds the runs on Kubernetes to those in tests/fidelity/measured")
     add("--logs", type=Path, metavar="FOLDER", help="keeps the logs of Kubernetes' programs there")
     add("--patches", action="store_true", help="proves each kind of patch on Kubernetes, in place of the comparison")
+    add = parser.add_argument_group("the section `stories`").add_argument
+    add("--drawn", type=int, default=20, metavar="N", help="the number of drawn stories (default: 20)")
+    add("--written", action="store_true", help="takes the written stories in place of drawn ones")
+    add("--only", nargs="+", default=[], metavar="NAME", help="only these, such as seed-1-07 or quorum_long")
+    add("--jobs", type=int, default=1, metavar="N", help="clusters that run side by side (default: 1)")
     options = parser.parse_args()
+    options.has_stories = "stories" in options.sections
+    options.sections = [name for name in options.sections if name in measuring.SECTIONS]
     if (options.rounds or options.patches) and (reason := measuring.obstacle()):
         parser.error(reason)
     options.release = kubernetes.release() if options.rounds else cells.RELEASE
-    if not options.rounds and not cells.file_of(options.release, options.seed).exists():
+    if options.sections and not options.rounds and not cells.file_of(options.release, options.seed).exists():
         parser.error(f"no runs of seed {options.seed} are kept; measure them with --rounds 1")
+    if options.has_stories and (reason := stories.obstacle(options)):
+        parser.error(reason)
     return options
 
 
@@ -82,10 +93,8 @@ def prove_patches(logs):
     return all(proof.holds for proof in proofs)
 
 
-def main():
-    options = parse_arguments()
-    if options.patches:
-        sys.exit(0 if prove_patches(options.logs) else 1)
+def compare_cells(options):
+    """Returns whether each world meets the bars."""
     applications = draw(options.seed, options.applications)
     file = cells.file_of(options.release, options.seed)
     real = cells.load(file, applications) if file.exists() else []
@@ -99,6 +108,18 @@ def main():
     if not faults:
         sys.exit(f"{file} has no runs of these sections; measure them with --rounds 1")
     verdicts = [report(world, cells.compare(WORLDS[world](applications, faults), real)) for world in options.worlds]
+    return all(verdicts)
+
+
+def main():
+    options = parse_arguments()
+    if options.patches:
+        sys.exit(0 if prove_patches(options.logs) else 1)
+    verdicts = []
+    if options.sections:
+        verdicts.append(compare_cells(options))
+    if options.has_stories:
+        verdicts.append(stories.run_section(options))
     sys.exit(0 if all(verdicts) else 1)
 
 

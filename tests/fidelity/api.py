@@ -28,11 +28,11 @@ async def until(holds, what, seconds=PATIENCE):
         await asyncio.sleep(0.1)
 
 
-def _path(kind, name=""):
+def path_of(kind, name="", namespace="default"):
     known = KINDS[kind]
     group = f"/apis/{known.api_version}" if known.group else "/api/v1"
-    namespace = "/namespaces/default" if known.namespaced else ""
-    return f"{group}{namespace}/{known.plural}/{name}".rstrip("/")
+    scope = f"/namespaces/{namespace}" if known.namespaced and namespace else ""
+    return f"{group}{scope}/{known.plural}/{name}".rstrip("/")
 
 
 class Api:
@@ -50,25 +50,25 @@ class Api:
         end = now() + PATIENCE
         while now() < end:
             with suppress(httpx.TransportError):
-                if (await self._http.get(_path("ServiceAccount", "default"))).is_success:
+                if (await self._http.get(path_of("ServiceAccount", "default"))).is_success:
                     return
             await asyncio.sleep(0.5)
-        raise AssertionError("the control plane has not come up; its logs are in the folder master/log")
+        raise AssertionError("the control plane has not come up; its logs are in the folder master-0/log")
 
     async def create(self, obj):
-        return _checked(await self._http.post(_path(obj["kind"]), json=obj))
+        return _checked(await self._http.post(path_of(obj["kind"]), json=obj))
 
     async def patch(self, kind, name, patch, how="merge"):
         headers = {"Content-Type": f"application/{how}-patch+json"}
-        return _checked(await self._http.patch(_path(kind, name), content=json.dumps(patch), headers=headers))
+        return _checked(await self._http.patch(path_of(kind, name), content=json.dumps(patch), headers=headers))
 
     async def delete(self, kind, name):
-        return _checked(await self._http.delete(_path(kind, name)))
+        return _checked(await self._http.delete(path_of(kind, name)))
 
     async def evict(self, name):
         """Returns False if a budget forbids it."""
         eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}
-        response = await self._http.post(f"{_path('Pod', name)}/eviction", json=eviction)
+        response = await self._http.post(f"{path_of('Pod', name)}/eviction", json=eviction)
         if response.status_code == httpx.codes.TOO_MANY_REQUESTS:
             return False
         _checked(response)
@@ -79,7 +79,7 @@ class Api:
         while True:
             with suppress(httpx.TransportError):
                 query = {"watch": "true", "resourceVersion": version}
-                async with self._http.stream("GET", _path(kind), params=query, timeout=None) as response:
+                async with self._http.stream("GET", path_of(kind), params=query, timeout=None) as response:
                     async for line in response.aiter_lines():
                         version = self._take(kind, json.loads(line))
             await asyncio.sleep(0.5)

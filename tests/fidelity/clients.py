@@ -19,6 +19,18 @@ _PORTS = cycle(range(11_000, 32_000))
 that port was sent to. How often that happens depends on the rate of the clients, and not on the application."""
 
 
+async def is_answered(connection, source, address):
+    """Makes one request on a new socket, and closes that."""
+    loop = asyncio.get_running_loop()
+    with connection:
+        connection.setblocking(False)
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        connection.bind((source, next(_PORTS)))
+        await loop.sock_connect(connection, address)
+        await loop.sock_sendall(connection, b"GET / HTTP/1.1\r\nHost: application\r\n\r\n")
+        return bool(await loop.sock_recv(connection, 1024))
+
+
 class Client:
     def __init__(self, address):
         self._address = address
@@ -42,21 +54,13 @@ class Client:
             await asyncio.sleep(1 / _EAGER_RATE)
 
     async def _ask(self, due):
-        loop, failure = asyncio.get_running_loop(), ""
-        with socket.socket() as connection:
-            connection.setblocking(False)
-            connection.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            connection.bind((GATEWAY, next(_PORTS)))
-            try:
-                async with asyncio.timeout(_OPTIONS.timeout):
-                    await loop.sock_connect(connection, (self._address, 80))
-                    await loop.sock_sendall(connection, b"GET / HTTP/1.1\r\nHost: application\r\n\r\n")
-                    if not await loop.sock_recv(connection, 1024):
-                        failure = "reset"
-            except TimeoutError:
-                failure = "timeout"
-            except OSError:
-                failure = "refused"
+        try:
+            async with asyncio.timeout(_OPTIONS.timeout):
+                failure = "" if await is_answered(socket.socket(), GATEWAY, (self._address, 80)) else "reset"
+        except TimeoutError:
+            failure = "timeout"
+        except OSError:
+            failure = "refused"
         self._requests.append(Request(due, now(), failure))
 
     def is_steady(self):

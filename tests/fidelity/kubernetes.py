@@ -1,7 +1,11 @@
-"""Kubernetes from its own programs: one master, and workers with kubelet, kube-proxy, containerd and runc.
+"""Kubernetes from its own programs: masters, and workers with kubelet, kube-proxy, containerd and runc.
+
+The layout is kubeadm's. The programs of a master use only that master's etcd and apiserver, and have liveness probes.
+If there are several masters, they elect leaders, and the workers reach them through haproxy. Masters are no Nodes, and
+a program that ends is back after a second.
 
 Every timeout has its default. There is no cluster DNS, and no limit of CPU or memory is enforced. This process is the
-machine of the clients, and has a kube-proxy too.
+machine of the clients, and can have a kube-proxy too.
 """
 
 import json
@@ -17,11 +21,23 @@ from tests.fidelity.machines import BRIDGE, GATEWAY, Machine, forever, make_brid
 PROGRAMS = (
     *("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy"),
     *("containerd", "ctr", "runc", "iptables", "ip", "unshare", "setpriv", "openssl", "gcc", "busybox"),
+    *("haproxy", "curl", "nsenter"),
 )
 CNI = Path("/usr/lib/cni")
 CLIENTS = "clients"
-_MASTER = "10.200.0.2"
-SERVER = f"https://{_MASTER}:6443"
+BALANCER = "balancer"
+_ENTRANCE = "10.200.0.2"
+"""The address of the balancer, or of the only master."""
+SERVER = f"https://{_ENTRANCE}:6443"
+_PROBES = {
+    "etcd": ("http://127.0.0.1:2381", "readyz", "livez"),
+    "kube-apiserver": ("https://127.0.0.1:6443", "livez", "livez"),
+    "kube-controller-manager": ("https://127.0.0.1:10257", "healthz", "healthz"),
+    "kube-scheduler": ("https://127.0.0.1:10259", "livez", "livez"),
+}
+"""The server of each program, with the pages for its startup probe and for its liveness probe."""
+OLDEST_ETCD = (3, 5, 11)
+"""Earlier ones lack those pages."""
 _PODS, _SERVICES = "10.201.0.0/16", "10.202.0.0/16"
 _DRIVER = """#!/bin/sh
 done='"status": "Success"'
@@ -43,6 +59,10 @@ fi
 
 def release():
     return run("kubelet", "--version").split()[-1].removeprefix("v")
+
+
+def etcd_release():
+    return tuple(map(int, run("etcd", "--version").split()[2].split(".")))
 
 
 def disks(count):
@@ -79,29 +99,51 @@ def _pod_range(number):
 class Kubernetes:
     """Its files are in `folder`, and its processes below `cgroup`. Every worker has the images of the `archives`."""
 
-    def __init__(self, folder, cgroup, archives):
+    def __init__(self, folder, cgroup, archives, masters=1):
         self.token = secrets.token_hex(16)
-        self.authority = folder / "certificates/apiserver.crt"
+        self.authority = folder / "apiserver.crt"
         self._folder = folder
+        self._cgroup = cgroup
         self._archives = archives
-        self._kubeconfig = ("--kubeconfig", folder / "kubeconfig")
-        self.master = Machine("master", _MASTER, folder / "master", cgroup / "master", list(self._master()))
+        self._kubeconfig = self._kubeconfig_for(_ENTRANCE)
+        addresses = [f"10.200.0.{3 + number}" for number in range(masters)] if masters > 1 else [_ENTRANCE]
+        self._masters = {f"master-{number}": address for number, address in enumerate(addresses)}
+        self.control_plane = {
+            name: self._machine(name, address, self._master(name, address)) for name, address in self._masters.items()
+        }
+        if masters > 1:
+            self.control_plane[BALANCER] = self._machine(BALANCER, _ENTRANCE, self._balancer())
         self.workers = {
-            name: Machine(name, _address(number), folder / name, cgroup / name, list(self._worker(name, number)))
+            name: self._machine(name, _address(number), self._worker(name, number))
             for number, name in enumerate(WORKERS)
         }
+        self.machines = self.control_plane | self.workers
 
-    def start_master(self):
+    def _machine(self, name, address, script):
+        return Machine(name, address, self._folder / name, self._cgroup / name, list(script))
+
+    def _kubeconfig_for(self, address):
+        return "--kubeconfig", self._folder / f"kubeconfig-{address}"
+
+    def addresses_of(self, names):
+        """Returns the addresses of these machines and of their pods, as iptables takes them."""
+        pods = [_pod_range(number) for number, name in enumerate(WORKERS) if name in names]
+        return ",".join([self.machines[name].address for name in names] + pods)
+
+    def start_control_plane(self):
         make_bridge()
         run("ip", "route", "add", _SERVICES, "dev", BRIDGE)
         for number in range(len(WORKERS)):
             run("ip", "route", "add", _pod_range(number), "via", _address(number))
         self._write_files()
-        self.master.power_on()
+        for machine in self.control_plane.values():
+            machine.power_on()
 
-    def start_others(self):
+    def start_workers(self):
         for worker in self.workers.values():
             worker.power_on()
+
+    def start_proxy_of_the_clients(self):
         with (self._folder / "kube-proxy.log").open("w") as log:
             # It ends with this process, which is the first of its namespace.
             self._proxy = subprocess.Popen(list(map(str, self._proxy_of(CLIENTS))), stdout=log, stderr=log)
@@ -110,26 +152,54 @@ class Kubernetes:
         folder = self._folder
         (folder / "tokens.csv").write_text(f"{self.token},tests,tests,system:masters\n")
         run("openssl", "genrsa", "-out", folder / "accounts.key", 2048)
-        kubeconfig = {
-            "clusters": [{"name": "it", "cluster": {"server": SERVER, "certificate-authority": str(self.authority)}}],
-            "users": [{"name": "it", "user": {"token": self.token}}],
-            "contexts": [{"name": "it", "context": {"cluster": "it", "user": "it"}}],
-            "current-context": "it",
-        }
-        (folder / "kubeconfig").write_text(json.dumps(kubeconfig))
+        addresses = [machine.address for machine in self.control_plane.values()]
+        run(
+            *("openssl", "req", "-x509", "-noenc", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"),
+            *("-subj", "/CN=apiserver", "-addext", "subjectAltName=" + ",".join(f"IP:{each}" for each in addresses)),
+            *("-out", self.authority, "-keyout", self.authority.with_suffix(".key")),
+        )
+        for address in addresses:
+            cluster = {"server": f"https://{address}:6443", "certificate-authority": str(self.authority)}
+            kubeconfig = {
+                "clusters": [{"name": "it", "cluster": cluster}],
+                "users": [{"name": "it", "user": {"token": self.token}}],
+                "contexts": [{"name": "it", "context": {"cluster": "it", "user": "it"}}],
+                "current-context": "it",
+            }
+            self._kubeconfig_for(address)[1].write_text(json.dumps(kubeconfig))
         driver = folder / "drivers/tests~disk/disk"
         driver.parent.mkdir(parents=True)
         driver.write_text(_DRIVER)
         driver.chmod(0o755)
 
-    def _master(self):
+    def _balancer(self):
+        check = f"check check-ssl ca-file {self.authority} on-marked-down shutdown-sessions"
+        servers = "".join(f"  server {name} {address}:6443 {check}\n" for name, address in self._masters.items())
+        yield f"printf %s {shlex.quote(_HAPROXY + servers)} >/run/haproxy.cfg"
+        yield forever("haproxy", "-db", "-f", "/run/haproxy.cfg")
+
+    def _master(self, name, address):
         folder, key = self._folder, self._folder / "accounts.key"
-        yield forever("etcd", "--data-dir=/var/lib/etcd", "--unsafe-no-fsync")
+        yield forever(
+            "etcd",
+            f"--name={name}",
+            "--data-dir=/var/lib/etcd",
+            "--unsafe-no-fsync",  # a machine that loses its power here keeps its page cache
+            "--initial-cluster=" + ",".join(f"{peer}=http://{at}:2380" for peer, at in self._masters.items()),
+            f"--initial-advertise-peer-urls=http://{address}:2380",
+            f"--listen-peer-urls=http://{address}:2380",
+            f"--advertise-client-urls=http://{address}:2379",
+            f"--listen-client-urls=http://127.0.0.1:2379,http://{address}:2379",
+            f"--listen-metrics-urls={_PROBES['etcd'][0]}",
+            "--experimental-watch-progress-notify-interval=5s",
+        )
         yield forever(
             "kube-apiserver",
             "--etcd-servers=http://127.0.0.1:2379",
-            f"--advertise-address={_MASTER}",
-            f"--cert-dir={self.authority.parent}",
+            f"--advertise-address={address}",
+            f"--tls-cert-file={self.authority}",
+            f"--tls-private-key-file={self.authority.with_suffix('.key')}",
+            "--kubelet-preferred-address-types=InternalIP",
             f"--token-auth-file={folder}/tokens.csv",
             f"--service-cluster-ip-range={_SERVICES}",
             f"--service-account-issuer={SERVER}",
@@ -137,15 +207,19 @@ class Kubernetes:
             f"--service-account-signing-key-file={key}",
             "--authorization-mode=RBAC",
         )
-        alone = (*self._kubeconfig, "--leader-elect=false", "--secure-port=0")
-        yield forever("kube-scheduler", *alone)
+        serving = (f"--tls-cert-file={self.authority}", f"--tls-private-key-file={self.authority.with_suffix('.key')}")
+        common = (*self._kubeconfig_for(address), f"--leader-elect={len(self._masters) > 1}", *serving)
+        yield forever("kube-scheduler", *common)
         yield forever(
             "kube-controller-manager",
-            *alone,
+            *common,
             f"--service-account-private-key-file={key}",
             f"--root-ca-file={self.authority}",
             f"--flex-volume-plugin-dir={folder}/drivers",
         )
+        prober = str(Path(__file__).with_name("liveness.sh"))
+        for program, (server, *pages) in _PROBES.items():
+            yield shlex.join(["sh", prober, program, *(f"{server}/{page}" for page in pages)]) + " &"
 
     def _proxy_of(self, name):
         # The size of the table of connections is a setting of the whole computer.
@@ -165,8 +239,10 @@ class Kubernetes:
         for path, text in files.items():
             yield f"printf %s {shlex.quote(text)} >/run/{path}"
         yield forever("containerd", "--config=/run/containerd.toml")
+        yield "if [ ! -e /var/lib/imported ]; then"
         for archive in self._archives:
             yield f"until ctr --namespace k8s.io images import {shlex.quote(str(archive))}; do sleep 0.2; done"
+        yield "touch /var/lib/imported; fi"
         identity = (f"--node-ip={_address(number)}", f"--node-labels={ZONE}={WORKERS[name]}")
         yield forever("kubelet", *self._kubeconfig, "--config=/run/kubelet.json", *identity)
         yield forever(*self._proxy_of(name))
@@ -177,6 +253,20 @@ def _network(number):
     return {"cniVersion": "0.4.0", "name": "pods", "plugins": [{"type": "ptp", "ipam": addresses}]}
 
 
+_HAPROXY = f"""global
+  nbthread 1
+  maxconn 500
+listen apiservers
+  mode tcp
+  bind {_ENTRANCE}:6443
+  balance roundrobin
+  option httpchk GET /readyz
+  option redispatch
+  timeout check 5s
+  timeout connect 5s
+  timeout client 1d
+  timeout server 1d
+"""
 _CONTAINERD = f"""version = 2
 disabled_plugins = [
   "io.containerd.internal.v1.opt",

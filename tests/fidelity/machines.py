@@ -4,10 +4,14 @@ Their programs expect a machine of their own. So each gets its own /run, /var/li
 else outside of the cluster's folder. The kernel's settings that are not per namespace are covered by plain files.
 """
 
+import ctypes
 import os
 import shlex
+import signal
+import socket
 import subprocess
 import time
+from contextlib import suppress
 from pathlib import Path
 
 BRIDGE = "switch"
@@ -47,9 +51,11 @@ def _mac(address):
 
 
 def forever(*words):
-    """Returns the line of a machine's script that keeps a program running."""
-    log = f"/var/log/{words[0]}.log"
-    return f"(while :; do {shlex.join(map(str, words))} >>{log} 2>&1 || sleep 1; done) &"
+    """Returns the line of a machine's script that keeps a program running, except while `Machine.kill` holds it."""
+    name = words[0]
+    wait = f"while [ -e /var/lib/{name}.held ]; do sleep 0.5; done"
+    start = f"{shlex.join(map(str, words))} >>/var/log/{name}.log 2>&1 & echo $! >/run/{name}.pid"
+    return f"(while :; do {wait}; {start}; wait; sleep 1; done) &"
 
 
 class Machine:
@@ -62,6 +68,7 @@ class Machine:
         self.cgroup = cgroup
         self._script = script
         self._process = None
+        self._dropped = []
 
     def power_on(self):
         for folder in (self.folder / "lib", self.folder / "log", self.cgroup):
@@ -78,6 +85,8 @@ class Machine:
         assert self._process.stdout.readline(), f"{self.name} could not make its namespaces"
         peer = ("peer", "name", "eth0", "address", _mac(self.address), "netns", self._process.pid)
         run("ip", "link", "add", "name", self.name, "up", "type", "veth", *peer)
+        for source in self._dropped:
+            self._filter("--append", source)
         self.plug_in()
         self._process.stdin.write(b"\n")
         self._process.stdin.close()
@@ -97,6 +106,8 @@ class Machine:
         for number, (name, value) in enumerate(SETTINGS_OF_THE_KERNEL.items()):
             yield f"echo {value} >/run/setting-{number}"
             yield f"mount --bind /run/setting-{number} /proc/sys/{name}"
+        yield "cat /proc/sys/kernel/random/uuid >/run/boot-id"  # a kubelet recognises a reboot by it
+        yield "mount --bind /run/boot-id /proc/sys/kernel/random/boot_id"
         yield "mount --make-rshared /"
         yield "echo made; read plugged_in; exec >>/var/log/init.log 2>&1"
         yield "ip link set lo up"
@@ -115,10 +126,52 @@ class Machine:
         run("ip", "link", "delete", "dev", self.name)
         remove_cgroup(self.cgroup)
         self._process.wait()
+        self._process = None
+
+    def drop_from(self, source):
+        """Drops what arrives from these addresses, also after a reboot. The sender gets no error."""
+        self._dropped.append(source)
+        self._filter("--append", source)
+
+    def accept_from(self, source):
+        self._dropped.remove(source)
+        self._filter("--delete", source)
+
+    def _filter(self, change, source):
+        if self._process:
+            rule = ("--table", "raw", change, "PREROUTING", "--source", source, "--jump", "DROP")
+            run("nsenter", "--net", f"--target={self._process.pid}", "iptables", "--wait", *rule)
+
+    def kill(self, program):
+        (self.folder / f"lib/{program}.held").touch()
+        self.signal_program(program, signal.SIGKILL)
+
+    def start(self, program):
+        (self.folder / f"lib/{program}.held").unlink()
+
+    def signal_program(self, program, number):
+        for pid in (self.cgroup / "cgroup.procs").read_text().split():
+            with suppress(FileNotFoundError, ProcessLookupError):
+                if Path(f"/proc/{pid}/exe").readlink().name == program:
+                    os.kill(int(pid), number)
+
+    def socket(self):
+        """Returns a TCP socket of this machine."""
+        with open("/proc/thread-self/ns/net") as own, open(f"/proc/{self._process.pid}/ns/net") as other:
+            _enter(other)
+            try:
+                return socket.socket()
+            finally:
+                _enter(own)
 
     def signal_container(self, id, number):
         for pid in (self.cgroup / id / "cgroup.procs").read_text().split():
             os.kill(int(pid), number)
+
+
+def _enter(namespace):
+    if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), 0):
+        raise OSError(ctypes.get_errno(), f"cannot enter {namespace.name}")
 
 
 def own_cgroup():

@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from functools import partial
 from pathlib import Path
 
 from cluster._kubernetes.api import views
@@ -39,6 +40,8 @@ def obstacle():
         return "a real cluster needs root on Linux"
     if absent := [name for name in (*kubernetes.PROGRAMS, str(kubernetes.CNI / "ptp")) if not shutil.which(name)]:
         return f"not on PATH: {', '.join(absent)}; docs/contributing/testing.md names their packages"
+    if kubernetes.etcd_release() < kubernetes.OLDEST_ETCD:
+        return "this etcd is too old for kubeadm's probes; docs/contributing/testing.md says where to get a newer one"
     return "" if machines.own_cgroup() else "a real cluster needs cgroups of version 2"
 
 
@@ -48,11 +51,16 @@ def _settings():
 
 def measure(applications, section, logs=None):
     """Returns the measured cells of a section. With `logs`, the programs' logs and all changes are kept there."""
+    return confined(partial(_measure, applications, section), logs)
+
+
+def confined(work, logs=None):
+    """Returns the result of the coroutine `work(folder, cgroup)`, which may start a cluster with those two."""
     settings = _settings()
     with tempfile.TemporaryDirectory(prefix="capstan-fidelity-") as place:
         folder = Path(place)
         cgroup = machines.own_cgroup() / folder.name
-        (folder / "order").write_bytes(pickle.dumps((applications, section, cgroup)))
+        (folder / "order").write_bytes(pickle.dumps((work, cgroup)))
         cgroup.mkdir()
         try:
             subprocess.run([*_CONFINED, sys.executable, "-m", __name__, folder], check=True)
@@ -66,17 +74,17 @@ def measure(applications, section, logs=None):
                     dirs_exist_ok=True,
                 )
         assert _settings() == settings, "the cluster has changed a setting of this machine"
-        return pickle.loads((folder / "cells").read_bytes())
+        return pickle.loads((folder / "result").read_bytes())
 
 
-async def _measure(folder, applications, section, cgroup):
+async def _measure(applications, section, folder, cgroup):
     cluster = kubernetes.Kubernetes(folder, cgroup, build_images(folder))
-    cluster.start_master()
-    await until(lambda: cluster.authority.with_suffix(".key").exists(), "kube-apiserver has made its certificate")
+    cluster.start_control_plane()
     api = Api(cluster.token, cluster.authority)
     await api.wait_until_served()
     await api.create(kubernetes.node_of_the_clients())
-    cluster.start_others()
+    cluster.start_workers()
+    cluster.start_proxy_of_the_clients()
     trials = (Proofs if section == PATCHES else Trials)(cluster, api, applications)
     async with asyncio.TaskGroup() as group:
         watches = [group.create_task(api.watch(kind)) for kind in WATCHED]
@@ -96,8 +104,8 @@ async def _measure(folder, applications, section, cgroup):
 def main():
     folder = Path(sys.argv[1])
     machines.run("mount", "-t", "tmpfs", "tmpfs", "/run")  # the clients' kube-proxy locks a file there
-    cells = asyncio.run(_measure(folder, *pickle.loads((folder / "order").read_bytes())))
-    (folder / "cells").write_bytes(pickle.dumps(cells))
+    work, cgroup = pickle.loads((folder / "order").read_bytes())
+    (folder / "result").write_bytes(pickle.dumps(asyncio.run(work(folder, cgroup))))
 
 
 if __name__ == "__main__":

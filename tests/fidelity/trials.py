@@ -269,9 +269,9 @@ class Trials:
 
     async def control_plane(self):
         async def strike():
-            self._cluster.master.power_off()
+            self._cluster.machines["master-0"].power_off()
             await asyncio.sleep(60)
-            self._cluster.master.power_on()
+            self._cluster.machines["master-0"].power_on()
             await self._api.wait_until_served()
             await asyncio.sleep(20)
 

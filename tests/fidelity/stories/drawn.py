@@ -1,0 +1,146 @@
+"""Draws stories from a seed: two or three overlapping faults, over four workloads and a DaemonSet's rollout."""
+
+import asyncio
+from dataclasses import dataclass
+from functools import partial
+from random import Random
+
+from cluster._kubernetes.api import views
+from tests.fidelity.api import until
+from tests.fidelity.stories.calls import Request
+from tests.fidelity.stories.faults import (
+    CONTROL_PLANE,
+    MASTERS,
+    WORKERS,
+    Cut,
+    Kill,
+    Pause,
+    PowerOff,
+    isolated,
+    others,
+)
+from tests.fidelity.stories.run import CLIENT, Story, creation
+from tests.fidelity.stories.workloads import NEW_VERSION, config_map, pod_spec, served, workload
+
+_RESTART = 2
+_OF_MASTERS = (4, 28, 55)
+"""Seconds. The first is shorter than a leader's renew deadline, the second longer than its Lease, and the third longer
+than a watch lasts without a quorum."""
+_OF_WORKERS = (20, 110, 110)
+"""Seconds, shorter than a node's grace period, or longer than that and a failover together."""
+_TOLERATIONS = (0, 10, 300)
+_MIN_READY = 10
+_RECOVERY = 75
+"""Seconds after the last fault. client-go's longest back-off is 60 s."""
+_STRUCK_WORKERS = others(CLIENT, WORKERS)
+
+
+@dataclass(frozen=True)
+class Period:
+    machine: str
+    fault: object
+    start: int
+    end: int
+
+
+@dataclass(frozen=True)
+class Script:
+    """`places` has the node and the toleration of each workload. `rollout` is the order of the DaemonSet's nodes."""
+
+    periods: tuple
+    places: tuple
+    rollout: tuple
+
+    async def __call__(self, run):
+        await self._install(run)
+        for moment, action in sorted(self._actions(run), key=lambda pair: pair[0]):
+            await run.at(moment)
+            await action()
+        await run.at(max(period.end for period in self.periods) + _RECOVERY)
+
+    async def _install(self, run):
+        """Kubernetes updates a DaemonSet's nodes in a random order, so all but the last are updated by hand."""
+        web, db, work = self.places
+        await run.create(
+            *served("web", *web),
+            workload("StatefulSet", "db", pod_spec(*db)),
+            workload("Job", "work", pod_spec(*work)),
+            workload("DaemonSet", "agent", pod_spec(), minReadySeconds=_MIN_READY, updateStrategy={"type": "OnDelete"}),
+        )
+        await run.wait_ready(7)
+        await run.keep_asking("web")
+        for master in self._answering():
+            run.watch(master)
+        await run.patch("DaemonSet", "agent", NEW_VERSION)
+        await asyncio.gather(*(_update(run, node) for node in self.rollout[:2]))
+        await asyncio.sleep(_MIN_READY)
+        await _update(run, self.rollout[2])
+        await run.patch("DaemonSet", "agent", {"spec": {"updateStrategy": {"type": "RollingUpdate"}}})
+        await run.begin(7, rest=1)
+
+    def _actions(self, run):
+        for period in self.periods:
+            yield period.start, partial(run.inject, period.fault)
+            yield period.end, partial(run.heal, period.fault)
+        for moment in {period.end - 14.5 for period in self.periods if period.machine in MASTERS}:
+            if moment > 0:
+                yield moment, partial(_ask, run, self._answering(), moment)
+
+    def _answering(self):
+        """A silent apiserver is not asked, because that would measure the timeouts of our own client."""
+        faults = {period.fault for period in self.periods}
+        return [master for master in MASTERS if not faults & {PowerOff(master), Pause(master, "apiserver")}]
+
+
+async def _update(run, node):
+    def is_updated(pod):
+        return "version" in pod["metadata"]["labels"] and views.pod_ready(pod)
+
+    await run.delete_pod("agent", node)
+    await until(lambda: any(map(is_updated, run.pods("agent", node))), f"the new daemon pod on {node}")
+
+
+async def _ask(run, masters, moment):
+    for master in masters:
+        run.ask(master, creation(config_map(f"{master}-{moment}")), Request("list", "Node", cached=True))
+
+
+def draw(seed, count):
+    """A story depends only on the seed and its number."""
+    return [_story(f"seed-{seed}-{number:02}", Random(f"story/{seed}/{number}")) for number in range(count)]
+
+
+def _story(name, rng):
+    leaders = {"manager": MASTERS[0], "scheduler": rng.choice(MASTERS[:2]), "store": rng.choice(MASTERS)}
+    machines, count = [], rng.choice((2, 3))
+    while len(machines) < count:
+        (machine,) = rng.choices((*MASTERS, *_STRUCK_WORKERS), (5, 2, 2, 3, 2, 1))
+        if machine not in machines:
+            machines.append(machine)
+    drawn = [(machine, *_fault(machine, rng)) for machine in machines]
+    drawn.sort(key=lambda each: -each[2])
+    periods = []
+    for machine, fault, seconds in drawn:
+        start = rng.randrange(1, min(periods[0].end, 40)) if periods else 0
+        periods.append(Period(machine, fault, start, start + seconds))
+    nodes = [machine for machine in machines if machine in WORKERS] or _STRUCK_WORKERS
+    places = tuple((rng.choice(nodes), rng.choice(_TOLERATIONS)) for _ in range(3))
+    script = Script(tuple(periods), places, tuple(rng.sample(WORKERS, len(WORKERS))))
+    return Story(name, script, **leaders, spare=MASTERS[2])
+
+
+def _fault(machine, rng):
+    """Returns a fault of the machine, and its seconds."""
+    if machine in MASTERS:
+        elected = () if machine == MASTERS[2] else ("controller-manager", "controller-manager", "scheduler")
+        component = rng.choice(("store", "apiserver", *elected))
+        peers, seconds = others(machine, MASTERS), rng.choice(_OF_MASTERS)
+        some = rng.choice((peers, (rng.choice(peers),)))
+    else:
+        component = rng.choice(("kubelet", "kubelet", "kubelet", "proxy"))
+        peers, seconds = CONTROL_PLANE, rng.choice(_OF_WORKERS)
+        some = rng.choice((peers, peers, others(machine, WORKERS)))
+    one_way = Cut(*rng.sample([(machine,), peers], 2), one_way=True)
+    kill = Kill(machine, component)
+    lasting = (kill, Pause(machine, component), PowerOff(machine), isolated(machine), Cut((machine,), some), one_way)
+    return rng.choice([(kill, _RESTART), *((fault, seconds) for fault in lasting)])

@@ -1,0 +1,85 @@
+"""Runs a story in the simulator or on Capstan's processes, with the profile `kubernetes`."""
+
+import asyncio
+import ssl
+
+from capstan import AsyncCluster, StatusError
+from cluster._base.addresses import API_PORT, machine_ip
+from cluster._experiments.execution.workloads.http_real import RealNetwork
+from cluster._experiments.execution.workloads.http_request import HttpRequest
+from cluster._experiments.execution.workloads.http_simulated import SimulatedNetwork
+from cluster._experiments.execution.workloads.services import LINE
+from tests.fidelity.applications import ZONES
+from tests.fidelity.stories.calls import OverHttps, OverTheBus
+from tests.fidelity.stories.faults import CONTROL_PLANE, MASTERS, WORKERS, Cut, Kill, Pause, PowerOff
+from tests.fidelity.stories.run import perform
+
+_SHAPE = {"masters": len(MASTERS), "workers": len(WORKERS), "zones": list(ZONES), "profile": "kubernetes"}
+
+
+def in_the_simulator(story, seed=0):
+    async def main(cluster):
+        context = cluster._running.context
+        client = await context.client()
+        network = SimulatedNetwork(context, client.rpc.host)
+        return await perform(story, _World(cluster, OverTheBus(client), network, MASTERS + WORKERS))
+
+    return AsyncCluster.simulate(main, seed=seed, **_SHAPE)
+
+
+def on_processes(story):
+    async def main():
+        async with await AsyncCluster.up(**_SHAPE, dns=False) as cluster:
+            pki, spec = cluster.folder / "pki", cluster.spec
+            tls = ssl.create_default_context(cafile=pki / "ca.crt")
+            tls.load_cert_chain(pki / "admin.crt", pki / "admin.key")
+            servers = {name: f"https://{machine_ip(spec.subnet, name)}:{API_PORT}" for name in CONTROL_PLANE}
+            network = RealNetwork(spec.addresses, None, LINE)
+            return await perform(story, _World(cluster, OverHttps(servers, tls), network, CONTROL_PLANE + WORKERS))
+
+    return asyncio.run(main())
+
+
+def _host(machine, component):
+    return f"{component}-{machine.rpartition('-')[2]}"
+
+
+class _World:
+    def __init__(self, cluster, api, network, machines):
+        self.api = api
+        self._cluster = cluster
+        self._network = network
+        self._machines = machines
+        self._in_force = {}
+
+    async def start_workers(self):
+        """They have started with the cluster."""
+
+    async def inject(self, fault):
+        match fault:
+            case Kill(machine, component):
+                injection = self._cluster.kill(_host(machine, component))
+            case Pause(machine, component):
+                injection = self._cluster.pause(_host(machine, component))
+            case PowerOff(machine):
+                injection = self._cluster.poweroff(machine)
+            case Cut(senders, receivers, one_way):
+                injection = self._cluster.partition(self._side(senders), self._side(receivers), oneWay=one_way)
+        self._in_force[fault] = await injection
+
+    def _side(self, machines):
+        return ", ".join(name for name in machines if name in self._machines)
+
+    async def heal(self, fault):
+        await self._in_force.pop(fault).heal()
+
+    async def move_store_leader(self, master):
+        member = _host(master, "store")
+        if await self._cluster.find("leader:store") != (member,):
+            await self._cluster.strike({"moveLeader": member})
+
+    async def request(self, site, address):
+        try:
+            return bool(await self._network.exchange(site, address, HttpRequest.of({})))
+        except StatusError:
+            return False

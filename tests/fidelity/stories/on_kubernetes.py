@@ -1,0 +1,88 @@
+"""Runs a story on a real cluster that exists only for it."""
+
+import asyncio
+import signal
+import ssl
+from functools import partial
+
+import httpx
+
+from tests.fidelity.clients import is_answered
+from tests.fidelity.images import build_images
+from tests.fidelity.kubernetes import Kubernetes
+from tests.fidelity.measuring import confined
+from tests.fidelity.stories.calls import OverHttps
+from tests.fidelity.stories.faults import MASTERS, Cut, Kill, Pause, PowerOff
+from tests.fidelity.stories.run import perform
+
+
+def on_kubernetes(story, logs=None):
+    return confined(partial(_perform, story), logs)
+
+
+async def _perform(story, folder, cgroup):
+    cluster = Kubernetes(folder, cgroup, build_images(folder)[1:], len(MASTERS))
+    cluster.start_control_plane()
+    return await perform(story, _World(cluster))
+
+
+def _program(component):
+    return {"store": "etcd", "kubelet": "kubelet"}.get(component, f"kube-{component}")
+
+
+class _World:
+    def __init__(self, cluster):
+        self._cluster = cluster
+        self._machines = cluster.machines
+        servers = {name: f"https://{machine.address}:6443" for name, machine in cluster.control_plane.items()}
+        tls = ssl.create_default_context(cafile=cluster.authority)
+        self.api = OverHttps(servers, tls, {"Authorization": f"Bearer {cluster.token}"})
+
+    async def start_workers(self):
+        self._cluster.start_workers()
+
+    async def inject(self, fault):
+        match fault:
+            case Kill(machine, component):
+                self._machines[machine].kill(_program(component))
+            case Pause(machine, component):
+                self._machines[machine].signal_program(_program(component), signal.SIGSTOP)
+            case PowerOff(machine):
+                await asyncio.to_thread(self._machines[machine].power_off)
+            case Cut():
+                await asyncio.gather(*(asyncio.to_thread(to.drop_from, source) for to, source in self._links(fault)))
+
+    async def heal(self, fault):
+        match fault:
+            case Kill(machine, component):
+                self._machines[machine].start(_program(component))
+            case Pause(machine, component):
+                self._machines[machine].signal_program(_program(component), signal.SIGCONT)
+            case PowerOff(machine):
+                await asyncio.to_thread(self._machines[machine].power_on)
+            case Cut():
+                await asyncio.gather(*(asyncio.to_thread(to.accept_from, source) for to, source in self._links(fault)))
+
+    def _links(self, cut):
+        for name in cut.receivers:
+            yield self._machines[name], self._cluster.addresses_of(cut.senders)
+        if not cut.one_way:
+            yield from self._links(Cut(cut.receivers, cut.senders, one_way=True))
+
+    async def move_store_leader(self, master):
+        async with httpx.AsyncClient(trust_env=False, timeout=30) as http:
+
+            async def call(name, method, **body):
+                answer = await http.post(
+                    f"http://{self._machines[name].address}:2379/v3/maintenance/{method}", json=body
+                )
+                return answer.raise_for_status().json()
+
+            statuses = {name: await call(name, "status") for name in MASTERS}
+            ids = {name: status["header"]["member_id"] for name, status in statuses.items()}
+            leader = next(name for name in MASTERS if ids[name] == statuses[master]["leader"])
+            await call(leader, "transfer-leadership", targetID=ids[master])
+
+    async def request(self, site, address):
+        machine = self._machines[site]
+        return await is_answered(machine.socket(), machine.address, address)

@@ -1,0 +1,134 @@
+"""The section `stories` of `make fidelity`: measures real runs, keeps them, and holds our worlds against them."""
+
+import json
+import multiprocessing
+from collections import Counter, defaultdict
+from concurrent.futures import ProcessPoolExecutor
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+from tests.fidelity.stories.changes import Recording, recording_of
+from tests.fidelity.stories.comparison import compare, grave_differences
+from tests.fidelity.stories.drawn import draw
+from tests.fidelity.stories.on_capstan import in_the_simulator, on_processes
+from tests.fidelity.stories.on_kubernetes import on_kubernetes
+from tests.fidelity.stories.written import WRITTEN
+
+BAR = 0.95
+WORLDS = {"sim": in_the_simulator, "containers": on_processes}
+_MEASURED = Path(__file__).parents[1] / "measured"
+
+
+class Result(NamedTuple):
+    name: str
+    observations: list
+    grave: list
+
+    @property
+    def differences(self):
+        return [each for each in self.observations if each.difference]
+
+
+def judged(name, ours, reals):
+    return Result(name, compare(ours, reals), grave_differences(ours, reals))
+
+
+def totals(results):
+    """Returns the number of observations that agree, that of all, and that of the grave differences."""
+    total = sum(len(each.observations) for each in results)
+    return total - sum(len(each.differences) for each in results), total, sum(len(each.grave) for each in results)
+
+
+def file_of(release, seed=None):
+    """Without a seed it is that of the written stories."""
+    return _MEASURED / f"{release}-stories-{'written' if seed is None else f'seed-{seed}'}.jsonl"
+
+
+def load(file):
+    """Returns the kept Recordings by the name of their story."""
+    kept = defaultdict(list)
+    for line in file.read_text().splitlines() if file.exists() else ():
+        name, *fields = json.loads(line)
+        kept[name].append(Recording.from_data(*fields))
+    return kept
+
+
+def append(file, name, recording):
+    with file.open("a") as lines:
+        print(json.dumps([name, *recording], separators=(",", ":")), file=lines)
+
+
+def chosen(options):
+    """Returns the stories that the options name, and the file of their real runs."""
+    if options.written:
+        stories, file = WRITTEN, file_of(options.release)
+    else:
+        stories, file = draw(options.seed, options.drawn), file_of(options.release, options.seed)
+    return [story for story in stories if not options.only or story.name in options.only], file
+
+
+def obstacle(options):
+    """Returns what is wrong with the options, or ""."""
+    stories, file = chosen(options)
+    names = {story.name for story in stories}
+    if unknown := sorted(set(options.only) - names):
+        return f"no story is called {unknown[0]}; a written one needs --written, and a drawn one its --seed"
+    if not names or options.jobs < 1:
+        return "--drawn and --jobs need a number of at least 1"
+    if not options.rounds and (absent := sorted(names - set(load(file)))):
+        return f"no real run of {absent[0]} is kept; measure it with --rounds 1, or choose other --sections"
+    return ""
+
+
+def run_section(options):
+    """Returns whether each world meets the bars."""
+    stories, file = chosen(options)
+    reals = load(file)
+    for story, recording in _recordings("kubernetes", stories * options.rounds, options):
+        print(f"Measured {story.name} on Kubernetes {options.release}.", flush=True)
+        reals[story.name].append(recording)
+        if options.keep:
+            append(file, story.name, recording)
+    if repeated := [judged(s.name, reals[s.name][-1], reals[s.name][:-1]) for s in stories if len(reals[s.name]) > 1]:
+        _print_totals("the last real run against the earlier ones", repeated)
+    verdicts = []
+    for world in options.worlds:
+        runs = _recordings(world, stories, options)
+        verdicts.append(report(world, [judged(story.name, ours, reals[story.name]) for story, ours in runs]))
+    return all(verdicts)
+
+
+def _recordings(world, stories, options):
+    with ProcessPoolExecutor(options.jobs, multiprocessing.get_context("spawn")) as processes:
+        yield from zip(stories, processes.map(partial(_record, world, options.logs), stories), strict=True)
+
+
+def _record(world, logs, story):
+    folder = logs and logs / story.name
+    recording = recording_of(WORLDS[world](story) if world in WORLDS else on_kubernetes(story, folder))
+    if folder:
+        folder.mkdir(parents=True, exist_ok=True)
+        (folder / f"{world}.txt").write_text(f"{recording}\n")
+    return recording
+
+
+def report(world, results):
+    """Prints what differs and the figures. Returns whether they meet the bars."""
+    for result in results:
+        print("\n{} in {}: {} of {} agree".format(result.name, world, *totals([result])[:2]))
+        for difference in result.differences:
+            print(f"  {difference}")
+        for difference in result.grave:
+            print("  GRAVE", *difference)
+    _print_totals(world, results)
+    agreeing, total, grave = totals(results)
+    return agreeing >= BAR * total and not grave
+
+
+def _print_totals(title, results):
+    agreeing, total, grave = totals(results)
+    print(f"\n{title}: {agreeing} of {total} observations agree ({agreeing / total:.1%}). Grave differences: {grave}.")
+    kinds = Counter(each.change.kind for result in results for each in result.observations)
+    wrong = Counter(each.change.kind for result in results for each in result.differences)
+    print(", ".join(f"{kind} {count - wrong[kind]} of {count}" for kind, count in kinds.most_common()))

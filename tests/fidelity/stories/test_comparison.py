@@ -1,0 +1,75 @@
+"""The comparison tells each kind of wrong reaction from a right one."""
+
+import pytest
+
+from tests.fidelity.stories import section
+from tests.fidelity.stories.changes import Change, Recording
+from tests.fidelity.stories.comparison import compare, grave_differences
+from tests.fidelity.stories.drawn import draw
+from tests.fidelity.stories.faults import Cut, Kill, Pause, PowerOff
+from tests.fidelity.stories.run import Step
+
+
+def run(*changes):
+    return Recording(300, [Step(0, "a cut"), Step(200, "its end", lasted=200)], list(changes))
+
+
+def lost(time):
+    return Change(time, "Node", "worker-0", "Ready", "Unknown", "True")
+
+
+def back(time):
+    return Change(time, "Node", "worker-0", "Ready", "True", "Unknown")
+
+
+def pod(time, aspect="ready", value=True):
+    return Change(time, "Pod", "web@worker-0#1", aspect, value, not value)
+
+
+def write(seconds, outcome):
+    return Change(seconds, "call", "create a", "create", outcome)
+
+
+@pytest.mark.parametrize(
+    ("ours", "real", "differences"),
+    [
+        ([lost(42)], [lost(54)], [""]),
+        ([lost(48)], [lost(75)], ["time"]),
+        ([], [lost(50)], ["only on Kubernetes"]),
+        ([lost(80), back(80.5)], [], ["only here", "only here"]),
+        ([pod(10), pod(11, value=False)], [], []),
+        ([pod(10), pod(20, value=False)], [], ["only here", "only here"]),
+        ([pod(10), pod(14, "terminating")], [pod(10, "terminating"), pod(14)], ["order", ""]),
+        ([pod(203)], [pod(255)], [""]),
+        ([pod(203)], [pod(290)], ["time"]),
+        ([back(203)], [back(255)], ["time"]),
+        ([write(25, "500")], [write(7, "500")], ["time"]),
+        ([write(7, "504")], [write(7, "500")], ["value"]),
+    ],
+)
+def test_differences(ours, real, differences):
+    assert [each.difference for each in compare(run(*ours), [run(*real)])] == differences
+
+
+def test_one_real_run_that_agrees_is_enough():
+    assert [each.difference for each in compare(run(lost(48)), [run(lost(75)), run(lost(50))])] == [""]
+
+
+@pytest.mark.parametrize("change", [lost(50), pod(70, "disruption", "DeletionByTaintManager"), write(0, "ok")])
+def test_a_difference_is_grave_if_no_real_run_shares_our_side(change):
+    assert [each[0] for each in grave_differences(run(change), [run(), run()])] == ["only here"]
+    assert [each[0] for each in grave_differences(run(), [run(change), run(change)])] == ["only on Kubernetes"]
+    assert grave_differences(run(), [run(change), run()]) == grave_differences(run(change), [run(change), run()]) == []
+
+
+def test_a_kept_run_is_read_as_it_was_written(tmp_path):
+    section.append(tmp_path / "runs", "cut", run(lost(50), write(7, "500")))
+    assert section.load(tmp_path / "runs") == {"cut": [run(lost(50), write(7, "500"))]}
+
+
+def test_a_seed_draws_overlapping_faults_of_every_kind():
+    scripts = [story.script for story in draw(1, 20)]
+    assert draw(1, 3) == draw(1, 20)[:3]
+    assert {len(script.periods) for script in scripts} == {2, 3}
+    assert all(period.start < script.periods[0].end for script in scripts for period in script.periods)
+    assert {type(period.fault) for script in scripts for period in script.periods} == {Kill, Pause, PowerOff, Cut}
