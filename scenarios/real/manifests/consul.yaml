@@ -41,6 +41,8 @@ spec:
         - -retry-join=consul.default.svc.cluster.local
         - -retry-interval=2s
         - -hcl=disable_update_check=true
+        # Otherwise the leader removes a failed server within 10 s, and the lists show it as "left".
+        - -hcl=autopilot{cleanup_dead_servers=false}
         ports:
         - {name: http, containerPort: 8500}
         - {name: server, containerPort: 8300}
