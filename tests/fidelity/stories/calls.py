@@ -27,6 +27,7 @@ class Request:
     body: dict | None = None
     cached: bool = False
     namespace: str = "default"
+    limit: int = 0
 
     def __str__(self):
         if self.verb == "page":
@@ -56,7 +57,8 @@ class OverHttps:
         path = request.name
         if request.verb != "page":
             path = path_of(request.kind, "" if request.verb == "create" else request.name, request.namespace)
-        url = self._servers[via] + path + "?resourceVersion=0" * request.cached
+        query = f"?limit={request.limit}" if request.limit else "?resourceVersion=0" * request.cached
+        url = self._servers[via] + path + query
         headers = {"Content-Type": "application/merge-patch+json"} if request.verb == "patch" else {}
         try:
             answer = await self._http.request(
@@ -100,7 +102,7 @@ class OverTheBus:
         namespace = request.namespace if KINDS[kind].namespaced else ""
         verbs = {
             "get": lambda: client.get(kind, name, namespace, resource_version=version),
-            "list": lambda: client.list(kind, namespace, resource_version=version),
+            "list": lambda: client.list(kind, namespace, resource_version=version, limit=request.limit),
             "create": lambda: client.create(request.body),
             "patch": lambda: client.patch(kind, name, request.body, namespace=namespace),
             "delete": lambda: client.delete(kind, name, namespace),

@@ -13,6 +13,8 @@ from tests.fidelity.stories.faults import MASTERS
 _KINDS = (*WATCHED, "Job", "Lease", "PodDisruptionBudget")
 _LONGEST_WATCH = 30.0
 """A connection to a machine that has lost its power would stay silent for ever."""
+_LIMIT = 10_000
+"""A list with a limit is served from the store while an apiserver's cache is not ready."""
 
 
 class Recorder:
@@ -40,7 +42,7 @@ class Recorder:
 
     async def _list_and_watch(self, master, kind):
         with suppress(Failed):
-            listed = await self._api.send(master, Request("list", kind, cached=True, namespace=""))
+            listed = await self._api.send(master, Request("list", kind, namespace="", limit=_LIMIT))
             self._replace(kind, listed)
             await self._api.watch(master, kind, str(meta.revision_of(listed)), partial(self._take, kind))
 
