@@ -110,7 +110,8 @@ class OverTheBus:
         try:
             return await verbs[request.verb]()
         except StatusError as error:
-            raise Failed(error.code, error.message) from None
+            is_refused = error.details.get("asked") == [client.server]
+            raise Failed(NO_ANSWER if is_refused else error.code, error.message) from None
 
     async def watch(self, via, kind, version, on_event):
         try:
