@@ -24,6 +24,7 @@ KNOWN_SEEDS: Mapping[str, int] = {
     "watch-resumes-late": 0,
     "no-410": 0,
     "bookmark-ahead": 0,
+    "watches-outlive-quorum": 0,
     "delete-without-uid": 0,
     "gc-trusts-its-cache": 0,
     "gc-ignores-uid": 4,

@@ -1,4 +1,4 @@
-"""The scenarios about the manager's timers. They are in the scenario language, since their checks read the faults."""
+"""The scenarios about timers and lost quorums. They are in the scenario language, since checks read their faults."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import json
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.reader import read
-from tests.zoo.objects import pod, workload
+from tests.zoo.objects import pod, service, workload
 
 _TOLERATIONS = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 3}]
 _POD = pod("x", nodeName="worker-0", tolerations=_TOLERATIONS, terminationGracePeriodSeconds=1)
@@ -52,6 +52,22 @@ timeline:
 - wait: 8s
 """,
 }
+_SERVED = json.dumps([workload("Deployment", "web", replicas=2), service("web")])
+_MINORITY = f"""
+capstan: 1
+name: minority
+title: A pod goes while a proxy's apiserver is cut off from the other masters.
+cluster: {{masters: 3, workers: 3, journal: events, objects: {_SERVED}}}
+steadyState: [deployment web is rolled out]
+timeline:
+- partition: master-2 | master-0, master-1
+- scale: {{object: deployment/web, replicas: 1}}
+- await: pods app=web ready = 1
+- wait: 6s
+settle: 0.1s
+checks: [{{proxies-follow: {{within: 5s, reconnect: 0s}}}}]
+"""
 TIMERS: dict[str, Scenario] = {
     name: read(f"name: {name}{_FRAME}{text}", f"{name}.yaml", None, CHECKS) for name, text in _TEXTS.items()
 }
+TIMERS["minority"] = read(_MINORITY, "minority.yaml", None, CHECKS)

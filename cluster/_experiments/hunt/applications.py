@@ -96,7 +96,7 @@ def with_pinned_pod(rng: Random, worker: str) -> Iterator[Object]:
     """Yields a small application. The pod of `pinned` names its node, so each replacement meets the same taints."""
     yield _workload("DaemonSet", "agent")
     yield _workload("Deployment", "web", replicas=2)
-    tolerations = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": rng.randint(2, 5)}]
+    tolerations = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": rng.choice((2, 3, 3, 3))}]
     pods = template("pinned", nodeName=worker, tolerations=tolerations)
     yield _workload("Deployment", "pinned", replicas=1, template=pods)
 

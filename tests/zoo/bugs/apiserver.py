@@ -10,6 +10,7 @@ from cluster._kubernetes.api import meta as m
 from cluster._kubernetes.api.kinds import Kind
 from cluster._kubernetes.apiserver.registry import strategy, subresources
 from cluster._kubernetes.apiserver.registry.strategy import PreparedWrite
+from cluster._kubernetes.apiserver.rotation import Rotation
 from cluster._kubernetes.apiserver.storage.broadcaster import WatchBroadcaster
 from cluster._kubernetes.apiserver.storage.cacher import Cacher
 from cluster._kubernetes.apiserver.storage.objects import ObjectStorage, ObjectWrite, WriteResult
@@ -199,3 +200,15 @@ def no_410(patch: Patch) -> None:
 def bookmark_ahead(patch: Patch) -> None:
     right = WatchBroadcaster.bookmark
     patch.setattr(WatchBroadcaster, "bookmark", lambda hub, revision: right(hub, revision + 3))
+
+
+@planted(
+    "watches-outlive-quorum",
+    "the watches of an apiserver without a quorum end, so that their clients move to another",
+    "Kubernetes: the watch on etcd requires a leader, and the balancer checks /readyz",
+    scenario="minority",
+    check="proxies-follow",
+)
+def watches_outlive_quorum(patch: Patch) -> None:
+    patch.setattr(Cacher, "on_no_leader", lambda cacher: None)
+    patch.setattr(Rotation, "serve_stream", lambda rotation, run: run())

@@ -48,17 +48,15 @@ def toleration_from_time_added(patch: Patch) -> None:
 
 @planted(
     "toleration-outlives-leader",
-    "a new leader counts each toleration from its start",
+    "a toleration begins anew under a new leader, and after a cancelled eviction",
     _TIMER_OF_A_POD,
     scenario="restarted-leader",
     check="evicted-by-the-rules",
 )
 def toleration_outlives_leader(patch: Patch) -> None:
-    def start(pod: Object, added: float | None, now: float) -> float | None:
-        created = meta.parse_time(pod["metadata"]["creationTimestamp"])
-        return added if added is not None and created < added else None
-
-    _count_from(patch, start)
+    # A new leader takes a lost node's taint off and adds it again, so timeAdded would not carry the timer over.
+    starts: dict[str, float] = {}
+    _count_from(patch, lambda pod, added, now: starts.setdefault(meta.uid_of(pod), now))
 
 
 @planted(
