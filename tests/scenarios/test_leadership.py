@@ -21,7 +21,7 @@ async def identity(c: Cluster, lease: str = MANAGER) -> str:
 async def seconds_until_replaced(c: Cluster, old: str, lease: str = MANAGER) -> float:
     began = c.world.time()
     async with asyncio.timeout(60):
-        while await identity(c, lease) == old:
+        while await identity(c, lease) == old:  # noqa: ASYNC110
             await asyncio.sleep(0.5)
     return c.world.time() - began
 

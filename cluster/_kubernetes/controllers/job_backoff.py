@@ -1,5 +1,5 @@
 """How long a Job waits before it replaces failed pods: longer after each failure in a row, as the kubelet does with
-containers. Standbys observe the ends of pods too, so that a new leader goes on with the same waits."""
+containers."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class PodEnd:
 
 @dataclass(slots=True)
 class JobMemory:
-    """What the job controller remembers while its process lives; standbys too.
+    """What the job controller remembers during one leadership.
 
     `jobs`: their uids. By the uid of a Job: `failures`, its pods that failed after its last success; `successes`, when
     that was; `synced`, when the Job was reconciled last (monotonic), and its generation then."""

@@ -256,13 +256,15 @@ class Runner:
 
     async def _observe_cache(self) -> None:
         """Shows the new memory each cached object as an addition, as an informer's first list would."""
-        self._unobserved = changes = deque()
+        self._unobserved = deque()
+        changes = self._unobserved
         for kind in self._resynced_kinds():
             changes.extend((kind, None, obj) for obj in self._cache.list(kind))
         working = TimeSlice(self._host.clock.monotonic)
         while changes:
+            kind, old, new = changes.popleft()
             with working:
-                self.controller.observe(self._memory, *changes.popleft(), self._host.clock.monotonic())
+                self.controller.observe(self._memory, kind, old, new, self._host.clock.monotonic())
             if working.is_over():
                 await asyncio.sleep(0)
         self._unobserved = None
