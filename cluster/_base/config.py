@@ -110,24 +110,6 @@ class Timing:
     raft_heartbeat: float = 0.1
     raft_election: float = 1.0
     """Shortest election timeout; each is drawn from [1, 2) of it (Raft thesis 3.4, 9.3)."""
-    store_proposal_timeout: float = 7.0
-    """A member of the store gives up a write after this long (etcd: 5 s and two election timeouts)."""
-    store_write_timeout: float = 34.0
-    store_read_timeout: float = 60.0
-    """An apiserver waits so long for the store on behalf of a write, and of a read."""
-    store_health_timeout: float = 2.0
-    """/livez and /readyz fail if the store has not answered a read after this long (--etcd-healthcheck-timeout)."""
-    store_watch_retry: float = 30.0
-    """An apiserver keeps its watch cache for so long after the store has ended its watch for want of a leader."""
-    store_reconnect_start: float = 1.0
-    store_reconnect_max: float = 120.0
-    """The first and the longest wait before an apiserver dials its killed member again (gRPC's back-off)."""
-    balancer_check: float = 2.0
-    """The pause between two checks that decide whether an apiserver keeps its clients (haproxy: inter)."""
-    endpoint_reconcile: float = 10.0
-    """An apiserver renews its place among the endpoints of the Service `kubernetes` this often."""
-    kubelet_dial_timeout: float = 30.0
-    """An apiserver waits so long for a kubelet from which it needs a log or a session."""
     node_ttl_gc: float = 20.0
     """The garbage collector sweeps, and looks for pods of deleted nodes, this often."""
     disruption_timeout: float = 120.0
@@ -178,6 +160,25 @@ class Timing:
     scheduler_idle_backoff: float = 0.0
     """A scheduler that has nothing else to do ends a pod's back-off after this time. Kubernetes' own does so at once,
     but its queueing hints ignore most changes of the cluster, and ours tries again at each. With 0 it never does."""
+
+    store_proposal_timeout: float = 7.0
+    """A member of the store gives up a write after this long (etcd: 5 s and two election timeouts)."""
+    store_write_timeout: float = 34.0
+    store_read_timeout: float = 60.0
+    """An apiserver waits so long for the store on behalf of a write, and of a read."""
+    store_health_timeout: float = 2.0
+    """/livez and /readyz fail if the store has not answered a read after this long (--etcd-healthcheck-timeout)."""
+    store_watch_retry: float = 30.0
+    """An apiserver keeps its watch cache for so long after the store has ended its watch for want of a leader."""
+    store_reconnect_start: float = 1.0
+    store_reconnect_max: float = 120.0
+    """The first and the longest wait before an apiserver dials its killed member again (gRPC's back-off)."""
+    balancer_check: float = 2.0
+    """The pause between two checks that decide whether an apiserver keeps its clients (haproxy: inter)."""
+    endpoint_reconcile: float = 10.0
+    """An apiserver renews its place among the endpoints of the Service `kubernetes` this often."""
+    kubelet_dial_timeout: float = 30.0
+    """An apiserver waits so long for a kubelet from which it needs a log or a session."""
 
     def scaled(self, factor: float) -> Timing:
         """All intervals divided by `factor`, but not below what the machine's own speed allows."""
@@ -504,3 +505,19 @@ class ClusterSpec:
         if self.stores:
             return len(self.stores)
         return self.masters if self.store is None else self.store
+
+
+_LATER_TIMES = (
+    *("store_proposal_timeout", "store_write_timeout", "store_read_timeout", "store_health_timeout"),
+    *("store_watch_retry", "store_reconnect_start", "store_reconnect_max"),
+    *("balancer_check", "endpoint_reconcile", "kubelet_dial_timeout"),
+)
+"""Older clusters have not stored these. With the defaults, a fast one would lose nodes while it waits for its store."""
+
+
+def stored_spec(data: Mapping[str, Any], place: str) -> ClusterSpec:
+    """Parses the options of a stored cluster. It keeps its own times, and gets the later ones from its profile."""
+    spec = parse(ClusterSpec, data, place)
+    profile = PROFILES.get(spec.profile, spec.timing)
+    later = {name: getattr(profile, name) for name in _LATER_TIMES if name not in data.get("timing", {})}
+    return dataclasses.replace(spec, timing=dataclasses.replace(spec.timing, **later))

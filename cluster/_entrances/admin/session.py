@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.cluster_names import HUB
-from cluster._base.config import UNSAFE_SYSCTLS, ClusterSpec, Etcd, parse
+from cluster._base.config import UNSAFE_SYSCTLS, ClusterSpec, Etcd, stored_spec
 from cluster._base.durable import replace_file
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import cluster_command
@@ -98,7 +98,7 @@ def load_spec(path: Path, name: str = SPEC) -> ClusterSpec:
     Layout.of(path).refuse_newer()
     file = path / name
     try:
-        return parse(ClusterSpec, json.loads(file.read_bytes()), place=name)
+        return stored_spec(json.loads(file.read_bytes()), place=name)
     except FileNotFoundError:
         if not has_run(path):
             require_linux()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from cluster._base.config import PROFILES, ClusterSpec, Timing, parse
+from cluster._base.config import PROFILES, ClusterSpec, Timing, parse, stored_spec
 from cluster._base.errors import UsageError
 
 
@@ -40,3 +40,8 @@ def test_the_fast_profile_is_a_twentieth() -> None:
     assert fast.raft_election == 0.2
     assert Timing().scaled(20) == fast
     assert (Timing().node_monitor_grace, Timing().pleg_relist) == (40.0, 0.0), "stored clusters and labs count on these"
+
+
+def test_a_stored_cluster_keeps_its_times_and_gets_later_ones_from_its_profile():
+    timing = stored_spec({"profile": "fast", "timing": {"leader_lease": 3, "balancer_check": 9}}, "spec").timing
+    assert (timing.leader_lease, timing.balancer_check, timing.store_write_timeout) == (3, 9, 3)
