@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.addresses import machine_ip
-from cluster._base.config import PROFILES, ClusterSpec, default_pack, parse
+from cluster._base.config import PROFILES, ClusterSpec, default_pack, parse, stored_spec
 from cluster._base.errors import UsageError
 from cluster._entrances.admin import audit_policy
 from cluster._entrances.admin.session import stored_form
@@ -45,8 +45,9 @@ class Setup:
     @classmethod
     def decode(cls, text: str) -> Setup:
         """Raises ValueError or UsageError for what this version cannot start."""
-        setup = parse(cls, json.loads(text), place="its cluster")
-        _checked(setup.audit)
+        data = json.loads(text)
+        audit = parse(cls, data, place="its cluster").audit
+        setup = cls(stored_spec(data["spec"], "its cluster"), _checked(audit))
         profiles_of(setup.spec.scheduler_config, "its scheduler's configuration")
         if setup.spec.engine != "raft":
             raise ValueError(f"its cluster has engine {setup.spec.engine}")
