@@ -165,6 +165,14 @@ def _quorum_lost(rng: Random, stage: Stage) -> Entry:
     return {rng.choice(("kill", "pause")): f"{(stage['cluster.masters'] + 1) // 2} of members"}
 
 
+def _worker_and_quorum_lost(rng: Random, stage: Stage) -> list[Entry]:
+    """The quorum goes in the worker's grace period or in its pod's toleration, and returns before the worker."""
+    lost = _pinned_worker_lost(rng, stage)
+    if not lost or not has_own_raft(stage):
+        return []
+    return [{**lost[0], "for": 10}, {**_quorum_lost(rng, stage), "for": 3, "at": rng.choice((0.1, 2.5))}]
+
+
 def _on_raft(entry: Callable[[Random, Stage], Entry], masters: int = 1) -> Callable[[Random, Stage], list[Entry]]:
     """Returns the entry if the store is our own Raft, with at least so many members."""
     return lambda rng, stage: [entry(rng, stage)] if has_own_raft(stage) and stage["cluster.masters"] >= masters else []
@@ -300,6 +308,7 @@ _FAULTS: Mapping[str, Fault] = {
         lambda rng, _: [{"kill": rng.choice([_MANAGER, _MANAGER, "leader:scheduler"])}],
     ),
     "pinned-worker-lost": lasting("A worker is lost whose name is in a pod template.", (4, 14), _pinned_worker_lost),
+    "worker-and-quorum-lost": Fault("A pinned pod's worker is lost, and then the quorum.", _worker_and_quorum_lost),
     "tainted": Fault("A worker gets a NoExecute taint by hand.", _tainted),
     "scaled": edits.SCALE,
     "rollout": edits.ROLLOUT,
@@ -360,7 +369,8 @@ _THEMES: Mapping[str, Theme] = {
     _TIMERS: Theme(
         "The quorum and leaders are lost during grace periods and tolerations. It is drawn only if `themes` names it.",
         {"quorum-lost": 1, "leader-restarts": 1, "worker-cut-off": 1, "pinned-worker-lost": 2, "tainted": 2},
-        first=("tainted",),  # no eviction is overdue while other faults disturb the control plane
+        first=("tainted", "worker-and-quorum-lost"),  # beside other faults, the checks could demand little
+        with_first=0.8,
         on_request=True,
     ),
 }
