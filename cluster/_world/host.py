@@ -237,6 +237,9 @@ class Host:
     """Counts a rare state that the component has reached, by its name in cluster/_experiments/campaign/marks.py. Only
     the simulator keeps marks, and they are no part of the journal."""
     ports: Ports = SilentPorts()
+    cpu_wait: Callable[[], float] = float
+    """Returns the seconds for which this process has waited for a core so far. Neither a pause nor any other fault
+    counts, and in the simulator it stays 0."""
 
 
 Component = Callable[[Host], Awaitable[None]]

@@ -144,6 +144,7 @@ class Elector:
     ) -> None:
         self._pods, self._nodes = pods, nodes
         self._patience = Patience(timing.leader_lease, timing.leader_renew_deadline)
+        self._cpu_wait = host.cpu_wait()
         self._client = client.with_timeout(timing.leader_renew_deadline / 2)
         self._client.fence = None
         self._host = host
@@ -243,7 +244,8 @@ class Elector:
         except StatusError:
             return False
         finally:
-            self._patience.observe(loop.time() - began)
+            waited_before, self._cpu_wait = self._cpu_wait, self._host.cpu_wait()
+            self._patience.observe(loop.time() - began, self._cpu_wait - waited_before)
 
     async def _try_write(self, stretch: float) -> bool:
         loop, candidate = asyncio.get_running_loop(), self.candidate

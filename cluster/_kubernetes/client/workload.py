@@ -11,6 +11,7 @@ SLICE = 0.005
 FEW_PODS, PODS_PER_LEASE = 300, 100
 PODS_FOR_PATIENCE, NODES_FOR_PATIENCE = 30, 10
 MARGIN, FADING = 15, 0.97
+MOST_FOR_STARVATION = 4
 BUSY, LONGEST_DEFERRAL = 0.02, 0.5
 FEW_OBJECTS, REST_PER_OBJECT, LONGEST_REST = 64, 0.002, 0.5
 
@@ -56,17 +57,20 @@ def lease_stretch(pods: int, lease: float) -> float:
 
 class Patience:
     """Learns the same factor from how long renewals take, and forgets it within some tens of quick ones. A leader of
-    a small cluster learns nothing: its delays are faults, under which the profile's times are to hold."""
+    a small cluster learns only while it has to wait for a core, since each new leader would start all timers again.
+    Its other delays are faults, under which the profile's times are to hold."""
 
     def __init__(self, lease: float, deadline: float) -> None:
         self._lease, self._deadline = lease, deadline
-        self._longest = 0.0
+        self._longest = self._longest_wait = 0.0
 
-    def observe(self, seconds: float) -> None:
+    def observe(self, seconds: float, cpu_wait: float = 0.0) -> None:
+        """Takes the duration of one attempt, and how long the process has waited for a core since the one before."""
         self._longest = max(seconds, FADING * self._longest)
+        self._longest_wait = max(cpu_wait, FADING * self._longest_wait)
 
     def stretch(self, pods: int, nodes: int = 0) -> float:
-        most = min(
-            max(pods / PODS_FOR_PATIENCE, nodes / NODES_FOR_PATIENCE), PROFILES["kubernetes"].leader_lease / self._lease
-        )
+        for_starvation = min(MOST_FOR_STARVATION, MARGIN * self._longest_wait / self._deadline)
+        allowed = max(pods / PODS_FOR_PATIENCE, nodes / NODES_FOR_PATIENCE, for_starvation)
+        most = min(allowed, PROFILES["kubernetes"].leader_lease / self._lease)
         return max(lease_stretch(pods, self._lease), min(most, MARGIN * self._longest / self._deadline))

@@ -27,6 +27,14 @@ from cluster._world.proc.transport.curve_keys import KeyPair
 from cluster._world.proc.transport.network_state import NetworkState
 
 
+def _cpu_wait() -> float:
+    try:
+        with open("/proc/self/schedstat", "rb", buffering=0) as statistics:
+            return int(statistics.read(99).split()[1]) / 1e9
+    except OSError:  # a kernel can be built without these statistics
+        return 0.0
+
+
 class ProcClock:
     """Real time with the machine's skew."""
 
@@ -130,6 +138,7 @@ def build_host(
         rng=Random(f"{seed}/{name}/{boot}"),
         bus=bus,
         ports=bus,
+        cpu_wait=_cpu_wait,
         disk=disk,
         links=ProcLinks(network, Path(settings["control"])),
         note=note,

@@ -149,3 +149,10 @@ def test_a_container_whose_record_is_torn_has_ended():
         assert bench.state("web")["restartCount"] == 1
 
     play(scenario)
+
+
+@pytest.mark.parametrize(("lease", "cpu_wait", "factor"), [(0.75, 0.0, 1), (0.75, 0.2, 4), (15, 3.0, 1)])
+def test_slow_renewals_stretch_a_small_fast_clusters_lease_only_on_a_busy_computer(lease, cpu_wait, factor):
+    patience = Patience(lease, lease * 2 / 3)
+    patience.observe(lease / 3, cpu_wait)
+    assert patience.stretch(pods=3, nodes=3) == factor
