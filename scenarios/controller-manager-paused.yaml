@@ -4,7 +4,8 @@ title: The leading controller manager is paused in the middle of a rollout
 teaches: |
   A garbage collection, a stopped virtual machine, a debugger: a process may stand still between deciding and writing. When it
   goes on, another one leads, and the first write of the old one is a decision about the past. Preconditions (resourceVersion,
-  uid) and names that follow from the owner turn such writes into conflicts instead of second pods.
+  uid) and names that follow from the owner turn many such writes into conflicts. The pods of ReplicaSets and DaemonSets have
+  random names, so Capstan's manager also checks before each write that its time as the leader has not run out.
 cluster:
   masters: 3
   workers: 3
