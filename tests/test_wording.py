@@ -25,6 +25,8 @@ ALLOWED: dict[str, str] = {
     'data = {"key": name, "told": reloaded, "silent": silent, "resealed": resealed}': (
         "a field of the JSON that `secrets rotate` prints"
     ),
+    'docs/contributing/testing.md: make fidelity SEED=7 ARGS="--sections stories --drawn 5"     '
+    "# five sequences of faults on three masters": "the name of that section",
     # "path: text of the line that may stand": why
 }
 FOLDERS = ("cluster", "nodes", "store", "bench", "scenarios", "labs", "docs", "README.md", "launch.py", "Makefile")
