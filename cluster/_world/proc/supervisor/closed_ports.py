@@ -15,8 +15,8 @@ class ClosedPorts:
     def __init__(self, broadcaster: Broadcaster) -> None:
         self.names: set[str] = set()
         self._broadcaster = broadcaster
-        self._ended: dict[str, str] = {}
-        """The hosts that have ended and do not listen again, each with its machine."""
+        self._ended: dict[str, set[str]] = {}
+        """The hosts of each machine that have ended and do not listen again."""
         self._off: set[str] = set()
 
     def follow(self, record: HostRecord) -> None:
@@ -24,25 +24,29 @@ class ClosedPorts:
         if record.is_client:
             return
         if not record.lives:
-            self._ended[record.name] = record.machine
-            self._announce(ended=record.name)
+            self._ended.setdefault(record.machine, set()).add(record.name)
+            if record.machine not in self._off:
+                self._close({record.name}, ended=record.name)
         elif record.state == "starting":
             self._off.discard(record.machine)
-            self._announce()
+            self._close(self._ended.get(record.machine, set()))
         else:
-            self.forget(record.name)
+            self.forget(record)
 
-    def forget(self, name: str) -> None:
-        self._ended.pop(name, None)
-        self._announce()
+    def forget(self, record: HostRecord) -> None:
+        self._ended.get(record.machine, set()).discard(record.name)
+        self._clear({record.name})
 
     def power_off(self, machine: str) -> None:
         self._off.add(machine)
-        self._announce()
+        self._clear(self._ended.get(machine, set()))
 
-    def _announce(self, ended: str = "") -> None:
-        before = self.names
-        self.names = {name for name, machine in self._ended.items() if machine not in self._off}
-        if self.names != before:
-            closed, cleared = sorted(self.names - before), sorted(before - self.names)
-            self._broadcaster.send_nowait({"op": "ports", "closed": closed, "cleared": cleared, "ended": ended})
+    def _close(self, names: set[str], ended: str = "") -> None:
+        if closed := names - self.names:
+            self.names |= closed
+            self._broadcaster.send_nowait({"op": "ports", "closed": sorted(closed), "cleared": [], "ended": ended})
+
+    def _clear(self, names: set[str]) -> None:
+        if cleared := names & self.names:
+            self.names -= cleared
+            self._broadcaster.send_nowait({"op": "ports", "closed": [], "cleared": sorted(cleared), "ended": ""})

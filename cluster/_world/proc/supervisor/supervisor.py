@@ -227,7 +227,7 @@ class Supervisor:
         """Crash it; remove its address and its disk."""
         await self.crash(name)
         record = self.registry.forget(name)
-        self._closed_ports.forget(name)
+        self._closed_ports.forget(record)
         self._note(record, "remove", {})
         self.on_change(record, "remove")
         if not keep_disk:
