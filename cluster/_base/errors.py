@@ -76,6 +76,11 @@ class StatusError(Exception):
         self.message = message
         self.details: dict[str, Any] = dict(details or {})
 
+    @property
+    def is_transient(self) -> bool:
+        """Whether the same request may succeed later, or at another apiserver."""
+        return self.retry or bool(self.details.get("storeFailed"))
+
     def __str__(self) -> str:
         return f"{self.message} ({self.reason})" if self.message else self.reason
 

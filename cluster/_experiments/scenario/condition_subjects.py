@@ -182,7 +182,7 @@ SUBJECTS: Mapping[str, Subject] = {
     "event": Subject(
         "Events with a reason, of any object or of one, since the timeline began",
         {
-            "was seen": Predicate("there was such an Event", "", "event TaintManagerEviction on pod/web-0 was seen"),
+            "was seen": Predicate("there was such an Event", "", "event NodeNotReady on pod/web-0 was seen"),
             "seen": _count("how many such Events there were", "event Scheduled seen >= 3"),
         },
         name="REASON",

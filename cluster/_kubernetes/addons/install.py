@@ -25,7 +25,7 @@ async def install(client: Client, objects: Iterable[Object]) -> None:
                     await _ensure(client, obj)
                     break
                 except StatusError as error:
-                    may_pass = error.retry or error.details.get("storeFailed")
+                    may_pass = error.is_transient
                     if not may_pass and error.reason not in ("Timeout", "NotFound"):  # its kind is not served yet
                         raise
                     await asyncio.sleep(0.05)

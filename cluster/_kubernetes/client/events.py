@@ -145,7 +145,7 @@ class EventRecorder:
             self._correlated.popitem(last=False)
 
     def _failed(self, error: StatusError) -> None:
-        if error.definite and error.retry:  # no apiserver serves: each further bundle would wait as long
+        if error.definite and error.is_transient:  # no apiserver serves: each further bundle would wait as long
             self._queue.clear()
 
     def _event(self, key: Key, occurrence: _Occurrence) -> Object:

@@ -33,6 +33,6 @@ async def create_events(create: VerbHandler, kind: Kind, call: Call) -> Any:
 
     call.wrote = True
     errors = await asyncio.gather(*map(create_one, items))
-    if errors[0] is not None and all(error is not None and error.definite and error.retry for error in errors):
+    if errors[0] is not None and all(error is not None and error.definite and error.is_transient for error in errors):
         raise errors[0]  # nothing was written, and another apiserver may do better
     return {"reasons": ["" if error is None else error.reason for error in errors]}

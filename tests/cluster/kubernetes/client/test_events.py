@@ -51,7 +51,7 @@ def test_a_bad_event_does_not_take_its_bundle_along():
             await client.create_events([event(f"n{i}") for i in range(101)])
         assert [each["metadata"]["name"] for each in (await client.list("Event"))["items"]] == ["a", "e"]
         cluster.store.refuse = True
-        with pytest.raises(StatusError, match="ServiceUnavailable"):
+        with pytest.raises(StatusError, match="the request to the store timed out"):
             await client.create_events([event("f"), event("g")])
 
     simulate(scenario)
