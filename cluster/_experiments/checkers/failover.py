@@ -1,6 +1,7 @@
 """The check "failover": how long until a new leader was elected, or until a lost node's pods were replaced.
 
-The bound is the scenario's, or what `failover_timeline` predicts from the run's timing profile.
+The bound is the scenario's, or what `failover_timeline` predicts from the run's timing profile. A new leading
+controller manager starts its timers anew, so the latest predicted times then count from its election.
 
 A new leader is demanded if the old one has ended, and may be the same host again. One is also demanded if the leader
 was stopped or cut off from its majority for longer than its timeout, while others could take over. The pods of a node
@@ -31,6 +32,7 @@ from cluster._kubernetes.api.selectors import from_workload_selector
 
 NAME = "failover"
 NODE_LEASE_NAMESPACE = "kube-node-lease"
+_MANAGER = "kube-controller-manager"
 _Election = tuple[float, str]
 
 
@@ -208,7 +210,7 @@ def _check_workload_failover(run: Run, selector: PodSelector, options: Options, 
             for event in observer_events(run, "Node", "Pod", "EndpointSlice"):
                 if event.time > loss.since and _concerns(event, selector, namespace):
                     timeline.feed(event.kind, event.type, event.object, event.time)
-            steps = timeline.steps(renewed, timing_of(run))
+            steps = [_after_takeovers(run, step, renewed, loss) for step in timeline.steps(renewed, timing_of(run))]
             eviction = next(step for step in steps if step.name == "evicted")
             is_due = loss.is_replaceable and loss.until - renewed > eviction.predicted[1]
             back = min((time for time in renewals if time > loss.until), default=math.inf)
@@ -221,6 +223,14 @@ def _check_workload_failover(run: Run, selector: PodSelector, options: Options, 
             report.looked_at += 1
             report.hosts += [node, timeline.new_node, *struck_by([fault])]
             _check_steps(f"{node} ({fault.name} at {fault.since:.1f} s)", steps, options, report)
+
+
+def _after_takeovers(run: Run, step: FailoverStep, renewed: float, loss: Loss) -> FailoverStep:
+    """Returns the step with its latest time counted from the last election of a manager that came before it."""
+    until = loss.until + leader_timeout(run, _MANAGER) if step.seconds is None else renewed + step.seconds
+    delays = (time - renewed for time, _ in _leader_elections(run, _MANAGER) if renewed < time <= until)
+    earliest, latest = step.predicted
+    return replace(step, predicted=(earliest, latest + max(delays, default=0.0)))
 
 
 def _renewals(run: Run, node: str) -> list[float]:
@@ -313,7 +323,7 @@ CHECKS: Mapping[str, Check] = {
             "within": Option(
                 "duration",
                 "the most time since the fault (pods: since the last renewal of the node's Lease); empty: no limit for "
-                "leaders, the timing profile's prediction for pods",
+                "leaders, the timing profile's prediction for pods, which a new leading controller manager starts anew",
             ),
         },
         about="store",

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, fields
+from itertools import pairwise
 
 from cluster._base.config import Timing
 from cluster._experiments.checkers.failover_timeline import predict_steps
-from cluster._experiments.checkers.fault_windows import Window, machine_of
+from cluster._experiments.checkers.fault_windows import Window, machine_of, merge_windows
 from cluster._experiments.checkers.reach import Reach, hosts_of
 from cluster._experiments.history.effects import NOT_RUNNING
 from cluster._experiments.history.run import InjectedFault, Run
@@ -32,6 +33,12 @@ class Loss:
 def timing_of(run: Run) -> Timing:
     known = {field.name for field in fields(Timing)}
     return Timing(**{name: value for name, value in run.meta.timing.items() if name in known})
+
+
+def predates_leader_timers(run: Run) -> bool:
+    """Returns whether the run is of a release in which a leader's identity was its host's name, and a toleration was
+    counted from the taint's timeAdded. Its timing lacks a field that came with those changes."""
+    return bool(run.meta.timing) and "store_write_timeout" not in run.meta.timing
 
 
 def leader_timeout(run: Run, role: str) -> float:
@@ -79,7 +86,7 @@ def _can_succeed(run: Run, reach: Reach, host: str, role: str, time: float) -> b
     component, _, number = host.rpartition("-")
     if component not in ("controller-manager", "scheduler", "cloud-controller-manager"):
         return _can_lead(run, reach, host, role, time)
-    own = [apiserver for apiserver in _serving(run, reach, time) if apiserver == f"apiserver-{number}"]
+    own = [apiserver for apiserver in _surely_serving(run, reach, time) if apiserver == f"apiserver-{number}"]
     return reach.runs(host, time) and _reaches_api(reach, host, own)
 
 
@@ -102,7 +109,24 @@ def lost_nodes(run: Run, fault: InjectedFault) -> Iterator[Loss]:
 
 def _can_evict(run: Run, fault: InjectedFault, loss: Window) -> bool:
     _, needed = predict_steps(timing_of(run))["evicted"]
-    return all(_serving(run, view, time) for view, time in _views(run, fault, loss, needed))
+    return all(_has_manager(run, view, time) for view, time in _views(run, fault, loss, needed))
+
+
+def _has_manager(run: Run, reach: Reach, time: float) -> bool:
+    managers = hosts_of(run, "controller-manager")
+    return any(_can_succeed(run, reach, manager, "kube-controller-manager", time) for manager in managers)
+
+
+def api_outages(run: Run) -> list[Window]:
+    """Returns the times in which faults have left no apiserver that surely served."""
+    effects = (effect for fault in run.strikes for effect in fault.effects_of("cut", *NOT_RUNNING))
+    changes = {min(time, run.meta.seconds) for effect in effects for time in (effect.since, effect.until)}
+    found = []
+    for window in pairwise(sorted(changes)):
+        time = _middle(window)
+        if not _surely_serving(run, Reach.at(run, time), time):
+            found.append(window)
+    return merge_windows(found)
 
 
 def _reaches_api(reach: Reach, host: str, apiservers: list[str]) -> bool:
@@ -110,13 +134,28 @@ def _reaches_api(reach: Reach, host: str, apiservers: list[str]) -> bool:
 
 
 def _serving(run: Run, reach: Reach, time: float) -> list[str]:
-    """Returns the apiservers that can write, which they do through any member that has a majority."""
+    """Returns the apiservers that may be able to write. In runs of earlier releases, and with a user's own store, any
+    member that has a majority will do. So only the loss of all of them proves that a host was cut off."""
     members = _members(run, time)
     quorate = [member for member in members if reach.has_majority(member, members, time)]
     running = [apiserver for apiserver in hosts_of(run, "apiserver") if reach.runs(apiserver, time)]
     if not members or run.meta.engine == "eventual":
         return running
     return [apiserver for apiserver in running if any(not reach.are_apart(apiserver, each) for each in quorate)]
+
+
+def _surely_serving(run: Run, reach: Reach, time: float) -> list[str]:
+    """Returns the apiservers that must be able to write. Each needs the member on its own machine, if there is one."""
+    return [apiserver for apiserver in _serving(run, reach, time) if not _lacks_own_member(run, reach, apiserver, time)]
+
+
+def _lacks_own_member(run: Run, reach: Reach, apiserver: str, time: float) -> bool:
+    members = _members(run, time)
+    own = next((member for member in members if machine_of(run, member) == machine_of(run, apiserver)), None)
+    if own is None:
+        return False
+    voters = [own] if run.meta.engine == "eventual" else members
+    return reach.are_apart(apiserver, own) or not reach.has_majority(own, voters, time)
 
 
 def _members(run: Run, time: float) -> list[str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from cluster._experiments.checkers.checker import Finding
@@ -23,6 +24,10 @@ def run(seconds: float = 20.0, **parts: Any) -> Run:
     meta = Meta("scenario", "A scenario", "sim", 1, "raft", seconds, "", "", machines=MACHINES)
     values: dict[str, Any] = {name: part if isinstance(part, Mapping) else tuple(part) for name, part in parts.items()}
     return Run(meta, "", **values)
+
+
+def with_meta(case: Run, **fields: Any) -> Run:
+    return replace(case, meta=replace(case.meta, **fields))
 
 
 def run_check(check: str, run: Run, **options: Any) -> Finding:

@@ -8,7 +8,19 @@ from typing import Any
 import pytest
 
 from cluster._experiments.history.run import Run
-from tests.cluster.experiments.checkers.runs import cut, node, note, obj, pod, run, run_check, seen, strike, write
+from tests.cluster.experiments.checkers.runs import (
+    cut,
+    node,
+    note,
+    obj,
+    pod,
+    run,
+    run_check,
+    seen,
+    strike,
+    with_meta,
+    write,
+)
 
 
 def role(time: float, host: str, term: int, name: str = "leader", boot: int = 1) -> tuple[Any, ...]:
@@ -123,10 +135,21 @@ def test_no_leader_is_demanded_while_any_faults_leave_no_majority(strikes: list[
 
 
 @pytest.mark.parametrize("action", ["kill", "isolate"])
-@pytest.mark.parametrize(("away", "expected"), [((A,), "violated"), ((A, B), "unknown")])
+@pytest.mark.parametrize(("away", "expected"), [((B,), "violated"), ((A,), "unknown"), ((B, "store-2"), "unknown")])
 def test_no_eviction_is_demanded_while_other_faults_stop_the_api(action: str, away: Any, expected: str) -> None:
+    """The only manager is on the machine of A, so its apiserver needs that member."""
     lost = lost_node(9.0)
     strikes = (strike(action, 5, 30, "worker-1"), *(strike("kill", 5, 30, member) for member in away))
     meta = replace(lost.meta, seconds=40, timing={"node_monitor_grace": 2.0, "default_toleration": 3.0})
     never_evicted = replace(lost, events=lost.events[:4], strikes=strikes, meta=meta)
     assert run_check("failover", never_evicted, workload="web").outcome == expected
+
+
+@pytest.mark.parametrize(("elected", "expected"), [(1, "violated"), (7.5, "violated"), (14, "ok"), (19, "violated")])
+def test_a_new_manager_counts_the_toleration_anew(elected: float, expected: str) -> None:
+    lost = lost_node(9.0)
+    events = [replace(event, time=event.time + 9) if event.time >= 8 else event for event in lost.events]
+    election = note(elected, "controller-manager-0", "role", {"name": "kube-controller-manager", "role": "leader"})
+    timing = {"node_monitor_grace": 2.0, "node_monitor_period": 0.25, "default_toleration": 3.0}
+    case = with_meta(run(events=events, strikes=lost.strikes, records=[election]), timing=timing)
+    assert run_check("failover", case, workload="web").outcome == expected
