@@ -252,7 +252,7 @@ _ALL = (
         (
             ManualCheckRequest("proxies-follow", {"within": 2.0}),
             ManualCheckRequest("no-dead-endpoints", {"within": 2.0}),
-            ManualCheckRequest("ready-again"),
+            ManualCheckRequest("ready-again", {"reconnect": 0.0}),
         ),
         seconds=14.0,
         settle=7.0,

@@ -3,8 +3,8 @@
 Kubelets write journal events: "container" {id, state: running, pod, ip} or {id, state: exited, code}, and after a
 restart "containers" {running: {id: ip}}. An id is "uid of the pod/container/attempt".
 
-A kubelet can act only while it runs and its node is Ready (`kubelet_ready_windows`), so only that time counts against
-the option `within`.
+A kubelet can act only while it runs, its node is Ready and its watches work (`connected_windows`), so only that time
+counts against the option `within`.
 """
 
 from __future__ import annotations
@@ -14,6 +14,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs
+from cluster._experiments.checkers.fault_windows import Window
+from cluster._experiments.checkers.lost_hosts import api_outages, timing_of
 from cluster._experiments.checkers.object_checks import (
     Object,
     ObjectCache,
@@ -25,6 +27,9 @@ from cluster._experiments.checkers.object_checks import (
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
 from cluster._kubernetes.api import meta, views
+
+_BACKOFF_IN_KEEPALIVES = 12
+"""The longest back-off of a watch is 60 s in client-go, and shrinks with the keep-alive of watches."""
 
 
 @dataclass(slots=True)
@@ -111,11 +116,25 @@ def kubelet_ready_windows(run: Run) -> dict[str, list[tuple[float, float]]]:
     return found
 
 
-def connected_windows(run: Run, reconnect: float) -> dict[str, list[tuple[float, float]]]:
-    """Returns the same windows without the time in which a node's components open their watches again after an outage.
-    The first window follows none."""
-    windows = kubelet_ready_windows(run)
-    return {node: [*found[:1], *((a + reconnect, b) for a, b in found[1:])] for node, found in windows.items()}
+def connected_windows(run: Run, reconnect: float | None) -> dict[str, list[Window]]:
+    """Returns the same windows without the outages of the API, and without the time in which a node's components open
+    their watches again. A node's first window follows no outage. None stands for a watch's longest back-off."""
+    if reconnect is None:
+        reconnect = _BACKOFF_IN_KEEPALIVES * timing_of(run).watch_keepalive
+    # A restarted apiserver answers the resumed watch with Expired, and a second back-off comes before the list.
+    outages = [(since, until + 2 * reconnect) for since, until in api_outages(run)]
+    connected = {}
+    for node, ready in kubelet_ready_windows(run).items():
+        windows = [*ready[:1], *((since + reconnect, until) for since, until in ready[1:])]
+        connected[node] = _without(windows, outages)
+    return connected
+
+
+def _without(windows: list[Window], gaps: list[Window]) -> list[Window]:
+    for begins, ends in gaps:
+        parts = (part for a, b in windows for part in ((a, min(b, begins)), (max(a, ends), b)))
+        windows = [(since, until) for since, until in parts if since < until]
+    return windows
 
 
 def _longest_overlap(windows: list[tuple[float, float]], since: float, until: float) -> tuple[float, float]:
@@ -330,7 +349,8 @@ def check_crash_backoff(run: Run, _: Options) -> Finding:
 def check_status_restored(run: Run, options: Options) -> Finding:
     """Kubernetes' kubelet (status manager): it corrects a status that something else overwrote. Checked at the end of
     the run for pods without probes."""
-    violations, windows, objects = ViolationCollector("ready-again"), kubelet_ready_windows(run), ObjectCache()
+    violations, objects = ViolationCollector("ready-again"), ObjectCache()
+    windows = connected_windows(run, options.values.get("reconnect"))
     for event in observer_events(run, "Pod"):
         objects.apply(event)
     # The kubelet corrects a status only in its periodic pass.
@@ -360,23 +380,24 @@ def check_status_restored(run: Run, options: Options) -> Finding:
 
 
 EVENTS, RECORDS, BOTH = ("events",), ("records",), ("records", "events")
+_WITH_FAULTS = (*BOTH, "strikes")
 WITHIN: Mapping[str, Option] = {"within": Option("duration", "time that the kubelet has for it", 5.0)}
 AFTER_GRACE: Mapping[str, Option] = {"within": Option("duration", "time after the grace period", 5.0)}
-RECONNECT = {"reconnect": Option("duration", "time that its watches need after an outage of its node", 6.0)}
+RECONNECT = {"reconnect": Option("duration", "a watch's longest back-off after an outage; empty: that of the profile")}
 CHECKS: Mapping[str, Check] = {
     "one-incarnation": Check("A container runs once at a time, and on one node only.", check_one_incarnation, RECORDS),
     "addresses-distinct": Check("No two running pods have the same address.", check_pod_ips_distinct, RECORDS),
     "ended-with-their-pods": Check(
         "The containers of a deleted pod are stopped.",
         check_orphans_stopped,
-        BOTH,
+        _WITH_FAULTS,
         {**WITHIN, **RECONNECT},
         needs=Needs(kinds=("Pod", "Node")),
     ),
     "deleted-pods-end": Check(
         "A deleted pod is removed within its grace period.",
         check_graceful_termination,
-        BOTH,
+        _WITH_FAULTS,
         {**AFTER_GRACE, **RECONNECT},
         needs=Needs(kinds=("Pod", "Node")),
     ),
@@ -395,8 +416,8 @@ CHECKS: Mapping[str, Check] = {
     "ready-again": Check(
         "At the end of the run every pod whose containers run is ready.",
         check_status_restored,
-        BOTH,
-        WITHIN,
+        _WITH_FAULTS,
+        {**WITHIN, **RECONNECT},
         needs=Needs(kinds=("Pod", "Node"), time="end"),
     ),
     "crash-backoff": Check(

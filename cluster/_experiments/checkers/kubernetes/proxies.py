@@ -95,7 +95,7 @@ class _ProxyState:
 
 def check_proxy_routes(run: Run, options: Options) -> Finding:
     """Kubernetes, "Virtual IPs and Service Proxies": new connections go to ready endpoints. Only the time in which the
-    proxy's node is Ready and its kubelet runs counts."""
+    proxy's node is Ready, its kubelet runs and the API serves counts."""
     violations, connected = ViolationCollector("proxies-follow"), connected_windows(run, options["reconnect"])
     by_proxy = {host: connected.get(machine, []) for host, machine in run.meta.machines.items()}
     state = _ProxyState(options["within"], violations, by_proxy)
@@ -172,7 +172,7 @@ CHECKS: Mapping[str, Check] = {
     "proxies-follow": Check(
         "No proxy sends connections to an address without a ready pod.",
         check_proxy_routes,
-        ("records", "events"),
+        ("records", "events", "strikes"),
         {"within": Option("duration", "time that the proxy has to notice", 5.0), **RECONNECT},
         needs=Needs(kinds=("Pod", "Node", "EndpointSlice")),
     ),

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from cluster._experiments.history.run import Run
-from tests.cluster.experiments.checkers.runs import node, note, obj, pod, run, run_check, seen
+from tests.cluster.experiments.checkers.runs import node, note, obj, pod, run, run_check, seen, strike, with_meta
 
 GOING = "2026-01-01T00:00:00Z"
 CONTROLLER: dict[str, Any] = {"controller": True, "blockOwnerDeletion": True}
@@ -537,7 +537,16 @@ def test_a_kubelet_has_time_to_open_its_watches_after_an_outage(name, end, outco
     events = [seen(3, "MODIFIED", going), seen(end if name == "deleted-pods-end" else 4, "DELETED", going)]
     outage = [note(2.5, "kubelet-1", "pause"), note(5, "kubelet-1", "resume")]
     case = run(events=[WORKER, *events], records=[UP, started(2, "uid-p/main/0"), *outage, ended(end, "uid-p/main/0")])
-    assert run_check(name, case).outcome == outcome
+    assert run_check(name, with_meta(case, timing={"watch_keepalive": 0.5})).outcome == outcome
+    assert run_check(name, with_meta(case, timing={"watch_keepalive": 5.0})).outcome == "ok"
+
+
+@pytest.mark.parametrize("name", ["ended-with-their-pods", "deleted-pods-end", "ready-again", "proxies-follow"])
+@pytest.mark.parametrize(("killed", "reconnect", "outcome"), [(3, 8, "ok"), (3, 0, "violated"), (2, 8, "violated")])
+def test_watches_back_off_twice_after_all_apiservers_were_away(name, killed, reconnect, outcome):
+    fault = strike("kill", 2, 3, *(f"apiserver-{number}" for number in range(killed)))
+    case = replace(WRONG[name][0], strikes=(fault,))
+    assert run_check(name, case, reconnect=reconnect).outcome == outcome
 
 
 def test_nodes_that_were_never_ready_do_not_count_for_evictions() -> None:
