@@ -1,9 +1,10 @@
-"""DaemonSets: one pod on each eligible node, never two."""
+"""DaemonSets: one pod on each eligible node, and a second one only in a surge or by an old leader's late create."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from operator import itemgetter
 from typing import Any
 
 from cluster._experiments.checkers.checker import Check, Finding, Located, Needs, Violation
@@ -14,25 +15,32 @@ from cluster._experiments.checkers.object_checks import (
     RawWatchEvent,
     ViolationCollector,
     describe_object,
+    journal_events,
     observer_events,
 )
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import ObjectEvent, Run
 from cluster._kubernetes.api import meta, views
 
+_LEASE = "kube-controller-manager"
+
 
 def find_duplicate_daemon_pods(events: Iterable[RawWatchEvent]) -> list[Violation]:
     """Nodes with two pods of one DaemonSet that have not finished; a pod that is being deleted still counts.
 
     A pod counts for the node that it is bound to, or to which its required node affinity pins it."""
-    live: dict[tuple[str, str], dict[str, str]] = {}
+    return [_violation(pods) for pods in _duplicates(events)]
+
+
+def _duplicates(events: Iterable[RawWatchEvent]) -> Iterator[list[Object]]:
+    """Yields a DaemonSet's pods on a node whenever a further one is created there. That one is the last."""
+    live: dict[tuple[str, str], dict[str, Object]] = {}
     places: dict[str, tuple[str, str]] = {}
-    violations = []
     for event in events:
         if event["type"] == "BOOKMARK":
             continue
         pod = event["object"]
-        uid, key, owner, node = meta.uid_of(pod), meta.key_of(pod), _daemon_set_uid(pod), _target_node(pod)
+        uid, owner, node = meta.uid_of(pod), _daemon_set_uid(pod), _target_node(pod)
         place = places.pop(uid, None)
         if place is not None:
             live[place].pop(uid, None)
@@ -40,12 +48,75 @@ def find_duplicate_daemon_pods(events: Iterable[RawWatchEvent]) -> list[Violatio
             continue
         place = places[uid] = (owner, node)
         here = live.setdefault(place, {})
-        here[uid] = key
+        here[uid] = pod
         if len(here) > 1 and event["type"] == "ADDED":
-            sentence = f"node {node} has {len(here)} pods of one DaemonSet: {', '.join(here.values())}"
-            evidence = ((key, pod["metadata"]["resourceVersion"]),)
-            violations.append(Violation("one DaemonSet pod per node", sentence, evidence, (node,)))
-    return violations
+            yield list(here.values())
+
+
+def _violation(pods: Sequence[Object]) -> Violation:
+    newest, node = pods[-1], _target_node(pods[-1])
+    sentence = f"node {node} has {len(pods)} pods of one DaemonSet: {', '.join(map(meta.key_of, pods))}"
+    evidence = ((meta.key_of(newest), newest["metadata"]["resourceVersion"]),)
+    return Violation("one DaemonSet pod per node", sentence, evidence, (node,))
+
+
+class _AllowedDuplicates:
+    """Says which duplicates of a run Kubernetes could have too. One that is created after `latest` may be left."""
+
+    def __init__(self, run: Run, latest: float) -> None:
+        self._latest = latest
+        self._surging = {meta.uid_of(e.object) for e in observer_events(run, "DaemonSet") if _has_surge(e.object)}
+        self._elections = [
+            time
+            for time, _, data, _ in journal_events(run, "role")
+            if data.get("name") == _LEASE and data.get("role") == "leader"
+        ]
+        self._in_time = _created_by_lease_holder(run)
+        self._created: dict[str, float] = {}
+        self._ended: set[str] = set()
+        for event in observer_events(run, "Pod", "DaemonSet"):
+            self._created.setdefault(meta.uid_of(event.object), event.time)
+            if event.type == "DELETED" or meta.deleting(event.object):
+                self._ended.add(meta.uid_of(event.object))
+
+    def allows(self, pods: Sequence[Object]) -> bool:
+        return self._is_surge(pods) or (any(map(self._may_be_delayed, pods)) and self._is_mended(pods))
+
+    def _is_surge(self, pods: Sequence[Object]) -> bool:
+        """An old and a new pod run side by side, and neither waits for one that is being deleted."""
+        versions = [meta.labels_of(pod).get("controller-revision-hash") for pod in pods if not meta.deleting(pod)]
+        return _daemon_set_uid(pods[-1]) in self._surging and len(versions) == len(set(versions)) <= 2
+
+    def _may_be_delayed(self, pod: Object) -> bool:
+        """An old leader's create may take effect late. No creator is recorded if its apiserver had given up by then."""
+        if meta.key_of(pod) in self._in_time:
+            return False
+        since, until = self._created.get(_daemon_set_uid(pod), 0.0), self._created[meta.uid_of(pod)]
+        return any(since < time <= until for time in self._elections)
+
+    def _is_mended(self, pods: Sequence[Object]) -> bool:
+        left = [pod for pod in pods if meta.uid_of(pod) not in self._ended]
+        return len(left) <= 1 or self._created[meta.uid_of(pods[-1])] > self._latest
+
+
+def _created_by_lease_holder(run: Run) -> set[str]:
+    """Returns the keys of the pods whose create took effect while the process that had sent it held the Lease."""
+    writes = (data for _, _, data, _ in journal_events(run, "write") if data.get("message"))
+    holder: Sequence[object] = ()
+    found: set[str] = set()
+    for write in sorted(writes, key=itemgetter("revision")):
+        process = write["message"][:2]
+        if (write["kind"], write["key"]) == ("Lease", f"kube-system/{_LEASE}"):
+            holder = process
+        elif (write["kind"], write["verb"]) == ("Pod", "create") and process == holder:
+            found.add(write["key"])
+    return found
+
+
+def _has_surge(daemon_set: Object) -> bool:
+    strategy = daemon_set["spec"].get("updateStrategy") or {}
+    surge = (strategy.get("rollingUpdate") or {}).get("maxSurge") or 0
+    return strategy.get("type") != "OnDelete" and views.int_or_percent(surge, 1, True) > 0
 
 
 def _daemon_set_uid(pod: Object) -> str:
@@ -82,7 +153,8 @@ def _check_daemonset_coverage(run: Run, options: Options) -> Finding:
         elif event.kind == "Pod" and _daemon_set_uid(event.object):
             pods.append({"type": event.type, "object": event.object})
             violations.looked_at += 1
-    for violation in find_duplicate_daemon_pods(pods):
+    allowed = _AllowedDuplicates(run, run.meta.seconds - options["within"])
+    for violation in (_violation(found) for found in _duplicates(pods) if not allowed.allows(found)):
         violations.add_violation(violation.sentence, hosts=violation.hosts)
     for daemon_set in sets.values():
         for sentence, hosts in _missing_pods(run, nodes, daemon_set, changed, run.meta.seconds - options["within"]):
@@ -131,9 +203,9 @@ def _missing_pods(
 
 CHECKS: Mapping[str, Check] = {
     "daemonset-coverage": Check(
-        "Each eligible node runs one pod of a DaemonSet, never two.",
+        "Each eligible node runs one pod of a DaemonSet, and two only with maxSurge or by an old leader's late create.",
         _check_daemonset_coverage,
-        ("events",),
+        ("events", "records"),
         {"within": Option("duration", "time that a missing pod may take after the last change", 8.0)},
         needs=Needs(kinds=("Pod", "Node", "DaemonSet")),
     ),

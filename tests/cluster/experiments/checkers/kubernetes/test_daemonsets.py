@@ -1,4 +1,4 @@
-"""DaemonSets: one pod on each eligible node, never two."""
+"""DaemonSets: one pod on each eligible node."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import pytest
 
 from cluster._experiments.checkers.kubernetes.daemonsets import find_duplicate_daemon_pods
 from cluster._experiments.history.run import ObjectEvent
-from tests.cluster.experiments.checkers.runs import node, obj, pod, run, run_check, seen
+from tests.cluster.experiments.checkers.runs import node, note, obj, pod, run, run_check, seen
 
 
 def agent_pod(name: str, node: str, revision: int, **status: str) -> dict[str, Any]:
@@ -96,3 +96,32 @@ def test_daemon_sets_cover_their_nodes(events: list[ObjectEvent], expected: str)
     finding = run_check("daemonset-coverage", run(events=[*NODES, *events]))
     assert finding.outcome == ("violated" if expected else "ok"), finding
     assert expected in finding.proof + finding.summary
+
+
+@pytest.mark.parametrize(
+    ("surge", "version", "outcome"), [("10%", "2", "ok"), (1, "1", "violated"), (0, "2", "violated")]
+)
+def test_a_surge_puts_a_new_pod_beside_an_old_one(surge: int | str, version: str, outcome: str) -> None:
+    agent = {**AGENT, "spec": {**AGENT["spec"], "updateStrategy": {"rollingUpdate": {"maxSurge": surge}}}}
+    old, new = daemon_pod("a", 3, "worker-1"), daemon_pod("b", 4, "worker-1")
+    old["metadata"]["labels"] = {"controller-revision-hash": "1"}
+    new["metadata"]["labels"] = {"controller-revision-hash": version}
+    events = [seen(0, "ADDED", agent), seen(1, "ADDED", old), seen(2, "ADDED", new)]
+    assert run_check("daemonset-coverage", run(events=events)).outcome == outcome
+
+
+@pytest.mark.parametrize(
+    ("boot", "last", "outcome"), [(1, "DELETED", "ok"), (1, "MODIFIED", "violated"), (2, "DELETED", "violated")]
+)
+def test_an_old_leaders_create_may_make_a_twin_that_is_then_deleted(boot: int, last: str, outcome: str) -> None:
+    manager, create = "controller-manager-0", {"kind": "Pod", "verb": "create"}
+    lease = {"kind": "Lease", "verb": "update", "key": "kube-system/kube-controller-manager"}
+    records = [
+        note(1, "apiserver-0", "write", {**lease, "revision": 2, "message": [manager, 2, 0]}),
+        note(1, manager, "role", {"name": "kube-controller-manager", "role": "leader"}, 2),
+        note(2, "apiserver-0", "write", {**create, "key": "default/a", "revision": 3, "message": [manager, 2, 1]}),
+        note(3, "apiserver-0", "write", {**create, "key": "default/b", "revision": 4, "message": [manager, boot, 9]}),
+    ]
+    first, twin = daemon_pod("a", 3, "worker-1"), daemon_pod("b", 4, "worker-1")
+    events = [seen(0, "ADDED", AGENT), seen(2, "ADDED", first), seen(3, "ADDED", twin), seen(4, last, twin)]
+    assert run_check("daemonset-coverage", run(events=events, records=records)).outcome == outcome
