@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, replace
 from typing import Any
 
+from cluster._base.config import labs_in
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.spool import Spool
 from cluster._experiments.execution import cluster_hosts, cluster_setup, container_logs, final_state, known_secrets
@@ -318,6 +319,7 @@ class Runner:
             own_images=scenario.own_images if context.environment.name == "sim" else (),
             own_clients={each.name or each.type: each.type for each in scenario.workloads if each.client},
             programs=upstream_programs(context.spec),
+            labs=tuple(labs_in(context.spec.replace)),
             scheduler_config=context.spec.scheduler_config,
             federation=self._federation(),
             traced=self.log.traffic.traced,

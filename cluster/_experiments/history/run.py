@@ -94,6 +94,8 @@ class Meta:
     """Whether the scenario or the cluster has Secrets. The run's texts are then masked, and its raw files private."""
     left_in_force: str = ""
     """A sentence about the faults and stopped hosts that a running cluster had before the run, and so after healing."""
+    labs: tuple[str, ...] = ()
+    """The parts of the cluster that a student's solution has replaced."""
 
 
 @dataclass(frozen=True)

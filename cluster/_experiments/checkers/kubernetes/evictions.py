@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs
 from cluster._experiments.checkers.fault_windows import Window, merge_windows
-from cluster._experiments.checkers.kubernetes.manager_timers import ManagerTimers
+from cluster._experiments.checkers.kubernetes.manager_timers import ManagerTimers, has_lab_lifecycle
 from cluster._experiments.checkers.kubernetes.node_taints import (
     TaintPeriod,
     earliest_time,
@@ -20,6 +20,7 @@ from cluster._experiments.checkers.kubernetes.node_taints import (
     taint_periods,
     tolerated_seconds,
 )
+from cluster._experiments.checkers.lost_hosts import predates_leader_timers
 from cluster._experiments.checkers.object_checks import Object, ViolationCollector, describe_object, observer_events
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
@@ -27,7 +28,8 @@ from cluster._kubernetes.api import meta, views
 
 NAME = "evicted-by-the-rules"
 _WITHIN = 10.0
-_OF_LOST_NODES = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
+_UNREACHABLE = "node.kubernetes.io/unreachable"
+_OF_LOST_NODES = ("node.kubernetes.io/not-ready", _UNREACHABLE)
 
 
 @dataclass(slots=True)
@@ -58,6 +60,11 @@ def check_evictions(run: Run, options: Options) -> Finding:
     """Kubernetes, "Taint based Evictions" and "Nodes"."""
     timers, periods = ManagerTimers(run, options["slack"]), taint_periods(run)
     losses, outages = _readiness(run)
+    if has_lab_lifecycle(
+        run
+    ):  # the lab judges evictions from silent nodes itself, and takes back no taint in an outage
+        periods = {node: list(map(_without_unreachable, own)) for node, own in periods.items()}
+        outages = []
     violations = ViolationCollector(NAME, looked_at=losses)
     within = options.values.get("within", _WITHIN)
     for stay in _stays(run):
@@ -68,7 +75,7 @@ def check_evictions(run: Run, options: Options) -> Finding:
             flaws.append(_evicted_in_outage(stay, stay.evicted_at, own, outages, timers))
             flaws.append(_evicted_early(run, stay, stay.evicted_at, own, timers))
         overdue = _overdue_timer(stay, own, timers, within)
-        if overdue is not None:
+        if overdue is not None and not predates_leader_timers(run):
             flaws.append(
                 f"stayed on {node} for {overdue.counted:.1f} s under a taint that it tolerates for "
                 f"{overdue.tolerated:g} s"
@@ -80,7 +87,27 @@ def check_evictions(run: Run, options: Options) -> Finding:
     return violations.finding("evictions and nodes that became not Ready")
 
 
+def _without_unreachable(period: TaintPeriod) -> TaintPeriod:
+    return replace(period, taints=[taint for taint in period.taints if taint.get("key") != _UNREACHABLE])
+
+
+def _evicted_under_young_taint(stay: _Stay, now: float, periods: Sequence[TaintPeriod], slack: float) -> str:
+    """The rule of earlier releases, in which neither a new leader nor a new pod started a timer anew."""
+    taints = [taint for period in periods if period.since <= now <= period.until for taint in period.taints]
+    tolerated = min(stay.tolerates(taints))
+    if tolerated == math.inf:
+        return ""
+    tainted = merge_windows((period.since, period.until) for period in periods)
+    age = now - max(since for since, _ in tainted if since <= now)
+    if age >= tolerated - slack:
+        return ""
+    node = views.pod_node(stay.pod)
+    return f"was evicted from {node} at {now:.3f} s, after {age:.1f} s of its {tolerated:g} s toleration"
+
+
 def _evicted_early(run: Run, stay: _Stay, now: float, periods: Sequence[TaintPeriod], timers: ManagerTimers) -> str:
+    if predates_leader_timers(run):
+        return _evicted_under_young_taint(stay, now, periods, timers.slack)
     possible = _possible_timers(run, stay, now, periods, timers)
     if any(timer.counted >= timer.tolerated - timers.slack for timer in possible):
         return ""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs
+from cluster._experiments.checkers.lost_hosts import predates_leader_timers
 from cluster._experiments.checkers.object_checks import ViolationCollector, journal_events, observer_events
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
@@ -36,7 +37,8 @@ def check_lease_holders(run: Run, options: Options) -> Finding:
             f"but {holder} has held the Lease {lease} since {since:.3f} s",
             hosts=[host, server, holder],
         )
-    _check_identities(run, violations)
+    if not predates_leader_timers(run):
+        _check_identities(run, violations)
     return violations.finding("writes by leader-elected components")
 
 

@@ -70,6 +70,11 @@ class ManagerTimers:
         return longest
 
 
+def has_lab_lifecycle(run: Run) -> bool:
+    """Returns whether a student's controller has found the lost nodes and evicted their pods, by the rules of lab 9."""
+    return "node-lifecycle-controller" in run.meta.labs
+
+
 def _leaderships(run: Run) -> list[Window]:
     """Returns the times in which a manager took itself for the leader. That of a paused one overlaps the next."""
     # On a cluster that is older than the run, any manager may have been elected before the journal begins.

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from cluster._experiments.checkers.checker import Check, Finding, Needs
 from cluster._experiments.checkers.failover import NODE_LEASE_NAMESPACE
-from cluster._experiments.checkers.kubernetes.manager_timers import ManagerTimers
+from cluster._experiments.checkers.kubernetes.manager_timers import ManagerTimers, has_lab_lifecycle
 from cluster._experiments.checkers.lost_hosts import timing_of
 from cluster._experiments.checkers.object_checks import Object, ObjectCache, ViolationCollector, observer_events
 from cluster._experiments.checkers.options import Option, Options
@@ -56,7 +56,8 @@ def _heartbeats(run: Run) -> dict[str, list[float]]:
     """Returns the times of each node's heartbeats. Kubernetes ignores a renewal whose clock has gone back."""
     found: dict[str, list[float]] = defaultdict(list)
     newest: dict[tuple[str, str], float] = {}
-    for event in observer_events(run, "Node", "Lease"):
+    kinds = ("Lease",) if has_lab_lifecycle(run) else ("Node", "Lease")
+    for event in observer_events(run, *kinds):
         stamp = _heartbeat_stamp(event.kind, event.object)
         if not stamp:
             continue

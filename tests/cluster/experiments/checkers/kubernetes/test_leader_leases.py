@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.cluster.experiments.checkers.runs import note, obj, run, run_check, seen
+from tests.cluster.experiments.checkers.runs import note, obj, run, run_check, seen, with_meta
 
 NAME = "kube-controller-manager"
 
@@ -65,3 +65,5 @@ def test_a_restarted_leader_needs_a_new_identity() -> None:
         before, after = lease(1, f"{FIRST}_{'a' * 36}"), lease(3, f"{FIRST}_{suffix * 36}")
         events = [seen(1.0, "ADDED", before), seen(3.0, "MODIFIED", after)]
         assert run_check("one-holder-per-lease", run(records=records, events=events)).outcome == outcome
+        of_earlier_release = with_meta(run(records=records, events=events), timing={"leader_lease": 15.0})
+        assert run_check("one-holder-per-lease", of_earlier_release).outcome == "ok"

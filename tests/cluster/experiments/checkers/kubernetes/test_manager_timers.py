@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from cluster._kubernetes.api.meta import micro_timestamp
-from tests.cluster.experiments.checkers.runs import node, note, obj, pod, run, run_check, seen, strike
+from tests.cluster.experiments.checkers.runs import node, note, obj, pod, run, run_check, seen, strike, with_meta
 
 FIRST, SECOND = "controller-manager-0", "controller-manager-1"
 UNREACHABLE = "node.kubernetes.io/unreachable"
@@ -107,6 +107,31 @@ def test_a_timer_may_be_older_than_a_run_on_a_running_cluster():
     recorded = run(events=[taint(0.1, "a"), *life(0.1, 5)])
     recorded = replace(recorded, meta=replace(recorded.meta, phases={"boot": (0, 1), "timeline": (1, 20)}))
     assert run_check("evicted-by-the-rules", recorded).outcome == "ok"
+
+
+@pytest.mark.parametrize("name", ["early", "late", "by the age of the taint", "by the last leader's timer"])
+def test_a_run_of_an_earlier_release_is_judged_by_the_age_of_the_taint(name):
+    stored = with_meta(EVICTIONS[name][0], timing={"node_monitor_grace": 40.0})
+    assert run_check("evicted-by-the-rules", stored).outcome == ("violated" if name == "early" else "ok")
+
+
+def status_heartbeat(time):
+    ready = {"type": "Ready", "status": "True", "lastHeartbeatTime": micro_timestamp(time)}
+    return seen(time, "MODIFIED", {**node("worker-1", 2), "status": {"conditions": [ready]}})
+
+
+@pytest.mark.parametrize(
+    ("check", "events", "in_the_lab"),
+    [
+        ("evicted-by-the-rules", [taint(10, UNREACHABLE, ready=False), *life(1, None)], "ok"),
+        ("evicted-by-the-rules", [TAINTED, *life(1, None)], "violated"),
+        ("nodes-get-their-grace", [*marked(60).events, status_heartbeat(30), status_heartbeat(50)], "ok"),
+        ("nodes-get-their-grace", marked(50).events, "violated"),
+    ],
+)
+def test_the_lab_about_lost_nodes_keeps_its_rules(check, events, in_the_lab):
+    assert run_check(check, case(events)).outcome == "violated"
+    assert run_check(check, with_meta(case(events), labs=("node-lifecycle-controller",))).outcome == in_the_lab
 
 
 def replaced(every, *, evicted=True, seconds=(30,), fault=None):
