@@ -162,20 +162,26 @@ def test_nothing_is_evicted_while_all_nodes_are_unreachable(profile: str) -> Non
 
 
 @pytest.mark.costly
-def test_a_node_is_ready_as_soon_as_it_renews_its_lease(seed: int) -> None:
-    """The node does not wait for the kubelet's watches to be opened again, which takes seconds."""
+def test_a_node_is_ready_again_only_when_its_kubelets_watch_has_returned(seed: int) -> None:
+    """Kubernetes' kubelet compares its status with the Node that it has watched, however fresh its Lease is."""
+    timing = PROFILES["fast"]
+    longest_back_off = 12 * timing.watch_keepalive
 
     async def scenario(c: Cluster) -> None:
         await c.world.fault(Partition(src=("worker-1",), dst=MASTERS))
         await c.until(lambda: c.node_status("worker-1") == "Unknown", "it is called lost")
         silent = await renewed(c, "worker-1")
-        await asyncio.sleep(4.0)  # by now the kubelet opens its watches only every few seconds
+        await asyncio.sleep(4.0)
         await c.world.heal()
+        await c.world.fault(Partition(src=("worker-1",), dst=MASTERS, kinds=("node.list*", "node.watch*")))
 
         async def renewed_again() -> bool:
             return await renewed(c, "worker-1") > silent
 
         await eventually(renewed_again, within=10.0, every=0.01, what="the lease is renewed")
-        await c.until(lambda: c.node_status("worker-1") == "True", "it is Ready", within=0.1)
+        await asyncio.sleep(timing.node_status_update)
+        assert c.node_status("worker-1") == "Unknown"
+        await c.world.heal()
+        await c.until(lambda: c.node_status("worker-1") == "True", "it is Ready", within=longest_back_off)
 
     run_scenario(scenario, seed=seed)

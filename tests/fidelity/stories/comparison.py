@@ -104,7 +104,7 @@ def _is_on_time(ours, real, steps):
     period = _PERIODS.get(real.kind, _NODE_PERIOD)
     if abs(ours.time - real.time) <= max(SHARE * since, period):
         return True
-    if real.kind in (*_PERIODS, "Node"):  # these wait for no watch to come back
+    if real.kind in _PERIODS or _is_grave(real):  # these wait for no watch to come back
         return False
     latest = max(ours.time, real.time)
     return any(latest <= step.time + min(step.lasted, _LONGEST_BACK_OFF) + period for step in earlier if step.lasted)

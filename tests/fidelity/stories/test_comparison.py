@@ -42,7 +42,7 @@ def write(seconds, outcome):
         ([pod(10), pod(14, "terminating")], [pod(10, "terminating"), pod(14)], ["order", ""]),
         ([pod(203)], [pod(255)], [""]),
         ([pod(203)], [pod(290)], ["time"]),
-        ([back(203)], [back(255)], ["time"]),
+        ([lost(203)], [lost(255)], ["time"]),
         ([write(25, "500")], [write(7, "500")], ["time"]),
         ([write(7, "504")], [write(7, "500")], ["value"]),
     ],
