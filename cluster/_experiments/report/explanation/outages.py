@@ -226,7 +226,7 @@ def _writes(run: Run, outage: Outage, scope: Scope) -> Iterator[str]:
 def _services(outage: Outage, scope: Scope, objects: ObjectCache, *, never: bool, blind: bool) -> Iterator[str]:
     """Yields when the Services had no endpoints, and their mistakes. `never` says that a workload was never answered,
     and `blind` that the observer missed changes of endpoints."""
-    ended = (request for request in outage.failed if request.error)  # not one that the run's end cut short
+    ended = (request for request in outage.failed if request.failure)  # the end of the run cuts others short
     is_closed = never and set(map(_kind, ended)) == {"connection"}
     for history in scope.services:
         spans = _empty_spans(outage, history, is_asked=history in scope.asked)[:MAX_NAMED]
