@@ -121,6 +121,8 @@ class AdmissionController:
     async def validate(self, review: Review, call: Call) -> None:
         self._chain.validate(review)
         if review.kind.key in deletion_protection.HOLDERS or deletion_protection.is_labelled(review.current):
+            if deletion_protection.reads_other_objects(review, self._chain.sources):
+                await self._wait_for_cache(call)
             deletion_protection.validate(review, self._chain.sources, self._cache.kinds())
         if not self._has_dynamic_admission():
             return
@@ -133,6 +135,14 @@ class AdmissionController:
             for answer in answers:
                 if isinstance(answer, BaseException):
                     raise answer
+
+    async def _wait_for_cache(self, call: Call) -> None:
+        """An object that was acknowledged just before may be in the store, but not yet in the cache."""
+        revision = await self._storage.revision(call.time_left())
+        while self._cache.revision < revision:
+            if asyncio.get_running_loop().time() > call.deadline:
+                raise StatusError("ServiceUnavailable", "this apiserver's cache lags behind the store; try again")
+            await asyncio.sleep(ACCOUNT_PAUSE)
 
     async def _wait_for_runtime_class(self, name: Any, call: Call) -> None:
         """A class that was created just before its pod may be in the store, but not yet in the cache."""

@@ -23,9 +23,17 @@ def is_labelled(obj: Object) -> bool:
     return LABEL in meta.dict_or_empty(meta.dict_or_empty(obj.get("metadata")).get("labels"))
 
 
+def _is_hub(sources: Sources) -> bool:
+    return BUILT_IN in meta.annotations_of(sources.find("CustomResourceDefinition", _DEFINED_IN_A_HUB) or {})
+
+
+def reads_other_objects(review: Review, sources: Sources) -> bool:
+    return review.operation == DELETE and review.kind.key in HOLDERS and _is_hub(sources)
+
+
 def validate(review: Review, sources: Sources, kinds: Iterable[str]) -> None:
     """Raises StatusError for the deletion of a protected object, or of the namespace or definition that it needs."""
-    if BUILT_IN not in meta.annotations_of(sources.find("CustomResourceDefinition", _DEFINED_IN_A_HUB) or {}):
+    if not _is_hub(sources):
         return
     if review.operation != DELETE:
         if is_labelled(review.current) and not _is_protected(review.current) and not review.subresource:
