@@ -1,9 +1,11 @@
 """Simulated runs that were red although all was well, or green although they named nothing."""
 
 from dataclasses import replace
+from unittest import mock
 
 import pytest
 
+from cluster._base.backoff import Backoff
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.observation import observation_of
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
@@ -41,9 +43,11 @@ steadyState: [deployment shop/api is rolled out, pod shop/db-0 is Ready]
 
 
 def after_an_outage():
-    """The apiserver is back before the observer, whose watch then cannot go on where it was."""
-    entries = ("apply: job-sums.yaml", "{kill: apiserver-0, after: 1s, for: 14s}", "await: job sums is complete")
-    return play(ONE_MASTER, *entries, checks="job-pods-counted-once, created-once")
+    """The Job goes on and the apiserver restarts while the observer backs off, so its watch cannot be resumed."""
+    outages = ("{kill: apiserver-0, after: 1s, for: 200ms}", "{restart: apiserver-0, after: 4s}", "wait: 20s")
+    entries = ("apply: job-sums.yaml", *outages, "await: job sums is complete")
+    with mock.patch.object(observer, "_RETRIES", replace(observer._RETRIES, backoff=Backoff(5, 5))):
+        return play(ONE_MASTER, *entries, checks="job-pods-counted-once, created-once", duration="26s")
 
 
 def test_the_observer_reads_from_the_store_what_its_watch_has_missed(tmp_path):

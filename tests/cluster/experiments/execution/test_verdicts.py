@@ -27,9 +27,9 @@ steadyState:
 STORE = "cluster: {only: store}\n"
 
 
-def play(head, *entries, checks="bound-once"):
+def play(head, *entries, checks="bound-once", duration="2s"):
     timeline = "".join(f"- {entry}\n" for entry in entries)
-    text = f"capstan: 1\n{head}duration: 2s\nsettle: 100ms\nchecks: [{checks}]\ntimeline:\n{timeline}"
+    text = f"capstan: 1\n{head}duration: {duration}\nsettle: 100ms\nchecks: [{checks}]\ntimeline:\n{timeline}"
     scenario = read(text, "s.yaml", None, CHECKS)
     run = simulate(scenario, 1)
     assert run.meta.complete, run.meta.problem
