@@ -10,7 +10,7 @@ from cluster._world.host import VOLATILE, Disk, Host
 from cluster._world.sim.instant_disk import replace_instantly
 
 BOOT_FILE = VOLATILE + "boot"
-"""It is lost with the machine's power, and outlasts a restart of the kubelet."""
+"""This file is lost with the machine's power, and outlasts a restart of the kubelet."""
 _ADDRESS_FILE = "last-address"
 
 

@@ -125,7 +125,7 @@ class Theme:
     stands_in: StandIn | None = None
     cuts_in: CutIn | None = None
     on_request: bool = False
-    """It is drawn only if `themes` names it, so the seeds of all other files name the plans that they would without."""
+    """The theme is drawn only if `themes` names it, so that the seeds of all other files keep their plans."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,13 +24,13 @@ from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache
 from store.client.client import StoreClient, prefix_end
 
 PREFIX = b"/masterleases/"
-"""It is not below /registry/, where backups take every key for an object."""
+"""The prefix is not below /registry/, where backups take every key for an object."""
 LEASE_PERIODS = 1.5
 """A lease lasts for so many periods of renewal."""
 
 
 class EndpointReconciler:
-    """It needs a store with leases."""
+    """The reconciler needs a store with leases."""
 
     def __init__(self, storage: ObjectStorage, cache: WatchCache, writes: WriteVerbs, address: str) -> None:
         self._store = cast(StoreClient, storage.store)  # etcd's client has the same methods for leases

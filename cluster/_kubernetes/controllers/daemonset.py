@@ -33,7 +33,7 @@ FAILED_BACKOFF = backoff.Backoff(FAILED_BACKOFF_START, FAILED_BACKOFF_MAX)
 
 @dataclass(slots=True)
 class FailedPodBackoff:
-    """For each node of a set: the number of failed pods in a row, when the last one was deleted, and its uid."""
+    """Maps each node of a set to its failed pods in a row, when the last one was deleted, and its uid."""
 
     waits: dict[str, tuple[int, float, str]] = field(default_factory=dict)
 
@@ -59,7 +59,7 @@ class _Memory(FailedPodBackoff):
     censuses: dict[str, Census] = field(default_factory=dict)
     observed: bool = False
     names: dict[str, dict[str, str]] = field(default_factory=dict)
-    """For the uid of each set, the names that its last plan gave to new pods, by node."""
+    """Maps the uid of each set to the names that its last plan gave to new pods, by node."""
 
 
 @dataclass(slots=True)

@@ -32,7 +32,7 @@ class MissingNodes:
     since: dict[str, float] = field(default_factory=dict)
     """The sweep at which the quarantine of each missing node began."""
     due: dict[str, tuple[str, float]] = field(default_factory=dict)
-    """For the key of each pod that is to be deleted, its uid and the sweep that deletes it."""
+    """Maps the key of each pod that is to be deleted to its uid and the sweep that deletes it."""
     first_sweep: float | None = None
 
     def next_sweep(self, period: float, now: float) -> float:

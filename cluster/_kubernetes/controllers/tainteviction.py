@@ -28,7 +28,7 @@ class _Timer:
     pod: Object
     taints: list[views.Taint]
     due: float
-    """In monotonic seconds."""
+    """This is a time of the monotonic clock."""
     has_fired: bool = False
 
 
