@@ -94,11 +94,13 @@ class _Trial:
 
     async def _keep_trying(self, functions: Functions, name: str) -> None:
         """Until a task that began after the repair has succeeded."""
-        outages = self._outages[name]
+        outages, prompt = self._outages[name], PROMPT
+        if name == "heal":  # even in a healthy cluster, a kubelet notices a new container only at its next relist
+            prompt += self._context.spec.timing.pleg_relist
         while True:
             began, last = self._now(), self._repaired.is_set()
             task = asyncio.ensure_future(getattr(functions, name)())
-            if not (await asyncio.wait((task,), timeout=PROMPT))[0]:
+            if not (await asyncio.wait((task,), timeout=prompt))[0]:
                 outages.append((began, None))
                 await task
                 outages[-1] = (began, self._now())
