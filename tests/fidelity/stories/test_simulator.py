@@ -1,0 +1,22 @@
+"""The simulator reacts as Kubernetes did in the kept runs."""
+
+import pytest
+
+from tests.fidelity.cells import RELEASE
+from tests.fidelity.stories import section
+from tests.fidelity.stories.changes import recording_of
+from tests.fidelity.stories.on_capstan import in_the_simulator
+from tests.fidelity.stories.written import WRITTEN
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
+
+
+def results_of(stories, seed=None):
+    kept = section.load(section.file_of(RELEASE, seed))
+    measured = [story for story in stories if story.name in kept]
+    assert len(measured) == len(kept)
+    return [section.judged(each.name, recording_of(in_the_simulator(each)), kept[each.name]) for each in measured]
+
+
+def test_the_written_faults_meet_the_bars():
+    assert section.report("sim", results_of(WRITTEN))
