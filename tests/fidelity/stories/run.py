@@ -80,21 +80,25 @@ class Run:
         self.seen = Recorder(world.api)
         self._log = Log(self.seen.events)
         self._moment = 0
+        self._first_leaders = {}
         self._in_force = {}
         self._calls = []
         self._background = []
 
     async def prepare(self, story):
-        leaders = dict(zip(ELECTED, (story.manager, story.scheduler), strict=True))
+        self._first_leaders = leaders = dict(zip(ELECTED, (story.manager, story.scheduler), strict=True))
         rivals = [Kill(master, name) for name, leader in leaders.items() for master in others(leader, MASTERS)]
         await self.inject(*rivals)
         await self._insist(Request("get", "Namespace", "default"))
         self._background.append(asyncio.create_task(self.seen.run()))
         await self._world.start_workers()
-        await until(lambda: {name: self.leader(name) for name in ELECTED} == leaders, "the first leaders")
+        await until(self._has_first_leaders, "the first leaders")
         await self.heal(*(rival for rival in rivals if rival.machine != story.spare))
         await self._world.move_store_leader(story.store)
         await until(lambda: sum(map(_takes_pods, self.seen.list("Node"))) == len(WORKERS), "ready nodes")
+
+    def _has_first_leaders(self):
+        return {name: self.leader(name) for name in ELECTED} == self._first_leaders
 
     async def finish(self):
         self._log.end = now()
@@ -118,6 +122,7 @@ class Run:
         """Starts the story's clock, `rest` seconds after so many pods are ready."""
         await self.wait_ready(pods)
         await asyncio.sleep(rest)
+        assert self._has_first_leaders(), "a leader has lost its Lease before any fault; measure on an idle machine"
         self._log.zero = now()
         self._log.steps.clear()
 
