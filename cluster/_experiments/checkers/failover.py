@@ -229,8 +229,7 @@ def _after_takeovers(run: Run, step: FailoverStep, renewed: float, loss: Loss) -
     """Returns the step with its latest time counted from the last election of a manager that came before it."""
     until = loss.until + leader_timeout(run, _MANAGER) if step.seconds is None else renewed + step.seconds
     delays = (time - renewed for time, _ in _leader_elections(run, _MANAGER) if renewed < time <= until)
-    earliest, latest = step.predicted
-    return replace(step, predicted=(earliest, latest + max(delays, default=0.0)))
+    return step.after_election(max(delays, default=0.0))
 
 
 def _renewals(run: Run, node: str) -> list[float]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from cluster._base.config import Timing
@@ -33,6 +33,11 @@ class FailoverStep:
     seconds: float | None
     predicted: tuple[float, float]
     what: str = ""
+
+    def after_election(self, seconds: float) -> FailoverStep:
+        """Returns the step with its latest time counted from a new manager's election, which restarts all timers."""
+        earliest, latest = self.predicted
+        return replace(self, predicted=(earliest, latest + seconds))
 
 
 def predict_steps(timing: Timing) -> dict[str, tuple[float, float]]:

@@ -17,11 +17,11 @@ from cluster._entrances.cli.cap import ledger_table
 from cluster._entrances.cli.tour_parts.report import TourReport
 from cluster._entrances.cli.tour_parts.stages import Stage
 from cluster._entrances.cli.tour_parts.watcher import ObjectWatcher
-from cluster._experiments.checkers.failover_timeline import FailoverTimeline, last_renewal
+from cluster._experiments.checkers.failover_timeline import FailoverStep, FailoverTimeline, last_renewal
 from cluster._experiments.execution.cap.experiment import CapSetup, run_cap
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._experiments.scenario.parse_context import MANIFESTS
-from cluster._kubernetes.api.meta import Object, deleting, name_of, uid_of
+from cluster._kubernetes.api.meta import Object, deleting, name_of, parse_time, uid_of
 from cluster._kubernetes.api.views import pod_node, pod_ready
 from cluster._kubernetes.client.client import Client
 from cluster._kubernetes.topology import members, store_machines, workers
@@ -176,14 +176,14 @@ async def _failover(tour: TourReport, stage: Stage) -> None:
             f"{timing.node_monitor_grace:g} s after the last renewal, and its pods are evicted "
             f"{timing.default_toleration:g} s later:"
         )
-        limit = timing.node_monitor_grace + timing.default_toleration + 15
+        limit = 3 * (timing.node_monitor_grace + timing.default_toleration)  # a new leader begins both again
         try:
             await _until("the whole failover", clock.done, limit)
         except TimeoutError:
             tour.write_line(
                 f"   not seen: {', '.join(s.name for s in clock.steps(renewed, timing) if s.seconds is None)}"
             )
-    steps = clock.steps(renewed, timing)
+    steps = await _after_election(tour, client, clock.steps(renewed, timing), renewed)
     rows = [
         [
             s.name,
@@ -210,6 +210,18 @@ async def _failover(tour: TourReport, stage: Stage) -> None:
     )
     await fault.heal()
     await wait_nodes_ready(client, [node], TIMEOUT)
+
+
+async def _after_election(
+    tour: TourReport, client: Client, steps: list[FailoverStep], renewed: float
+) -> list[FailoverStep]:
+    """Returns the steps with later predictions if the manager's Lease has moved, as it can on a busy computer."""
+    lease = await client.get("Lease", "kube-controller-manager", "kube-system")
+    elected = parse_time(lease["spec"]["acquireTime"]) - renewed
+    if elected <= 0:
+        return steps
+    tour.write_line(f"   A new controller manager took over after {elected:.1f} s, and started its timers again.")
+    return [step.after_election(elected) for step in steps]
 
 
 # ── 5 a DaemonSet ────────────────────────────────────────────────────────────────────────────────────────────
