@@ -22,6 +22,8 @@ from store.mvcc.values import prefix_end
 REGISTRY = "/registry/"
 IPS = "/registry/ranges/serviceips/"
 """Below this prefix an apiserver keeps one key for each ClusterIP, with the name of its Service as the value."""
+_MASTER_LEASES = "/masterleases/"
+"""Each apiserver registers its address below this prefix. After a move it registers the new one."""
 NETWORK_KINDS = ("services", "endpoints", "endpointslices", "nodes", "networkpolicies")
 """Every address in these is moved. In other kinds only the status is: the rest is a user's text, and a changed pod
 template would start a rollout."""
@@ -107,7 +109,7 @@ def plan_move(space: Space, target: int) -> AddressMove:
     if not sources:
         return AddressMove(())
     mover = _Mover(space, sources, target)
-    writes: list[Write] = []
+    writes: list[Write] = [(row[0], None) for row in _rows(space, _MASTER_LEASES)]
     for address, service in _service_addresses(space).items():
         if (new := mover.address(address)) != address:
             writes += [((IPS + address).encode(), None), ((IPS + new).encode(), service.encode())]
