@@ -82,11 +82,6 @@ class OverHttps:
             return
 
 
-class _OneAttempt(Client):
-    async def _call(self, kind, body, *, read=False):
-        return await self.rpc.call(self.server, kind, body, timeout=_NO_DEADLINE)
-
-
 class OverTheBus:
     """The simulator has no HTTPS. The balancer's place is taken by `client`, which knows all apiservers."""
 
@@ -95,7 +90,9 @@ class OverTheBus:
     def __init__(self, client):
         self._clients = {BALANCER: client}
         for name in client.servers.names:
-            self._clients[name.replace("apiserver", "master")] = _OneAttempt(client.rpc, [name], timeout=_NO_DEADLINE)
+            direct = Client(client.rpc, [name], timeout=_NO_DEADLINE)
+            direct.retries = False
+            self._clients[name.replace("apiserver", "master")] = direct
 
     async def send(self, via, request):
         client, kind, name, version = self._clients[via], request.kind, request.name, "0" * request.cached
