@@ -62,6 +62,9 @@ class Config:
     snapshot_share: float = 1.0
     """The part of the last snapshot's size that counts for `snapshot_bytes`. A smaller one keeps less log in memory,
     and saves a large state more often."""
+    retransmit: float = 0.0
+    """TCP's first wait in seconds before it sends again, by which a cut stalls the connections between members
+    (cluster/_world/retransmission.py). With 0 members exchange single messages, and rejoin as soon as a cut ends."""
 
     def __post_init__(self) -> None:
         checks = (
@@ -89,6 +92,7 @@ class Config:
             (self.max_append_bytes > 0, "max_append_bytes", "more than 0"),
             (0 < self.snapshot_chunk_bytes <= 32 << 20, "snapshot_chunk_bytes", "1 to 32 MiB"),
             (self.watch_chunk > 0, "watch_chunk", "more than 0"),
+            (self.retransmit >= 0, "retransmit", "0 s or more"),
             (self.trace >= 0, "trace", "0 s or more"),
         )
         for holds, name, right in checks:

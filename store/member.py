@@ -17,7 +17,8 @@ from math import inf
 from mypy_extensions import mypyc_attr
 
 from cluster._base.errors import InvariantViolation, StatusError
-from cluster._world.host import Envelope, Host
+from cluster._world.host import Envelope, Host, Receiver
+from cluster._world.retransmission import Connections
 from cluster._world.rpc import Rpc
 from cluster._world.wire import pack, unpack
 from store import codec
@@ -66,8 +67,11 @@ async def run(host: Host, config: Config, subclass: type[Member] | None = None) 
     _mark_recovery(host, recovered)
     recovered.entries = []  # or else they would stay in memory after the log has dropped them
     rpc = Rpc(host, keepalive=config.keepalive)
+    receive: Receiver = member.receive
+    if config.retransmit:
+        receive = Connections(host, config.members, config.retransmit, receive).receive
     for kind in codec.RAFT_KINDS:
-        rpc.serve_cast(kind, member.receive)
+        rpc.serve_cast(kind, receive)
     KVService(config, member).register(rpc)
     watches.register(rpc)
     AdminService(host, config, member, member.node, storage).register(rpc)

@@ -179,6 +179,8 @@ class Timing:
     """An apiserver renews its place among the endpoints of the Service `kubernetes` this often."""
     kubelet_dial_timeout: float = 30.0
     """An apiserver waits so long for a kubelet from which it needs a log or a session."""
+    store_retransmit: float = 0.0
+    """The default of the store's option `retransmit`. That of the profile `kubernetes` is Linux's TCP_RTO_MIN."""
 
     def scaled(self, factor: float) -> Timing:
         """All intervals divided by `factor`, but not below what the machine's own speed allows."""
@@ -221,6 +223,7 @@ _KUBERNETES = Timing(
     volume_poll=0.3,
     volumes_in_use_update=10.0,
     scheduler_idle_backoff=0.1,
+    store_retransmit=0.2,
 )
 PROFILES: Mapping[str, Timing] = {"kubernetes": _KUBERNETES, "fast": Timing().scaled(_FAST)}
 MAX_MEMBERS, _MAX_WORKERS = 10, 5000

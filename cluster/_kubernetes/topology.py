@@ -245,8 +245,7 @@ def _store_dependence(spec: ClusterSpec, i: int, *, https: bool) -> dict[str, An
     """Returns the settings by which an apiserver follows its own member, and the Service `kubernetes` follows it."""
     machine = f"master-{i}"
     # A store of the user's own need not name its leader or grant leases.
-    is_replaced = any(name.partition("-")[0] == "store" for name in spec.replace)
-    if is_replaced or "leases" not in ENGINES[spec.engine].promises:
+    if _has_replaced_store(spec) or "leases" not in ENGINES[spec.engine].promises:
         return {"advertise": spec.addresses.machine_ip(BALANCER)} if https else {}
     settings: dict[str, Any] = {"stacked": machine in store_machines(spec).values()}
     if https or spec.masters > 1:  # nothing in the simulator dials them, so they only show which masters serve
@@ -395,7 +394,13 @@ def store_config(spec: ClusterSpec) -> dict[str, Any]:
     # A spec that was read from a file has only floats here, which a member refuses for a count.
     options = {name: int(value) if value % 1 == 0 else value for name, value in spec.store_options.items()}
     large = _LARGE_STORE if spec.engine == "raft" and default_pack(spec.workers) else {}
+    if spec.timing.store_retransmit and spec.engine == "raft" and not _has_replaced_store(spec):
+        options.setdefault("retransmit", spec.timing.store_retransmit)
     return {**ENGINES[spec.engine].config(founders, spec.timing), **large, **options}
+
+
+def _has_replaced_store(spec: ClusterSpec) -> bool:
+    return any(name.partition("-")[0] == "store" for name in spec.replace)
 
 
 def _kubelet_paths(folders: ClusterPaths, machine: str, *, real: bool) -> dict[str, str]:

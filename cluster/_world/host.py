@@ -212,6 +212,10 @@ async def _always_on(machine: str) -> str:
     return "on"
 
 
+def _never_cut(peer: Address) -> bool:
+    return False
+
+
 def ignore_mark(name: str) -> None:
     return None
 
@@ -240,6 +244,9 @@ class Host:
     cpu_wait: Callable[[], float] = float
     """Returns the seconds for which this process has waited for a core so far. Neither a pause nor any other fault
     counts, and in the simulator it stays 0."""
+    is_cut_from: Callable[[Address], bool] = _never_cut
+    """Returns whether a partition stops all messages to that host, or all from it. Only the model of TCP in
+    cluster/_world/retransmission.py may know that."""
 
 
 Component = Callable[[Host], Awaitable[None]]

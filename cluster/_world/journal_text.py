@@ -81,6 +81,7 @@ EVENTS: Mapping[str, tuple[int, str | Callable[[Data], str]]] = {
     # the store
     "snapshot": (INFO, "saved a snapshot ({bytes} bytes)"),
     "installed": (INFO, "installed a snapshot of the leader: index {index}, term {term}"),
+    "awaits-retransmission": (WARNING, "the cut from {peer} has ended, but TCP tries again only in {seconds} s"),
     "snapshot-refused": (WARNING, "refused a snapshot of the leader: {error}"),
     "refused": (ERROR, "refused by {by}: {error}"),
     "disk-failed": (DEBUG, "the disk failed: {error}"),  # the process ends and logs why

@@ -143,6 +143,11 @@ class RuleSet:
                 deliveries = rule.apply(deliveries, 0, LinkState(), now, rng)
         return min(deliveries) if deliveries else None
 
+    def stalls_connection(self, link: Link, now: float) -> bool:
+        """Whether a partition stops TCP on this link, which needs both directions."""
+        back = Link(link.dst, link.dst_machine, link.src, link.src_machine)
+        return bool(self.blocking_partition(link, "tcp.data", now) or self.blocking_partition(back, "tcp.data", now))
+
     def blocking_partition(self, link: Link, kind: str, now: float, *, count: bool = False) -> str:
         """Id of the partition that forbids this delivery, or "". Receivers check messages that were under way, and
         `count` them; proxies check their streams."""

@@ -222,6 +222,7 @@ STORE_OPTIONS = (
     "snapshot_chunk_bytes",
     "watch_chunk",
     "keep_bytes",
+    "retransmit",
 )
 """Of engine raft: all fields of `store.config.Config` except the list of members."""
 

@@ -143,6 +143,7 @@ def build_host(
         links=ProcLinks(network, Path(settings["control"])),
         note=note,
         power=power,
+        is_cut_from=network.is_cut_from,
         faults=ApiFaultInjector(*scope, Random(f"{seed}/faults/{name}/{boot}")),
     )
     return HostHandle(host, bus, disk, journal, network)

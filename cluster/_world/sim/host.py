@@ -395,8 +395,7 @@ class SimLinks:
         mine, now = self._host.machine.name, self._network.loop.now
         if machine == mine:
             return True
-        out = self._network.rules.blocking_partition(Link("", mine, "", machine), "tcp.data", now)
-        return not out and not self._network.rules.blocking_partition(Link("", machine, "", mine), "tcp.data", now)
+        return not self._network.rules.stalls_connection(Link("", mine, "", machine), now)
 
     def on_change(self, callback: Callable[[], None]) -> None:
         run_as = self._boot.run_as
@@ -414,6 +413,11 @@ def make_host(
     async def power(machine: str) -> str:
         return power_of([each.boot is not None for each in network.hosts.values() if each.machine.name == machine])
 
+    def is_cut_from(peer: Address) -> bool:
+        other = network.hosts.get(peer)
+        link = Link(host.name, host.machine.name, peer, other.machine.name if other else "")
+        return network.rules.stalls_connection(link, network.loop.now)
+
     mine = (network.rules, host.name, host.machine.name, network.true_time)
     boot.disk = SimDisk(host.disk_state, DiskFaultInjector(*mine, host.disk_state.rng))
     return Host(
@@ -428,6 +432,7 @@ def make_host(
         ports=SimPorts(network, host, boot),
         note=note,
         power=power,
+        is_cut_from=is_cut_from,
         mark=_mark,
         faults=ApiFaultInjector(*mine, Random(f"{network.seed}/faults/{host.name}/{boot.number}")),
     )

@@ -68,6 +68,20 @@ async def minority(run):
     run.ask(M0, _LIST, _page("/readyz"))
 
 
+@story
+async def rejoining(run):
+    """A list hangs until the member is back, after a cut that its connections outlast and one that they do not."""
+    await run.begin()
+    for start, end, asked in ((0, 16, 17), (40, 170, 195)):
+        await run.at(start)
+        await run.inject(Cut((M2,), (M0, M1)))
+        await run.at(end)
+        await run.heal()
+        await run.at(asked)
+        run.ask(M2, _LIST)
+    await run.at(215)
+
+
 async def _without_quorum(run, asked, healed, end):
     await run.create(*map(config_map, "abc"), *served("web", W0, toleration=0))
     await run.keep_asking("web")

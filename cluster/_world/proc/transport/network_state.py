@@ -354,6 +354,9 @@ class NetworkState:
         mine = self.machine
         if machine == mine or not self.rules.rules:
             return True
-        now = self.time()
-        out = self.rules.blocking_partition(Link("", mine, "", machine), "tcp.data", now)
-        return not out and not self.rules.blocking_partition(Link("", machine, "", mine), "tcp.data", now)
+        return not self.rules.stalls_connection(Link("", mine, "", machine), self.time())
+
+    def is_cut_from(self, peer: Address) -> bool:
+        other = self.peers.get(peer)
+        link = Link(self.name, self.machine, peer, other.machine if other else "")
+        return self.rules.stalls_connection(link, self.time())

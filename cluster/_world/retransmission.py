@@ -1,0 +1,69 @@
+"""Lets the messages of a peer arrive only when they would on a long-lived TCP connection, as between etcd's members.
+
+A cut of either direction stalls the connection, because nothing is acknowledged any more. TCP then doubles its wait
+after each retransmission, and the connection goes on only with the first one after the cut. Raft repeats what it
+needs, so the messages of a stall are dropped instead of queued.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from math import inf
+
+from cluster._world.host import Address, Envelope, Host, Receiver
+
+RETRANSMISSIONS = 9
+"""With Linux's first wait of 0.2 s they take 102 s. By then etcd has filled the socket's buffer and given up the
+connection, and it dials anew for each message."""
+
+
+def stall_length(cut: float, first_wait: float) -> float:
+    """Returns the seconds for which a cut of `cut` seconds stalls a connection."""
+    retransmissions = (first_wait * (2.0**count - 1) for count in range(1, RETRANSMISSIONS + 1))
+    return next((time for time in retransmissions if time >= cut), cut)
+
+
+@dataclass(slots=True)
+class _Connection:
+    boot: int = 0
+    """The peer's boot, or 0 until its first message."""
+    stalled_since: float = -inf
+    stalled_until: float = -inf
+    """It is infinite while the cut lasts."""
+
+
+class Connections:
+    """Stands before `receiver`. A peer that has restarted has a new connection.
+
+    Those of `peers` exist from the start, since two followers are connected although they have nothing to say."""
+
+    def __init__(self, host: Host, peers: Iterable[Address], first_wait: float, receiver: Receiver) -> None:
+        self._host = host
+        self._first_wait = first_wait
+        self._receiver = receiver
+        self._connections = {peer: _Connection() for peer in peers if not host.is_cut_from(peer)}
+        host.links.on_change(self._follow_cuts)
+
+    def receive(self, envelope: Envelope) -> None:
+        connection = self._connections.get(envelope.src)
+        if connection is None or 0 < connection.boot < envelope.boot:
+            if self._host.is_cut_from(envelope.src):  # a handshake needs both directions
+                return
+            connection = self._connections[envelope.src] = _Connection()
+        connection.boot = max(connection.boot, envelope.boot)
+        if self._host.clock.monotonic() >= connection.stalled_until:
+            self._receiver(envelope)
+
+    def _follow_cuts(self) -> None:
+        now = self._host.clock.monotonic()
+        for peer, connection in self._connections.items():
+            if self._host.is_cut_from(peer):
+                if now >= connection.stalled_until:
+                    connection.stalled_since = now
+                connection.stalled_until = inf
+            elif connection.stalled_until == inf:
+                since = connection.stalled_since
+                connection.stalled_until = since + stall_length(now - since, self._first_wait)
+                wait = round(connection.stalled_until - now, 3)
+                self._host.note("awaits-retransmission", {"peer": peer, "seconds": wait})

@@ -1,0 +1,75 @@
+"""The lengths of stalls are those of etcd 3.5.30 on Linux, in the kept runs of `make fidelity`."""
+
+import asyncio
+
+import pytest
+
+from cluster._world.faults import Partition
+from cluster._world.retransmission import Connections
+from cluster._world.sim import SimWorld
+
+CUT = Partition(src=("left",), dst=("right",))
+
+
+def silence(faults, first_message=0):
+    """Returns for how long the receiver hears nothing of a peer that sends ten times a second."""
+    heard = []
+
+    async def send(host):
+        await asyncio.sleep(first_message)
+        while True:
+            host.bus.send("receiver", "beat", None)
+            await asyncio.sleep(0.1)
+
+    async def receive(host):
+        host.bus.listen(Connections(host, ["sender"], 0.2, lambda envelope: heard.append(world.time())).receive)
+        await asyncio.Event().wait()
+
+    async def scenario():
+        world.add("receiver", "right", receive)
+        world.add("sender", "left", send)
+        await asyncio.sleep(1.05)
+        heard.clear()
+        await faults(world)
+        await asyncio.sleep(140)
+
+    with SimWorld(0) as world:
+        world.run(scenario())
+    return round(heard[0] - 1.05)
+
+
+@pytest.mark.parametrize(("cut", "stall"), [(4, 6), (16, 25), (28, 51), (65, 102), (130, 130)])
+def test_a_connection_goes_on_at_the_first_retransmission_after_the_cut(cut, stall):
+    assert silence(lambda world: world.fault(CUT, duration=cut)) == stall
+
+
+def test_a_cut_of_the_way_back_between_hosts_stalls_it_too():
+    back = Partition(src=("receiver",), dst=("sender",), both=False)
+    assert silence(lambda world: world.fault(back, duration=28)) == 51
+
+
+def test_a_connection_without_messages_so_far_stalls_too():
+    assert silence(lambda world: world.fault(CUT, duration=28), first_message=5) == 51
+
+
+def test_a_cut_of_some_kinds_of_messages_stalls_nothing():
+    other = Partition(src=("left",), dst=("right",), kinds=("other",))
+    assert silence(lambda world: world.fault(other, duration=28)) == 0
+
+
+def test_a_second_cut_over_the_retransmission_prolongs_the_stall():
+    async def faults(world):
+        await world.fault(CUT, duration=28)
+        await asyncio.sleep(50)
+        await world.fault(CUT, duration=2)
+
+    assert silence(faults) == 102
+
+
+def test_a_restarted_peer_has_a_new_connection():
+    async def faults(world):
+        await world.fault(CUT, duration=28)
+        await asyncio.sleep(30)
+        await world.restart("sender")
+
+    assert silence(faults) == 30
