@@ -27,7 +27,7 @@ def parse_arguments():
     add = parser.add_argument
     add("--seed", type=int, default=0, help="draws the applications and the stories (default: 0)")
     add("--applications", type=int, default=40, metavar="N", help="the number of applications (default: 40)")
-    add("--sections", nargs="+", choices=SECTIONS, default=list(SECTIONS), help="(default: all)")
+    add("--sections", nargs="+", choices=SECTIONS, help="(default: all; with --rounds 0, all that are kept)")
     add("--worlds", nargs="*", choices=WORLDS, default=list(WORLDS), help="ours to compare (default: both)")
     add("--rounds", type=int, default=1, help="runs on Kubernetes; with 0 only the kept ones count (default: 1)")
     add("--keep", action="store_true", help="adds the runs on Kubernetes to those in tests/fidelity/measured")
@@ -39,8 +39,11 @@ def parse_arguments():
     add("--only", nargs="+", default=[], metavar="NAME", help="only these, such as seed-1-07 or quorum_long")
     add("--jobs", type=int, default=1, metavar="N", help="clusters that run side by side (default: 1)")
     options = parser.parse_args()
-    options.has_stories = "stories" in options.sections
-    options.sections = [name for name in options.sections if name in measuring.SECTIONS]
+    if options.sections:
+        options.has_stories = "stories" in options.sections
+    else:
+        options.has_stories = options.rounds or options.written or stories.file_of(cells.RELEASE, options.seed).exists()
+    options.sections = [name for name in options.sections or SECTIONS if name in measuring.SECTIONS]
     if (options.rounds or options.patches) and (reason := measuring.obstacle()):
         parser.error(reason)
     options.release = kubernetes.release() if options.rounds else cells.RELEASE

@@ -292,7 +292,8 @@ def _old_and_new(state: _SyncState) -> Iterator[tuple[str, list[Object], list[Ob
     Lost and deleted nodes are among them as long as they have a pod, so they use up maxUnavailable."""
     for name, pods in sorted(state.pods.items()):
         staying = [pod for pod in pods if not meta.deleting(pod)]
-        yield name, [pod for pod in staying if not state.current(pod)], [pod for pod in staying if state.current(pod)]
+        old = [pod for pod in staying if not state.current(pod)]
+        yield name, old, [pod for pod in staying if state.current(pod)]
 
 
 def _roll_in_place(state: _SyncState, allowed: int) -> None:
@@ -381,15 +382,17 @@ _WORKLOAD = workload_keys("DaemonSet")
 
 
 def _keys(view: View, kind: str, old: Object | None, new: Object | None) -> list[str]:
-    """A change of a node concerns the sets for which its eligibility changes."""
+    """A change of a node concerns the sets for which its eligibility changes.
+
+    As in Kubernetes, its deletion concerns none. A set counts anew when the pod collector removes the node's pod."""
     if kind != "Node":
         return list(_WORKLOAD(view, kind, old, new))
-    if not fields_changed(old, new, "metadata.labels", "spec.taints", "spec.unschedulable"):
+    if new is None or not fields_changed(old, new, "metadata.labels", "spec.taints", "spec.unschedulable"):
         return []
     return [
         meta.key_of(daemonset)
         for daemonset in view.list("DaemonSet")
-        if old is None or new is None or node_eligibility(daemonset, old) != node_eligibility(daemonset, new)
+        if old is None or node_eligibility(daemonset, old) != node_eligibility(daemonset, new)
     ]
 
 

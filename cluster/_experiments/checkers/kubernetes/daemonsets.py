@@ -154,7 +154,10 @@ def _check_daemonset_coverage(run: Run, options: Options) -> Finding:
             pods.append({"type": event.type, "object": event.object})
             violations.looked_at += 1
     allowed = _AllowedDuplicates(run, run.meta.seconds - options["within"])
-    for violation in (_violation(found) for found in _duplicates(pods) if not allowed.allows(found)):
+    for duplicate in _duplicates(pods):
+        if allowed.allows(duplicate):
+            continue
+        violation = _violation(duplicate)
         violations.add_violation(violation.sentence, hosts=violation.hosts)
     for daemon_set in sets.values():
         for sentence, hosts in _missing_pods(run, nodes, daemon_set, changed, run.meta.seconds - options["within"]):

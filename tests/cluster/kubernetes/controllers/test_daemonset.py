@@ -261,6 +261,7 @@ def test_keys_of_a_node() -> None:
     assert list(CONTROLLER.keys(cache, "Node", None, node("n"))) == [KEY]
     assert list(CONTROLLER.keys(cache, "Node", node("n"), node("n", other="x"))) == []
     assert list(CONTROLLER.keys(cache, "Node", node("n"), node("n", disk="ssd"))) == [KEY]
+    assert list(CONTROLLER.keys(cache, "Node", node("n", disk="ssd"), None)) == []
 
 
 def test_a_toleration_of_the_template_does_not_limit_a_standard_one():
