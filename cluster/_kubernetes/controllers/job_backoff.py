@@ -68,7 +68,10 @@ def observe(memory: JobMemory, kind: str, old: Object | None, new: Object | None
         failures = memory.failures.get(job, {})
         memory.failures[job] = {uid: end for uid, end in failures.items() if old is None and end.at > at}
     elif old is not None or at > memory.successes.get(job, 0.0):
-        end = PodEnd(at, None if old is None else monotonic, _state(new) == "Terminating")
+        is_terminating = _state(new) == "Terminating"
+        # The pod of a lost node has ended when it lost its readiness, long before its eviction.
+        ended_earlier = old is None or (is_terminating and _unready_since(old))
+        end = PodEnd(at, None if ended_earlier else monotonic, is_terminating)
         memory.failures.setdefault(job, {})[meta.uid_of(new)] = end
 
 
@@ -91,12 +94,16 @@ def finished_at(pod: Object) -> float:
     ]
     if ends and all(ends):
         return max(meta.parse_time(str(end)) for end in ends)
-    ready = meta.condition(pod, "Ready") or {}
-    if ready.get("status") == "False" and ready.get("lastTransitionTime"):
-        return meta.parse_time(str(ready["lastTransitionTime"]))
+    if since := _unready_since(pod):
+        return meta.parse_time(since)
     if metadata.get("deletionTimestamp"):
         return meta.parse_time(metadata["deletionTimestamp"]) - (metadata.get("deletionGracePeriodSeconds") or 0)
     return meta.parse_time(metadata["creationTimestamp"]) if metadata.get("creationTimestamp") else 0.0
+
+
+def _unready_since(pod: Object) -> str:
+    ready = meta.condition(pod, "Ready") or {}
+    return str(ready.get("lastTransitionTime") or "") if ready.get("status") == "False" else ""
 
 
 def replacement_wait(job: Object, ctx: Context) -> float:

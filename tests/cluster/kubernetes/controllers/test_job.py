@@ -235,6 +235,15 @@ def test_a_pod_that_is_being_deleted_is_replaced_at_once_or_after_its_end():
 # ── waits ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
+def test_the_wait_after_an_eviction_counts_from_the_loss_of_readiness():
+    job, memory = new_job(), JobMemory()
+    lost, evicted = member(job, "p"), member(job, "p", deletionTimestamp=stamp(0))
+    for each in (lost, evicted):
+        each["status"]["conditions"] = [{"type": "Ready", "status": "False", "lastTransitionTime": stamp(0)}]
+    observe(memory, "Pod", lost, evicted, 7.0)
+    assert sync(job, now=NOW + 7, memory=memory).requeue_after == 3
+
+
 def test_failures_in_a_row_make_the_wait_longer():
     job, memory = new_job(backoffLimit=99), JobMemory()
     observe(memory, "Job", None, job, 0)
