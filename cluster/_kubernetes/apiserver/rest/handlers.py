@@ -390,18 +390,23 @@ class RestRequest(ExternalRequest[HttpAnswer]):
         if call.verb in CONNECT_SUBRESOURCES:
             await server.verbs.connect(kind, call.verb, pod, call)
         request = self._stream_request()
-        stream = await dispatch.open_stream(call.verb, server.rpc, pod, request, partial(self._dial_kubelet, pod, call))
+        timing = server.config.timing
+        if request.is_spdy():
+            # kubectl falls back to SPDY after a failed dial, and prints only this second error.
+            await self._dial_kubelet(pod, call, timing.request_timeout)
+        dial = partial(self._dial_kubelet, pod, call, timing.kubelet_dial_timeout)
+        stream = await dispatch.open_stream(call.verb, server.rpc, pod, request, dial)
         if isinstance(stream, StreamingResponse):
             stream = replace(stream, protocol=request.websocket_protocol())
         run: Callable[..., Awaitable[None]] = stream.run
         return replace(stream, run=self.audit.track_stream(run))
 
-    async def _dial_kubelet(self, pod: Object, call: Call) -> None:
+    async def _dial_kubelet(self, pod: Object, call: Call, timeout: float) -> None:
         """Raises NotFound if the pod's Node is deleted, since Kubernetes has the kubelet's address from there."""
         server, node = self._server, pod["spec"].get("nodeName")
         if node:
             await server.reads.get_from_fresh_cache(KINDS["Node"], Call(Arguments({"name": node}), call.deadline))
-            await dispatch.dial(server.rpc, pod, server.config.timing.kubelet_dial_timeout)
+            await dispatch.dial(server.rpc, pod, timeout)
 
     def _stream_request(self) -> dispatch.StreamRequest:
         return dispatch.StreamRequest(self._http.query, self._http.query_values, self.headers)

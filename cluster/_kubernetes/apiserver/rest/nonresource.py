@@ -20,6 +20,8 @@ from cluster._kubernetes.pki.token_keys import ALGORITHM
 
 HEALTH_ENDPOINTS = ("healthz", "livez", "readyz")
 REASON_WITHHELD = "failed: reason withheld"
+_OUR_CHECKS = {"etcd": "store", "etcd-readiness": "store"}
+"""Probes that were written for Kubernetes use its names of checks."""
 
 
 def health_report(name: str, checks: Mapping[str, bool], excluded: Sequence[str], *, verbose: bool) -> tuple[int, str]:
@@ -53,7 +55,11 @@ def health_check_report(check: str, checks: Mapping[str, bool]) -> tuple[int, st
 
 def asks_for_store_check(path: str, http: HttpRequest) -> bool:
     name, _, check = path.strip("/").partition("/")
-    return name in HEALTH_ENDPOINTS and check in ("", "store") and "store" not in http.query_values.get("exclude", ())
+    return name in HEALTH_ENDPOINTS and check in ("", "store", *_OUR_CHECKS) and "store" not in _excluded(http)
+
+
+def _excluded(http: HttpRequest) -> list[str]:
+    return [_OUR_CHECKS.get(word, word) for word in http.query_values.get("exclude", ())]
 
 
 OPENID_CONFIGURATION_PATH, JWKS_PATH = "/.well-known/openid-configuration", "/openid/v1/jwks"
@@ -152,9 +158,9 @@ class NonResourceHandler:
         if name == "livez":
             checks.pop("shutdown", None)
         if check:
-            found = health_check_report(check, checks)
+            found = health_check_report(_OUR_CHECKS.get(check, check), checks)
             if found is None:
                 raise StatusError("NotFound", NOT_FOUND_MESSAGE)
         else:
-            found = health_report(name, checks, http.query_values.get("exclude", ()), verbose="verbose" in http.query)
+            found = health_report(name, checks, _excluded(http), verbose="verbose" in http.query)
         return HttpResponse(found[0], found[1].encode(), "text/plain; charset=utf-8")

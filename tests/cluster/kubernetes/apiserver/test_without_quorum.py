@@ -136,6 +136,9 @@ def test_without_its_own_member_it_serves_only_its_cache_although_the_others_hav
         for path in ("/livez", "/readyz", "/healthz"):
             assert await masters.over_https("GET", path) == (500, 2, None)
         assert await masters.over_https("GET", "/livez/ping") == (200, 0, None)
+        assert await masters.over_https("GET", "/livez/etcd") == (500, 2, None)
+        excluding = HttpRequest("GET", "/livez", {"exclude": "etcd"}, user=ADMIN, query_values={"exclude": ["etcd"]})
+        assert (await masters.api.handlers.handle(excluding)).status == 200
         assert not (await masters.api.client.health())["store"]
         assert watching.cancel()
 
@@ -230,5 +233,17 @@ def test_logs_of_a_deleted_and_of_a_silent_node():
         await masters.api.client.create({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "worker-0"}})
         await masters.world.join("kubelet-0", "worker-0")
         assert await masters.over_https("GET", path) == (500, 30, None)
+
+    on_masters(story)
+
+
+def test_kubectls_fallback_to_spdy_learns_that_the_kubelet_is_silent():
+    async def story(masters):
+        client, spec = masters.api.client, {"nodeName": "worker-0", "containers": [{"name": "c", "image": "nginx"}]}
+        await client.create({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "worker-0"}})
+        await client.create(config_map("p") | {"kind": "Pod", "spec": spec})
+        request = HttpRequest("POST", "/api/v1/namespaces/default/pods/p/exec", {}, {"upgrade": "SPDY/3.1"}, user=ADMIN)
+        answer = await masters.api.handlers.handle(request)
+        assert json.loads(answer.body)["message"].endswith("dial kubelet-0: i/o timeout")
 
     on_masters(story)

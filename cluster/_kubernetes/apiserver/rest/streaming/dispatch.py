@@ -47,6 +47,9 @@ class StreamRequest:
         an unsupported protocol."""
         return self.negotiate_protocol(websocket.BINARY_PROTOCOLS) if self._is_websocket() else None
 
+    def is_spdy(self) -> bool:
+        return self._headers.get("upgrade", "").lower().startswith("spdy/")
+
     def _is_websocket(self) -> bool:
         return self._headers.get("upgrade", "").lower() == "websocket"
 
