@@ -13,6 +13,8 @@ from math import inf
 
 from cluster._world.host import Address, Envelope, Host, Receiver
 
+AWAITS_RETRANSMISSION = "awaits-retransmission"
+"""The event of the journal at the end of a cut, with the `seconds` that the stall still lasts."""
 RETRANSMISSIONS = 9
 """With Linux's first wait of 0.2 s they take 102 s. By then etcd has filled the socket's buffer and given up the
 connection, and it dials anew for each message."""
@@ -66,4 +68,4 @@ class Connections:
                 since = connection.stalled_since
                 connection.stalled_until = since + stall_length(now - since, self._first_wait)
                 wait = round(connection.stalled_until - now, 3)
-                self._host.note("awaits-retransmission", {"peer": peer, "seconds": wait})
+                self._host.note(AWAITS_RETRANSMISSION, {"peer": peer, "seconds": wait})

@@ -30,6 +30,9 @@ from cluster._experiments.scenario.semantics import NO_COMMANDS, POD_ADDONS, mis
 from cluster._experiments.scenario.upstream import check_wipe, programs_of
 from cluster._kubernetes.api.meta import name_of
 from cluster._kubernetes.api.scheduling.configuration import profiles_of
+from cluster._kubernetes.topology import store_config
+from cluster._world.journal import JOURNAL_SPOOLING
+from cluster._world.retransmission import AWAITS_RETRANSMISSION
 from store.client.client import prefix_end
 from store.engines import engine
 
@@ -307,6 +310,25 @@ async def apply_objects(context: RunContext) -> None:
             raise StatusError(error.reason, f"{error.message}; {remedy}", error.details) from None
         for write in writes:
             context.wrote(write.kind.key, write.after)
+
+
+async def wait_for_stalled_members(context: RunContext) -> None:
+    """Waits for the retransmissions that end the stalls of healed cuts. A recovery is counted only from then on."""
+    spec, world = context.spec, context.world
+    if spec.engine != "raft":
+        return
+    options = {**store_config(spec), **context.scenario.shape.options}
+    if spec.members < 2 or not options.get("retransmit"):
+        return
+    if not any(fault.rules for fault in context.log.faults):
+        return
+    await asyncio.sleep(spec.timing.raft_heartbeat)  # until the members have written their journals
+    stalls = JOURNAL_SPOOLING.select(await world.journal(), (AWAITS_RETRANSMISSION,))
+    last_end = max((time + stall["seconds"] for time, *_, stall in stalls), default=0.0)
+    left = last_end - world.time()
+    if left > 0:
+        context.log.add_timeline_event(f"waiting {left:.0f} s until TCP retransmits between the store's members")
+        await asyncio.sleep(left)
 
 
 async def restore_cluster(context: RunContext) -> None:

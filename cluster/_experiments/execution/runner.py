@@ -160,6 +160,7 @@ class Runner:
         self.log.start_phase("healing")
         await self._timeline.undo_all()
         await cluster_setup.restore_cluster(self.context)
+        await cluster_setup.wait_for_stalled_members(self.context)
         if self.context.inspector is not None:
             from cluster._experiments.execution.inspection.recovery import recover
 

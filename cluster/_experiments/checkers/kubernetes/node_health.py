@@ -42,6 +42,8 @@ def check_node_grace(run: Run, options: Options) -> Finding:
                 marking.node,
                 hosts=[name],
             )
+    if not heartbeats:
+        return violations.finding("nodes with heartbeats")
     marked = {meta.name_of(marking.node) for marking in markings}
     return violations.finding(f"nodes with heartbeats, of which {len(marked) or 'none'} became Unknown")
 

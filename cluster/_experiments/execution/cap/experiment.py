@@ -55,6 +55,7 @@ LETTERS = {"majority": "v", "minority": "x"}
 """First letter of the values: v1, v2, ... are written on the majority side, x1, x2, ... on the minority side."""
 ATTEMPTS = 15
 """How often the first write and the last read are tried until one succeeds."""
+_EQUAL_WITHIN = 10.0
 STEPS = 400_000
 """Limit for the linearizability checker: far more than a linearizable history of this length needs."""
 
@@ -173,7 +174,8 @@ class _CapExperiment:
         report = self.report
         healed = self.world.time()
         trail = asyncio.ensure_future(run_for(readers, self.setup.trail))
-        report.replicas = await self._wait_equal_replicas()
+        # With the store's option `retransmit`, the cut can stall a member for as long again.
+        report.replicas = await self._wait_equal_replicas(_EQUAL_WITHIN + self.setup.seconds)
         if len(set(report.replicas.values())) == 1 and len(report.replicas) == len(self.setup.members):
             report.heal_seconds = self.world.time() - healed
         await trail
@@ -196,7 +198,7 @@ class _CapExperiment:
                 return
             await asyncio.sleep(0.01)
 
-    async def _wait_equal_replicas(self, within: float = 10.0) -> dict[Address, str]:
+    async def _wait_equal_replicas(self, within: float = _EQUAL_WITHIN) -> dict[Address, str]:
         """The hashes of all replicas at one revision as soon as they are equal, or as they are after `within`
         seconds."""
         loop = asyncio.get_running_loop()
