@@ -69,6 +69,7 @@ GROUND = (
     "cluster._world.journal_text",
     "cluster._world.power",
     "cluster._world.refusals",
+    "cluster._world.retransmission",
     "cluster._world.ruleset",
     "cluster._world.interface",
 )

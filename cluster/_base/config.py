@@ -180,7 +180,8 @@ class Timing:
     kubelet_dial_timeout: float = 30.0
     """An apiserver waits so long for a kubelet from which it needs a log or a session."""
     store_retransmit: float = 0.0
-    """The default of the store's option `retransmit`. That of the profile `kubernetes` is Linux's TCP_RTO_MIN."""
+    """The default of the store's option `retransmit`. That of the profile `kubernetes` is Linux's timeout in a local
+    network, which is TCP_RTO_MIN and one tick of its clock."""
 
     def scaled(self, factor: float) -> Timing:
         """All intervals divided by `factor`, but not below what the machine's own speed allows."""
@@ -223,7 +224,7 @@ _KUBERNETES = Timing(
     volume_poll=0.3,
     volumes_in_use_update=10.0,
     scheduler_idle_backoff=0.1,
-    store_retransmit=0.2,
+    store_retransmit=0.204,
 )
 PROFILES: Mapping[str, Timing] = {"kubernetes": _KUBERNETES, "fast": Timing().scaled(_FAST)}
 MAX_MEMBERS, _MAX_WORKERS = 10, 5000

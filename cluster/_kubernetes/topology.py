@@ -396,6 +396,8 @@ def store_config(spec: ClusterSpec) -> dict[str, Any]:
     large = _LARGE_STORE if spec.engine == "raft" and default_pack(spec.workers) else {}
     if spec.timing.store_retransmit and spec.engine == "raft" and not _has_replaced_store(spec):
         options.setdefault("retransmit", spec.timing.store_retransmit)
+        if not spec.pack:  # etcd's election timeout never grows, but packed workers can keep the computer very busy
+            options.setdefault("patience", 1)
     return {**ENGINES[spec.engine].config(founders, spec.timing), **large, **options}
 
 

@@ -15,14 +15,16 @@ from cluster._world.host import Address, Envelope, Host, Receiver
 
 AWAITS_RETRANSMISSION = "awaits-retransmission"
 """The event of the journal at the end of a cut, with the `seconds` that the stall still lasts."""
-RETRANSMISSIONS = 9
-"""With Linux's first wait of 0.2 s they take 102 s. By then etcd has filled the socket's buffer and given up the
+RETRANSMISSIONS = 10
+"""With Linux's first wait they take 104 s. By then etcd has filled the socket's buffer and given up the
 connection, and it dials anew for each message."""
 
 
 def stall_length(cut: float, first_wait: float) -> float:
-    """Returns the seconds for which a cut of `cut` seconds stalls a connection."""
-    retransmissions = (first_wait * (2.0**count - 1) for count in range(1, RETRANSMISSIONS + 1))
+    """Returns the seconds for which a cut of `cut` seconds stalls a connection.
+
+    The first retransmission is Linux's tail loss probe, which does not double the wait."""
+    retransmissions = (first_wait * 2.0**count for count in range(RETRANSMISSIONS))
     return next((time for time in retransmissions if time >= cut), cut)
 
 

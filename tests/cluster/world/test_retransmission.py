@@ -22,7 +22,7 @@ def silence(faults, first_message=0):
             await asyncio.sleep(0.1)
 
     async def receive(host):
-        host.bus.listen(Connections(host, ["sender"], 0.2, lambda envelope: heard.append(world.time())).receive)
+        host.bus.listen(Connections(host, ["sender"], 0.204, lambda envelope: heard.append(world.time())).receive)
         await asyncio.Event().wait()
 
     async def scenario():
@@ -38,18 +38,18 @@ def silence(faults, first_message=0):
     return round(heard[0] - 1.05)
 
 
-@pytest.mark.parametrize(("cut", "stall"), [(4, 6), (16, 25), (28, 51), (65, 102), (130, 130)])
+@pytest.mark.parametrize(("cut", "stall"), [(4, 7), (16, 26), (28, 52), (65, 104), (130, 130)])
 def test_a_connection_goes_on_at_the_first_retransmission_after_the_cut(cut, stall):
     assert silence(lambda world: world.fault(CUT, duration=cut)) == stall
 
 
 def test_a_cut_of_the_way_back_between_hosts_stalls_it_too():
     back = Partition(src=("receiver",), dst=("sender",), both=False)
-    assert silence(lambda world: world.fault(back, duration=28)) == 51
+    assert silence(lambda world: world.fault(back, duration=28)) == 52
 
 
 def test_a_connection_without_messages_so_far_stalls_too():
-    assert silence(lambda world: world.fault(CUT, duration=28), first_message=5) == 51
+    assert silence(lambda world: world.fault(CUT, duration=28), first_message=5) == 52
 
 
 def test_a_cut_of_some_kinds_of_messages_stalls_nothing():
@@ -60,10 +60,10 @@ def test_a_cut_of_some_kinds_of_messages_stalls_nothing():
 def test_a_second_cut_over_the_retransmission_prolongs_the_stall():
     async def faults(world):
         await world.fault(CUT, duration=28)
-        await asyncio.sleep(50)
+        await asyncio.sleep(51)
         await world.fault(CUT, duration=2)
 
-    assert silence(faults) == 102
+    assert silence(faults) == 104
 
 
 def test_a_restarted_peer_has_a_new_connection():

@@ -51,12 +51,16 @@ class StoreConnection:
         """The error is definite only if the write certainly was not applied, whatever its status code."""
         timeout = min(timeout, self.timing.store_write_timeout)
         reason, end = "Timeout", -inf
+        depositions = self._depositions()
         try:
             timeout = await self._wait_for_leader(timeout)
             # Without a required member it is not known whether the write is proposed, or still waits for a leader.
             if timeout > self.timing.store_proposal_timeout and self._has_required_member():
                 reason, timeout = "InternalError", self.timing.store_proposal_timeout
             end = _now() + timeout
+            if self._depositions() != depositions:
+                # A paused leader appends the writes that have waited for it, before it learns of the new term.
+                raise StatusError("ServiceUnavailable", "the write was lost with a deposed leader")
             answer = await request(timeout=timeout)
         except StatusError as error:
             if not _is_outage(error):
@@ -67,6 +71,9 @@ class StoreConnection:
             raise errors.store_failed(reason, error, definite=error.definite) from None
         self.answered_at = _now()
         return answer
+
+    def _depositions(self) -> int:
+        return self.monitor.deposed_while_paused if self.monitor is not None else 0
 
     def _has_required_member(self) -> bool:
         return self.monitor is not None and bool(self.monitor.required)

@@ -44,6 +44,9 @@ class MemberMonitor:
         self._backoff = Backoff(timing.store_reconnect_start, timing.store_reconnect_max, RECONNECT_FACTOR)
         self.watched = own or store.members[0]
         self.state = MemberState.UNREACHABLE
+        self.deposed_while_paused = 0
+        """How often the member has fallen silent as the leader, and has come back without its leadership."""
+        self._was_leader = False
         self._has_answered = False
         self._valid_until = -inf
         self._leaderless_since = inf
@@ -119,6 +122,10 @@ class MemberMonitor:
                 jitter = self._rng.uniform(1 - RECONNECT_JITTER, 1 + RECONNECT_JITTER)
                 self._redial_at = self._loop.time() + jitter * self._backoff.delay(self._refusals)
             return MemberState.UNREACHABLE
+        was_paused = self.state is MemberState.UNREACHABLE and not self._refusals
+        if was_paused and self._was_leader and status.role != "leader":
+            self.deposed_while_paused += 1
+        self._was_leader = status.role == "leader"
         self._has_answered, self._refusals = True, 0
         needs_none = status.role == "replica"
         return MemberState.HAS_LEADER if status.leader or needs_none else MemberState.LEADERLESS

@@ -247,3 +247,18 @@ def test_kubectls_fallback_to_spdy_learns_that_the_kubelet_is_silent():
         assert json.loads(answer.body)["message"].endswith("dial kubelet-0: i/o timeout")
 
     on_masters(story)
+
+
+@pytest.mark.parametrize(("role", "answer"), [("own", (201, 10, None)), ("leader", (500, 17, None))])
+def test_a_write_that_waits_for_a_paused_member_is_lost_if_that_was_the_leader(role, answer):
+    async def story(masters):
+        paused = getattr(masters, role)
+        masters.api = masters.apis[paused]
+        await masters.world.pause(paused)
+        await asyncio.sleep(5)
+        writing = asyncio.ensure_future(masters.over_https("POST", MAPS, config_map("b")))
+        await asyncio.sleep(10)
+        await masters.world.resume(paused)
+        assert await writing == answer
+
+    on_masters(story)
