@@ -13,7 +13,6 @@ from cluster._base.addresses import POD_RANGES, service_cidr
 from cluster._base.errors import UsageError
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.views import node_address
-from cluster._kubernetes.apiserver import endpoint_reconciler
 from cluster._kubernetes.pki.encryption_at_rest import ENCRYPTED_PREFIX
 from cluster._world.wire import WireError, pack, unpack
 from store.mvcc.rows import KeyRow
@@ -23,6 +22,8 @@ from store.mvcc.values import prefix_end
 REGISTRY = "/registry/"
 IPS = "/registry/ranges/serviceips/"
 """Below this prefix an apiserver keeps one key for each ClusterIP, with the name of its Service as the value."""
+_MASTER_LEASES = "/masterleases/"
+"""Each apiserver registers its address below this prefix. After a move it registers the new one."""
 NETWORK_KINDS = ("services", "endpoints", "endpointslices", "nodes", "networkpolicies")
 """Every address in these is moved. In other kinds only the status is: the rest is a user's text, and a changed pod
 template would start a rollout."""
@@ -108,8 +109,7 @@ def plan_move(space: Space, target: int) -> AddressMove:
     if not sources:
         return AddressMove(())
     mover = _Mover(space, sources, target)
-    # After a move, each apiserver registers its new address.
-    writes: list[Write] = [(row[0], None) for row in _rows(space, endpoint_reconciler.PREFIX.decode())]
+    writes: list[Write] = [(row[0], None) for row in _rows(space, _MASTER_LEASES)]
     for address, service in _service_addresses(space).items():
         if (new := mover.address(address)) != address:
             writes += [((IPS + address).encode(), None), ((IPS + new).encode(), service.encode())]
