@@ -113,8 +113,13 @@ class MemberMonitor:
     async def _ask(self) -> MemberState:
         if self._loop.time() < self._redial_at and self.required:
             return MemberState.UNREACHABLE
+        member, timeout = self.required or self.watched, self._timing.store_health_timeout
+        is_paused_leader = self._was_leader and self.state is MemberState.UNREACHABLE and not self._refusals
         try:
-            status = await self._store.status(self.required or self.watched, timeout=self._timing.store_health_timeout)
+            status = await self._store.status(member, timeout=timeout)
+            if is_paused_leader and status.role == "leader":  # it may not have read the others' messages yet
+                await asyncio.sleep(self._timing.raft_heartbeat)
+                status = await self._store.status(member, timeout=timeout)
         except StatusError as error:
             # A member that has never answered is only starting, together with this apiserver.
             if error.reason != "Timeout" and self._has_answered:
@@ -122,8 +127,7 @@ class MemberMonitor:
                 jitter = self._rng.uniform(1 - RECONNECT_JITTER, 1 + RECONNECT_JITTER)
                 self._redial_at = self._loop.time() + jitter * self._backoff.delay(self._refusals)
             return MemberState.UNREACHABLE
-        was_paused = self.state is MemberState.UNREACHABLE and not self._refusals
-        if was_paused and self._was_leader and status.role != "leader":
+        if is_paused_leader and status.role != "leader":
             self.deposed_while_paused += 1
         self._was_leader = status.role == "leader"
         self._has_answered, self._refusals = True, 0
