@@ -5,10 +5,11 @@ import pytest
 from tests.fidelity.cells import RELEASE
 from tests.fidelity.stories import section
 from tests.fidelity.stories.changes import recording_of
+from tests.fidelity.stories.drawn import draw
 from tests.fidelity.stories.on_capstan import in_the_simulator
 from tests.fidelity.stories.written import WRITTEN
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
+pytestmark = pytest.mark.timeout(1200)
 
 
 def results_of(stories, seed=None):
@@ -18,5 +19,11 @@ def results_of(stories, seed=None):
     return [section.judged(each.name, recording_of(in_the_simulator(each)), kept[each.name]) for each in measured]
 
 
+@pytest.mark.slow
 def test_the_written_faults_meet_the_bars():
     assert section.report("sim", results_of(WRITTEN))
+
+
+@pytest.mark.parametrize("kept", [pytest.param(1, marks=pytest.mark.soak), pytest.param(2, marks=pytest.mark.slow)])
+def test_the_drawn_faults_meet_the_bars(kept):
+    assert section.report("sim", results_of(draw(kept, 20), kept))
