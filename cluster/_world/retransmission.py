@@ -16,7 +16,7 @@ from cluster._world.host import Address, Envelope, Host, Receiver
 AWAITS_RETRANSMISSION = "awaits-retransmission"
 """The event of the journal at the end of a cut, with the `seconds` that the stall still lasts."""
 RETRANSMISSIONS = 10
-"""With Linux's first wait they take 104 s. By then etcd has filled the socket's buffer and given up the
+"""So many retransmissions take 104 s on Linux. By then etcd has filled the socket's buffer and given up the
 connection, and it dials anew for each message."""
 
 
