@@ -56,6 +56,7 @@ from cluster._experiments.scenario.nemesis import states_fault_model
 from cluster._experiments.scenario.upstream import programs_of
 from cluster._world.journal import Record
 from cluster._world.proc.platform import require_linux
+from cluster._world.wire import pack, unpack
 
 _WHY_DIFFERENT = {
     "earlier": "it was recorded by an earlier release of Capstan, and a seed repeats a run only within one version",
@@ -331,7 +332,8 @@ def first_difference(one: Sequence[Record], other: Sequence[Record]) -> int | No
 
 
 def _plain(record: Record) -> Any:
-    return [list(part) if isinstance(part, tuple) else part for part in record]
+    """Returns the record as a run's folder has it, where every tuple is a list."""
+    return unpack(pack(record))
 
 
 def _difference(one: Sequence[Record], other: Sequence[Record], number: int | None) -> str:
