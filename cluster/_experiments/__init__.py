@@ -4,6 +4,7 @@ scenario    reads and validates a scenario file
 execution   carries it out: the runner, the faults of `nemesis` and the clients of `workloads`
 history     the record of a run, and its files
 checkers    judges that record
+why         follows the components' decisions back to a fault
 report      words and draws the verdict
 
 The others make many runs:

@@ -6,6 +6,8 @@ from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from typing import Any
 
+from cluster._world.decisions.values import DECISION, decision_of
+from cluster._world.decisions.words import sentence
 from cluster._world.journal import DELIVER, DROP, SEND, Record
 
 DEBUG, INFO, WARNING, ERROR = 10, 20, 30, 40
@@ -60,6 +62,7 @@ EVENTS: Mapping[str, tuple[int, str | Callable[[Data], str]]] = {
     "bad-frame": (WARNING, "dropped a message: {reason}: {detail}"),
     "handler-failed": (ERROR, "a request failed by a bug: {kind}: {error}"),
     "role": (INFO, _role),
+    DECISION: (INFO, lambda data: sentence(decision_of(data))),
     "lab": (INFO, "runs {code}"),
     "not-in-lab": (WARNING, "{error}"),
     # the supervisor, of the processes and machines of the cluster

@@ -1,0 +1,41 @@
+"""An answer as values. The terminal, JSON, Mermaid and the pages only render it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+Origin = Literal["fault", "request", "start", "foreign", "end of record", "no reasons"]
+"""Where a chain begins: at a fault, a user's request, the cluster's start, a program that records no reasons, or the
+end of what is recorded. A run of an earlier release has "no reasons"."""
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """One link of a chain. `time` is in seconds since the run began, or since 1970 on a running cluster.
+
+    `host` is "you" for a fault or a request. `peers` are the hosts whose messages it has heard or missed, and `kinds`
+    are the patterns of those messages."""
+
+    time: float
+    host: str
+    text: str
+    rule: str
+    subject: str = ""
+    facts: Mapping[str, Any] = field(default_factory=dict)
+    revision: int = 0
+    peers: tuple[str, ...] = ()
+    kinds: tuple[str, ...] = ()
+    waits: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """The `steps` have causes before effects. `faults` has the ids of the faults among them."""
+
+    subject: str
+    headline: str
+    steps: tuple[Step, ...]
+    origin: Origin
+    faults: tuple[str, ...] = ()

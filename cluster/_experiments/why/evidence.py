@@ -1,0 +1,40 @@
+"""What the explainer knows of a run or of a running cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+
+from cluster._experiments.history.effects import Effect
+from cluster._experiments.history.record import Operation
+from cluster._world.journal import Record
+
+
+@dataclass(frozen=True, slots=True)
+class Fault:
+    """`text` is the fault as the user would state it, such as "poweroff worker-1".
+
+    `rules` are the ids by which the journal names it, and `subjects` the objects that it has changed."""
+
+    id: str
+    action: str
+    text: str
+    since: float
+    until: float | None
+    effects: tuple[Effect, ...] = ()
+    rules: tuple[str, ...] = ()
+    subjects: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Evidence:
+    """`notes` are the journal's records that explain something, in the order of time. `now` is their end.
+
+    `machines` has the machine of each host, and `foreign` the program of each host that records no reasons."""
+
+    notes: Sequence[Record]
+    faults: Sequence[Fault]
+    machines: Mapping[str, str]
+    now: float
+    foreign: Mapping[str, str] = field(default_factory=dict)
+    operations: Sequence[Operation] = ()

@@ -1,0 +1,8 @@
+"""The sentences for the decisions of the controllers."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+SENTENCES: Mapping[str, str | Callable[[Mapping[str, Any]], str]] = {}

@@ -1,0 +1,15 @@
+"""A decision as a sentence whose grammatical subject is the host, as in "evicted web-0, which tolerates no taint"."""
+
+from __future__ import annotations
+
+from cluster._world.decisions import controller_words, leader_words, pod_words
+from cluster._world.decisions.values import Decision
+
+SENTENCES = {**controller_words.SENTENCES, **leader_words.SENTENCES, **pod_words.SENTENCES}
+"""A format or a function for each rule. It gets the facts, and the subject's last part as `name`."""
+
+
+def sentence(decision: Decision) -> str:
+    words = SENTENCES[decision.rule]
+    facts = {"name": decision.subject.rpartition("/")[2], **decision.facts}
+    return words.format_map(facts) if isinstance(words, str) else words(facts)
