@@ -15,7 +15,7 @@ end of what is recorded. A run of an earlier release has "no reasons"."""
 class Step:
     """One link of a chain. `time` is in seconds since the run began, or since 1970 on a running cluster.
 
-    `host` is "you" for a fault or a request. `peers` are the hosts whose messages it has heard or missed, and `kinds`
+    `host` is "you" for a fault or a request. `peers` are the hosts whose messages it has got or missed, and `kinds`
     are the patterns of those messages."""
 
     time: float
