@@ -53,6 +53,7 @@ GROUND = (
     "cluster._base.http2",
     "cluster._base.errors",
     "cluster._base.libraries",
+    "cluster._base.printable",
     "cluster._base.program",
     "cluster._base.config",
     "cluster._base.address_plan",

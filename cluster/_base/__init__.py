@@ -7,6 +7,7 @@ addresses, address_plan         its addresses on loopback, and those of its pods
 cluster_names, name_ranges      the names of a federation's hosts, and ranges of names such as `worker-0..9`
 units, quantiles, backoff       durations and sizes as people write them; percentiles; pauses between retries
 documents                       reads and writes YAML and JSON, with the place of each value
+printable                       keeps users' text from acting on a terminal
 protobuf                        writes the wire format of Protocol Buffers
 durable, trees                  write files, and sync whole trees, so that they survive a loss of power
 framing, spool                  records with checksums; sequences too long for memory

@@ -13,6 +13,7 @@ from typing import Any
 import click
 
 from cluster._base.errors import UsageError
+from cluster._base.printable import printable
 from cluster._base.program import command_line
 from cluster._entrances.admin.option_names import renamed
 from cluster._entrances.cli import output as out
@@ -27,7 +28,6 @@ from cluster._experiments.history import formats
 from cluster._experiments.history.datatypes import KINDS_OF, datatypes_in
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Meta, Run
-from cluster._experiments.report.printable import printable
 from cluster._experiments.report.verdict import (
     at_risk,
     headline,

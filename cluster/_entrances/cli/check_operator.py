@@ -12,6 +12,7 @@ from pathlib import Path
 import click
 
 from cluster._base.errors import UsageError
+from cluster._base.printable import printable
 from cluster._base.state_folder import IMAGES, RUNS, guard
 from cluster._base.state_search import find_images
 from cluster._base.units import parse_duration
@@ -26,7 +27,6 @@ from cluster._entrances.testing.stale_cache.pod import Workload, take_workload
 from cluster._entrances.testing.stale_cache.steps import read_steps
 from cluster._entrances.testing.stale_cache.trial import Options
 from cluster._experiments.checkers.checker import CheckResult
-from cluster._experiments.report.printable import printable
 from cluster._experiments.report.verdict import to_data
 from cluster.testing.cluster import Cluster
 

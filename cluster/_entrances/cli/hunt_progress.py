@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Any
 
 from cluster._base.errors import UsageError
+from cluster._base.printable import printable
 from cluster._entrances.admin.runs import warn_if_secret
 from cluster._entrances.cli.campaign_progress import ProgressPrinter, coverage_lines, determinism, elapsed_text
 from cluster._entrances.cli.campaign_shrinking import minimal_data, minimal_lines, size
@@ -24,7 +25,6 @@ from cluster._experiments.campaign.hunt import Finding, Hunt
 from cluster._experiments.campaign.result import Outcome, Result
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.hunt.catalogue import Scope
-from cluster._experiments.report.printable import printable
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.survival import records, wording
 from cluster._experiments.survival.result import Survival

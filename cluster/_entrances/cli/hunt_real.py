@@ -12,6 +12,7 @@ from typing import Any
 import yaml
 
 from cluster._base.errors import UsageError
+from cluster._base.printable import printable
 from cluster._base.program import command_line
 from cluster._base.state_folder import RUNS
 from cluster._base.units import format_duration, parse_duration
@@ -40,7 +41,6 @@ from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.run_directory import REPORT
 from cluster._experiments.hunt.fault_model import key_of
 from cluster._experiments.hunt.realizing import faults_of
-from cluster._experiments.report.printable import printable
 from cluster._experiments.scenario import application, reader
 from cluster._experiments.scenario.components import with_pod_network
 from cluster._experiments.scenario.model import Scenario

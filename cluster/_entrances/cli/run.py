@@ -20,6 +20,7 @@ import click
 from cluster._base import compiled
 from cluster._base.config import labs_in
 from cluster._base.errors import UsageError
+from cluster._base.printable import printable
 from cluster._base.state_folder import RUNS
 from cluster._base.units import parse_share
 from cluster._entrances.admin import runs
@@ -41,7 +42,6 @@ from cluster._experiments.execution.context import RunEnvironment, cluster_spec
 from cluster._experiments.execution.runner import Runner, simulate
 from cluster._experiments.history.run import Run
 from cluster._experiments.report.explanation import explanation_lines
-from cluster._experiments.report.printable import printable
 from cluster._experiments.report.summary import summary
 from cluster._experiments.report.verdict import to_data
 from cluster._experiments.scenario import files

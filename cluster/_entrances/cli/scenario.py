@@ -11,10 +11,10 @@ import click
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
+from cluster._base.printable import printable
 from cluster._entrances.admin.option_names import cluster_option, renamed
 from cluster._entrances.cli import output as out
 from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.report.printable import printable
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.notes import notes

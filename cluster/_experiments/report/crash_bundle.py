@@ -6,8 +6,8 @@ import textwrap
 from collections.abc import Mapping
 from typing import Any
 
+from cluster._base.printable import printable
 from cluster._experiments.report import templates
-from cluster._experiments.report.printable import printable
 
 Data = Mapping[str, Any]
 _FILES = {

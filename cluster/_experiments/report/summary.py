@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.documents import remedies
+from cluster._base.printable import printable
 from cluster._experiments.checkers.checker import CheckResult, Verdict
 from cluster._experiments.checkers.clients.requests import (
     Request,
@@ -24,7 +25,6 @@ from cluster._experiments.report.explanation import explanation_lines
 from cluster._experiments.report.explanation.mistakes import usual_mistakes
 from cluster._experiments.report.fault_bands import fault_bands
 from cluster._experiments.report.page import downgrade_incomplete
-from cluster._experiments.report.printable import printable
 from cluster._experiments.report.verdict import (
     at_risk,
     could_not_start,

@@ -15,8 +15,8 @@ from typing import Any
 import jinja2
 from markupsafe import Markup
 
+from cluster._base.printable import printable
 from cluster._experiments.report import code_spans
-from cluster._experiments.report.printable import printable
 from cluster._experiments.report.verdict import outcome_word, reason
 
 SCRIPTS = (

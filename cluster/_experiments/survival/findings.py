@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Any, get_args
 
-from cluster._experiments.report.printable import printable
+from cluster._base.printable import printable
 from cluster._experiments.survival import grounds
 from cluster._experiments.survival.application import Application
 from cluster._experiments.survival.bench import Bench

@@ -7,8 +7,8 @@ import math
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from cluster._base.printable import printable
 from cluster._base.units import format_duration
-from cluster._experiments.report.printable import printable
 from cluster._experiments.survival import settings
 from cluster._experiments.survival.options import STARTUP
 from cluster._experiments.survival.result import Finding, Survival

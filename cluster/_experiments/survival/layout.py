@@ -6,9 +6,9 @@ import re
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 
+from cluster._base.printable import printable
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.report import code_spans
-from cluster._experiments.report.printable import printable
 from cluster._experiments.survival import gate_wording, groups, wording
 from cluster._experiments.survival.faults import FAULTS
 from cluster._experiments.survival.groups import Group

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from cluster._base.printable import printable
 from cluster._experiments.report import templates
-from cluster._experiments.report.printable import printable
 from cluster._experiments.survival import gate_wording, groups, layout, service_map, wording
 from cluster._experiments.survival.faults import FAULTS
 from cluster._experiments.survival.result import Cell, Finding, Survival

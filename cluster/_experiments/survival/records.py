@@ -7,7 +7,7 @@ from typing import Any
 from xml.etree import ElementTree
 
 from cluster._base.formats import FIELD
-from cluster._experiments.report.printable import printable
+from cluster._base.printable import printable
 from cluster._experiments.survival import gate_wording, wording
 from cluster._experiments.survival.faults import FAULTS
 from cluster._experiments.survival.harm import Harm

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
+from cluster._base.printable import printable
 from cluster._experiments.checkers.numbers import counted
-from cluster._experiments.report.printable import printable
 from cluster._experiments.survival import gate_wording, groups, layout, wording
 from cluster._experiments.survival.groups import Group
 from cluster._experiments.survival.layout import wrapped

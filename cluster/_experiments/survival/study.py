@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from cluster._base.errors import UsageError
-from cluster._experiments.report.printable import printable
+from cluster._base.printable import printable
 from cluster._experiments.survival import entrances, findings, grounds, judging, mending, neighbours, twins
 from cluster._experiments.survival.application import ADDRESS, BATCH_KINDS, Application, Ref
 from cluster._experiments.survival.baseline import Baseline

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
+from cluster._base.printable import printable
 from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.report.code_spans import ours, with_commands
-from cluster._experiments.report.printable import printable
 from cluster._experiments.survival.bench import Step
 from cluster._experiments.survival.faults import FAULTS
 from cluster._experiments.survival.grounds import Ground

@@ -4,11 +4,23 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
+
+YOU = "you"
 
 Origin = Literal["fault", "request", "start", "foreign", "end of record", "no reasons"]
 """Where a chain begins: at a fault, a user's request, the cluster's start, a program that records no reasons, or the
 end of what is recorded. A run of an earlier release has "no reasons"."""
+
+
+@dataclass(frozen=True, slots=True)
+class Message:
+    """Something that one host has learnt from another, or has `missed`. `label` is its kind, or the changed object."""
+
+    sender: str
+    receiver: str
+    label: str
+    missed: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,6 +40,7 @@ class Step:
     peers: tuple[str, ...] = ()
     kinds: tuple[str, ...] = ()
     waits: bool = False
+    messages: tuple[Message, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,3 +52,11 @@ class Answer:
     steps: tuple[Step, ...]
     origin: Origin
     faults: tuple[str, ...] = ()
+
+
+class Reaction(NamedTuple):
+    """Something that the cluster has done about a loss. `Explainer.explain(subject, at=time)` says why."""
+
+    subject: str
+    time: float
+    kind: Literal["replaced pod", "marked node", "new leader"]

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
+from cluster._base.printable import printable
 from cluster._experiments.report import code_spans
-from cluster._experiments.report.printable import printable
 from cluster._experiments.report.templates import shorten
 
 MAX_SENTENCE = 400

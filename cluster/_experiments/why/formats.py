@@ -1,0 +1,84 @@
+"""An answer as text for a terminal, as data for JSON, and as a sequence diagram in Mermaid."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import asdict
+from typing import Any
+
+from cluster._base.printable import printable
+from cluster._experiments.why.answer import YOU, Answer, Step
+
+MAX_LINES = 20
+_MERMAID_SYNTAX = re.compile(r"[^\w ,.'()/=-]")
+"""Any other character could end a statement, or begin a comment, a directive, a formula or HTML."""
+
+
+def as_text(answer: Answer) -> str:
+    """Returns at most `MAX_LINES` lines. Times count from the first step."""
+    shown = _most_telling(answer.steps)
+    times = [_elapsed(step, answer) for step in shown]
+    hosts = [_one_line(step.host) for step in shown]
+    time_width = max([6, *map(len, times)])
+    host_width = max(map(len, hosts), default=0)
+    lines = [_one_line(answer.headline)]
+    for time, host, step in zip(times, hosts, shown, strict=True):
+        lines.append(f"  {time:>{time_width}}  {host:<{host_width}}  {_one_line(step.text)}")
+    if left_out := len(answer.steps) - len(shown):
+        lines.append(f"  {left_out} steps in between are left out. `-o json` has them all.")
+    return "\n".join(lines)
+
+
+def as_data(answer: Answer) -> dict[str, Any]:
+    data: dict[str, Any] = _plain(asdict(answer))
+    return data
+
+
+def as_mermaid(answer: Answer) -> str:
+    """Returns a diagram with a note for each step, and an arrow for each message that a step has heard or missed."""
+    hosts = dict.fromkeys(host for step in answer.steps for host in (*step.peers, step.host))
+    ids = {host: f"h{number}" for number, host in enumerate(hosts or [YOU])}
+    lines = [f"{'actor' if host == YOU else 'participant'} {id} as {_mermaid(host)}" for host, id in ids.items()]
+    lines.append(f"Note over h0,h{len(ids) - 1}: {_mermaid(answer.headline)}")
+    for step in answer.steps:
+        for message in step.messages:
+            arrow = "--x" if message.missed else "->>"
+            lines.append(f"{ids[message.sender]}{arrow}{ids[message.receiver]}: {_mermaid(message.label)}")
+        lines.append(f"Note over {ids[step.host]}: {_elapsed(step, answer)}, {_mermaid(step.text)}")
+    return "\n    ".join(["sequenceDiagram", *lines])
+
+
+def _most_telling(steps: Sequence[Step]) -> Sequence[Step]:
+    """Of too many steps, keeps the last one, what the user did, and then those nearest to either end."""
+    if len(steps) < MAX_LINES:
+        return steps
+    last = len(steps) - 1
+
+    def rank(place: int) -> tuple[bool, bool, int]:
+        return place != last, steps[place].host != YOU, min(place, last - place)
+
+    kept = sorted(range(len(steps)), key=rank)[: MAX_LINES - 2]
+    return [steps[place] for place in sorted(kept)]
+
+
+def _elapsed(step: Step, answer: Answer) -> str:
+    return f"{step.time - answer.steps[0].time:.1f} s"
+
+
+def _one_line(text: str) -> str:
+    return printable(text).replace("\n", "\\n").replace("\t", "\\t")
+
+
+def _mermaid(text: str) -> str:
+    return _MERMAID_SYNTAX.sub(lambda found: f"#{ord(found[0])};", _one_line(text).strip()) or "-"
+
+
+def _plain(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {str(key): _plain(item) for key, item in value.items()}
+    if isinstance(value, list | tuple):
+        return [_plain(item) for item in value]
+    if isinstance(value, bytes):
+        return value.decode(errors="backslashreplace")
+    return value
